@@ -8,13 +8,13 @@ const BURST_MS = 10;
 const SEGMENT_BYTES = 1_460;
 
 export interface Transmission {
-  /** Not transmitted yet. The sender sets it to 0 to discard the rest. */
+  /** The number of bytes not yet transmitted. The sender sets it to 0 to discard the rest. */
   remainingBytes: number;
   readonly onSent: () => void;
 }
 
 export class Bottleneck {
-  /** By connection, in round-robin order. The sockets' windows bound the queues. */
+  /** The pending transmissions of each connection, in round-robin order. The sockets' windows bound the queues. */
   readonly #queues = new Map<string, Transmission[]>();
 
   constructor(
@@ -22,7 +22,7 @@ export class Bottleneck {
     private readonly bytesPerSecond: () => number,
   ) {}
 
-  /** The most that one connection transmits in its turn; Infinity if the bandwidth is unlimited. */
+  /** The maximum that one connection transmits in its turn, or Infinity if the bandwidth is unlimited. */
   get burstBytes(): number {
     return Math.max(SEGMENT_BYTES, Math.floor((this.bytesPerSecond() * BURST_MS) / 1000));
   }

@@ -3,28 +3,34 @@ import type { Clock, Timer } from "../../platform/world/clock.js";
 import type { Life } from "./life.js";
 import { type Scheduler, SimEvent } from "./scheduler.js";
 
-export const ERA_MS = Date.UTC(2026, 0, 1); // when every simulation begins
-const YIELD_MS = 0.01; // the least that a turn takes, so that a loop that yields advances time
-const LEAST_MS = 0.0001; // of a timer: a loop that waits for a rounding error must still advance time
+export const ERA_MS = Date.UTC(2026, 0, 1); // the wall-clock time at which every simulation starts
+const YIELD_MS = 0.01; // A yield takes at least this long, so that a loop that yields advances time.
+const LEAST_MS = 0.0001; // The minimum timer delay. A loop that waits out a rounding error must still advance time.
 const NANOSECOND_MS = 1e-6;
 
-/** How a wall clock runs from a true time on: it shows `ERA_MS + trueMs * rate + aheadMs`. */
+/**
+ * A period in which a wall clock reads `ERA_MS + trueMs * rate + aheadMs`. "True time" is the simulation's global time,
+ * without any machine's drift.
+ */
 export interface ClockSegment {
   readonly sinceMs: number;
   readonly rate: number;
   readonly aheadMs: number;
 }
 
-/** The oscillator and the wall clock of one machine. */
+/** The monotonic clock and the wall clock of one machine. */
 export class MachineClock {
-  /** History of its wall clock: one segment for each change. */
+  /** The history of the wall clock, with one segment for each jump or rate change. */
   readonly segments: ClockSegment[] = [];
-  /** How often it has resumed from a suspend. Timers set before that are scheduled too early. */
+  /**
+   * How often the machine has resumed from a suspend. Timers set before a suspend fire too early and must be
+   * rescheduled.
+   */
   resumes = 0;
   #suspended = false;
   #rate = 1;
-  #sinceMs: number; // true time at which the rate last changed
-  #baseMs: number; // monotonic time then
+  #sinceMs: number; // the simulation time at which the rate last changed
+  #baseMs: number; // the monotonic time at `#sinceMs`
   #wallAheadMs = 0;
   #jumpedMs = 0;
   readonly #wall: (() => number) | undefined;
@@ -40,7 +46,7 @@ export class MachineClock {
     this.#noteSegment();
   }
 
-  /** Monotonic time at a true time. */
+  /** Converts a simulation time to this machine's monotonic time. */
   monotonicMs(trueMs: number): number {
     return this.#suspended ? this.#baseMs : this.#runningMs(trueMs);
   }
@@ -53,14 +59,14 @@ export class MachineClock {
     return this.#wall?.() ?? Math.floor(ERA_MS + this.#baseWallMs(trueMs));
   }
 
-  /** The first true time at which the monotonic clock shows at least `monotonicMs`. */
+  /** The earliest simulation time at which the monotonic clock reads at least `monotonicMs`. */
   trueMs(monotonicMs: number): number {
     let at = this.#sinceMs + (monotonicMs - this.#baseMs) / this.#rate;
     while (this.#runningMs(at) < monotonicMs) at += NANOSECOND_MS; // rounding must not make a timer early
     return at;
   }
 
-  /** Runs faster or slower than true time from now on. Pending timers move with it. */
+  /** Changes the clock's speed relative to simulation time, and reschedules pending timers accordingly. */
   drift(rate: number, owns: (event: SimEvent) => boolean): void {
     const nowMs = this.scheduler.nowMs;
     this.#wallAheadMs += nowMs * (this.#rate - rate);
@@ -74,7 +80,7 @@ export class MachineClock {
     });
   }
 
-  /** Stops monotonic time at its value of that true time. Wall time continues. */
+  /** Stops the monotonic clock at simulation time `trueMs`. The wall clock keeps running. */
   suspend(trueMs: number): void {
     this.#baseMs = this.monotonicMs(trueMs);
     this.#suspended = true;
@@ -109,7 +115,7 @@ export class MachineClock {
 }
 
 export class SimClock implements Clock {
-  /** Timers set and neither fired nor cancelled. */
+  /** The number of pending timers. */
   open = 0;
 
   constructor(

@@ -1,4 +1,7 @@
-/** One end of a simulated connection. Reads are split at random, received buffers are overwritten after the callback, and written buffers are read only when the kernel takes them. */
+/**
+ * One end of a simulated connection. Reads are split at random, received buffers are overwritten after the callback,
+ * and written buffers are read only when the kernel takes them.
+ */
 import type { Connection, ConnectionEnd, Remote, WaterMarks } from "../../platform/world/network.js";
 import type { Life } from "./life.js";
 import type { SeededRandom } from "./seeded-random.js";
@@ -16,7 +19,10 @@ const nothing = () => undefined;
 
 const SLAB_BYTES = 64 * 1024;
 
-/** Memory for bytes in flight: slices of large slabs, since allocating each small buffer costs more than everything else done with it. */
+/**
+ * Memory for bytes in flight: slices of large slabs, since allocating each small buffer costs more than everything else
+ * done with it.
+ */
 export class KernelMemory {
   #slab = new ArrayBuffer(0);
   #used = SLAB_BYTES;
@@ -40,7 +46,8 @@ export class SimConnection implements Connection, SocketUser {
   #onEnd: (end: ConnectionEnd) => void = nothing;
   #onDrain: () => void = nothing;
   #queue: Written[] = [];
-  #partAt = 0; // position in the oldest write: index of its part, and bytes taken of that part
+  /** The position in the oldest write: the index of the current part, and the bytes already sent from that part. */
+  #partAt = 0;
   #byteAt = 0;
   #queuedBytes = 0;
   #aboveHigh = false;
@@ -97,7 +104,7 @@ export class SimConnection implements Connection, SocketUser {
     return !this.#aboveHigh;
   }
 
-  /** Whether the peer has it open too. */
+  /** Whether both ends of the connection are open. */
   get isShared(): boolean {
     return this.socket.isShared;
   }
@@ -135,7 +142,7 @@ export class SimConnection implements Connection, SocketUser {
     this.#end("closed");
   }
 
-  // ------------------------------------------------------------------------------------------------------------ from the socket
+  // ---- socket callbacks
 
   received(bytes: Uint8Array): void {
     if (this.#ended) return;
@@ -164,7 +171,7 @@ export class SimConnection implements Connection, SocketUser {
     this.#flush();
   }
 
-  // ------------------------------------------------------------------------------------------------------------ inside
+  // ---- internals
 
   #plan(): void {
     if (this.#planned) return;
@@ -173,7 +180,8 @@ export class SimConnection implements Connection, SocketUser {
       this.#planned = false;
       this.#flush();
     };
-    // Usually at the end of the tick, sometimes later: this exposes callers that change written bytes before their release.
+    // The flush usually runs at the end of the tick, but sometimes later, to expose callers that modify a buffer before
+    // it is released.
     if (this.draws.below(8) === 0) this.life.after(this.draws.between(0, 0.5), flush);
     else void Promise.resolve().then(flush);
   }
@@ -182,7 +190,7 @@ export class SimConnection implements Connection, SocketUser {
     if (this.#ended || this.life.halted) return;
     for (;;) {
       this.#releaseTaken();
-      if (this.#ended || this.life.halted) return; // a release callback may have destroyed it
+      if (this.#ended || this.life.halted) return; // a release callback may have destroyed the connection
       if (this.#queuedBytes === 0) break;
       const wanted = Math.min(this.#queuedBytes, CHUNK_MAX_BYTES);
       const count = Math.min(wanted, this.socket.roomBytes(wanted));
@@ -201,7 +209,7 @@ export class SimConnection implements Connection, SocketUser {
     }
   }
 
-  /** The kernel copies written bytes here, and not earlier. */
+  /** Copies queued bytes to the simulated kernel. The caller's buffers are not read before this point. */
   #take(count: number): Uint8Array {
     const taken = this.kernel.take(count);
     let filled = 0;
@@ -241,7 +249,7 @@ export class SimConnection implements Connection, SocketUser {
     if (oldest !== undefined && oldest.release !== null) this.life.run(oldest.release);
   }
 
-  /** Usually one chunk, sometimes two, rarely sixteen: each is an event. */
+  /** Sends the bytes as one chunk, sometimes as two, and rarely as sixteen, because each chunk costs an event. */
   #send(bytes: Uint8Array): void {
     const cut = this.draws.below(256);
     const pieces = cut === 0 ? 16 : cut <= 16 ? 2 : 1;
@@ -260,7 +268,7 @@ export class SimConnection implements Connection, SocketUser {
     this.#end("closed");
   }
 
-  /** Reported in a later turn, after all written buffers are released. */
+  /** Ends the connection. `onEnd` is called in a later event, after all write buffers have been released. */
   #end(end: ConnectionEnd): void {
     if (this.#ended) return;
     this.#ended = true;

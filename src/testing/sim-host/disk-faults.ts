@@ -1,16 +1,19 @@
 /** Faults of a machine's disk, as plain data. */
 export interface DiskFaults {
-  /** "fail-once": the next sync fails and drops its dirty pages, and later ones succeed. "lie": reports success and persists nothing. */
+  /**
+   * "fail-once": the next sync fails and drops its dirty pages, and later ones succeed. "lie": reports success and
+   * persists nothing.
+   */
   readonly syncs: "ok" | "fail-once" | "fail" | "lie";
   readonly writes: "ok" | "fail";
   readonly reads: "ok" | "fail";
-  /** No space left on any volume, whatever is deleted. */
+  /** Every volume is full, even after files are deleted. */
   readonly full: boolean;
   /** Asynchronous calls wait until the fault ends. */
   readonly stalled: boolean;
-  /** Factor on all latencies. */
+  /** A multiplier for all latencies. */
   readonly slowness: number;
-  /** Added to each fsync. */
+  /** Extra latency for each fsync. */
   readonly syncMs: number;
   /** How long each synchronous read and write blocks its thread. */
   readonly callMs: number;

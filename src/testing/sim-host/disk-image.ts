@@ -1,13 +1,13 @@
-/** A copy of all files of a disk as processes see them, from which any number of disks can be made. */
+/** A copy of all files on a disk, including unsynced data. Any number of disks can be restored from one image. */
 import type { FileContent } from "./file-content.js";
 import type { FileTree, Folder } from "./file-tree.js";
 
 export interface DiskImage {
-  /** How often its machine had lost power. */
+  /** How many times the machine had lost power. */
   readonly boots: number;
   readonly folders: readonly string[];
   readonly files: readonly { readonly path: string; readonly bytes: Uint8Array; readonly modifiedMs: number }[];
-  /** Each further name of a file, with its first one. */
+  /** Hard links: maps each additional path of a file to its first path. */
   readonly links?: ReadonlyMap<string, string>;
 }
 
@@ -23,7 +23,7 @@ export function imageOf(tree: FileTree, boots: number): DiskImage {
   return { boots, folders: [...foldersBelow(tree.root, "")], files, links };
 }
 
-/** Writes the copy into an empty tree, durably. */
+/** Restores the image into an empty tree, and makes it durable. */
 export function restore(tree: FileTree, { folders, files, links }: DiskImage): void {
   for (const path of folders) tree.makeDirectory(path);
   for (const { path, bytes, modifiedMs } of files) {

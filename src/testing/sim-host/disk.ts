@@ -1,4 +1,4 @@
-/** A World's view of its machine's disk. */
+/** The simulated `Disk` interface, through which a process accesses its machine's disk. */
 import {
   DiskFault,
   type Disk,
@@ -20,7 +20,7 @@ export class SimDisk implements Disk {
   readonly #open = new Set<SimFile>();
   readonly #root: string;
 
-  /** @param root absolute; relative paths are below it */
+  /** @param root the absolute path against which relative paths are resolved */
   constructor(
     private readonly life: Life,
     private readonly machine: MachineDisk,
@@ -33,7 +33,7 @@ export class SimDisk implements Disk {
     return this.#open.size;
   }
 
-  /** Superfluous handles: those on deleted files, and all but one on each other file. */
+  /** The number of redundant handles: handles on deleted files, and duplicate handles on the same file. */
   get spareHandles(): number {
     return (
       this.#open.size - new Set([...this.#open].map((file) => file.content).filter((content) => content.links > 0)).size
@@ -205,7 +205,7 @@ export class SimDisk implements Disk {
     });
   }
 
-  /** @throws DiskFault also if the path's volume has failed */
+  /** Resolves a path. @throws DiskFault if the path escapes the root, or if its volume has failed */
   #at(name: string): string {
     const path = resolvePath(this.#root, name);
     if (path === null) throw new DiskFault("failed", name, "the path leads out of the data directory");
@@ -214,7 +214,7 @@ export class SimDisk implements Disk {
   }
 }
 
-/** Null if a relative path leaves the root. */
+/** Returns the absolute path, or null if a relative path escapes the root. */
 function resolvePath(root: string, name: string): string | null {
   const absolute = name.startsWith("/");
   const parts: string[] = [];
@@ -258,7 +258,8 @@ class SimFile implements DiskFile {
     this.machine.admitWrite(this.life, volume, this.path);
     const more = position + bytesTotal(parts) - size;
     const fits = size + this.machine.freeBytes(volume) - position;
-    if (fits > 0 && fits < bytesTotal(parts)) this.#write(position, [Buffer.concat(parts, fits)]); // as far as there is room
+    // A short write fills the remaining disk space.
+    if (fits > 0 && fits < bytesTotal(parts)) this.#write(position, [Buffer.concat(parts, fits)]);
     this.machine.admitGrowth(volume, this.path, more);
     if (crashes) {
       const joined = Buffer.concat(parts); // killed during the call: any prefix may be written

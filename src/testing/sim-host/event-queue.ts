@@ -1,6 +1,7 @@
 /**
- * Events by time, and by order of scheduling within the same time. A heap of its own, because the comparator call of base/heap.ts was the most expensive line of a
- * simulation. Four children per node make it shallower, and they are adjacent in memory.
+ * A priority queue of events, ordered by time and then by scheduling order. It does not use base/heap.ts, whose
+ * comparator call would dominate the cost of a simulation. Four children per node make the heap shallower, and they are
+ * adjacent in memory.
  */
 export interface Timed {
   readonly atMs: number;

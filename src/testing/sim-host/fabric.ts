@@ -19,16 +19,16 @@ import { type Keepalive, Socket, type Watch } from "./socket.js";
 
 const FIRST_FREE_PORT = 32_768;
 const LAST_FREE_PORT = 60_999;
-const NAME_MAX_MS = 2_500; // as in src/platform/host
-const RETRY_FIRST_MS = 1_000; // of an unanswered SYN; doubles with each retry
+const NAME_MAX_MS = 2_500; // the DNS lookup timeout, as in src/platform/host
+const RETRY_FIRST_MS = 1_000; // the initial SYN retransmission delay, which doubles with each retry
 const LOOPBACK: ReadonlySet<string> = new Set(["", "localhost", "127.0.0.1", "0.0.0.0", "::1", "::"]);
 
-/** What listens on a port. */
+/** A listener that is bound to a port. */
 export interface Bound {
   readonly kind: "bytes" | "rpc";
-  /** The World that serves what was asked for (an rpc's method); null if none does. */
+  /** Returns the World that serves the requested RPC method (`hello`), or null if there is none. */
   ownerFor(hello: string): Life | null;
-  /** A connection was opened; called on that World's thread. */
+  /** Accepts a new connection. Called on the thread of the serving World. */
   accept(socket: Socket, local: Remote, remote: Remote, hello: string): void;
 }
 
@@ -36,17 +36,20 @@ export interface Dial {
   readonly from: Station;
   readonly owner: Life;
   readonly to: Remote;
-  /** Name cache of the dialling process. A cached name needs no lookup, unless `anew` is set. */
+  /** The DNS cache of the connecting process. A cached name needs no lookup, unless `anew` is set. */
   readonly names: KnownNames<string>;
   readonly anew?: boolean;
   /** The kernel accepts byte connections; an rpc stream opens once the serving process has accepted it. */
   readonly kind: Bound["kind"];
   readonly hello: string;
-  /** Streams between two machines with the same name here share one TCP connection. Left out: it has its own. */
+  /**
+   * Streams between two machines share a TCP connection if they have the same value here. By default, each stream has
+   * its own connection.
+   */
   readonly connection?: string;
   readonly keepalive: Keepalive;
   readonly timeoutMs: number;
-  /** Exactly one of these is called, once, on the dialler's thread. */
+  /** Exactly one of these two callbacks is called, once, on the thread of the connecting process. */
   readonly onOpen: (socket: Socket, local: Remote) => void;
   readonly onFault: (fault: NetworkFault) => void;
 }
@@ -63,7 +66,7 @@ export class Fabric {
   readonly names = new NameServers();
   #sweepAt = 64;
   #streams = 0;
-  /** Sees every message and may delay it; null if unused. */
+  /** A hook that sees every packet and may delay it, or null if unused. */
   watch: Watch | null = null;
 
   constructor(
@@ -74,7 +77,7 @@ export class Fabric {
     this.windowBytes = seeded.fork("window").pick([32, 128, 256]) * 1024;
   }
 
-  /** @param host another name for it, for instance the address of a machine that it replaces */
+  /** @param host an additional host name for the machine, such as the address of a machine that it replaces */
   alias(host: string, station: Station): void {
     this.#stations.set(host, station);
   }
@@ -84,7 +87,7 @@ export class Fabric {
     this.#ports.set(station, new Map());
   }
 
-  /** One direction. */
+  /** Returns the link for one direction between two machines. */
   link(from: string, to: string): Link {
     const key = `${from}>${to}`;
     let link = this.#links.get(key);
@@ -132,8 +135,9 @@ export class Fabric {
   }
 
   /**
-   * Breaks the connections between two machines. "reset": both sides see it; "half-open": only the first one does.
-   * @returns how many
+   * Breaks the connections between two machines. Both sides notice a "reset", but only the first machine notices
+   * "half-open".
+   * @returns the number of broken connections
    */
   breakConnections(between: readonly [string, string], how: "reset" | "half-open"): number {
     const [a, b] = between;
@@ -150,7 +154,7 @@ export class Fabric {
     return count;
   }
 
-  /** The machine stopped or resumed answering: notifies the streams over its links. */
+  /** Notifies the streams on a machine's links that the machine has become unreachable or reachable again. */
   notifyLinks(station: Station): void {
     for (const link of this.#links.values()) if (link.from === station || link.to === station) link.notifyUsers();
   }
@@ -164,13 +168,16 @@ export class Fabric {
     this.#ports.set(station, new Map());
   }
 
-  /** A process is frozen: keepalive probes of its peers get no answer. */
+  /** Notifies the peers of a frozen process that their keepalive probes will get no response. */
   suspect(station: Station): void {
     for (const link of this.#links.values())
       if (link.from === station || link.to === station) for (const user of [...link.users]) user.linkDown();
   }
 
-  /** @param port 0 for any; @returns the port, or null if it is taken */
+  /**
+   * @param port 0 selects any free port
+   * @returns the bound port, or null if the port is in use
+   */
   bind(station: Station, port: number, bound: Bound): number | null {
     const ports = this.#ports.get(station) ?? new Map<number, Bound>();
     const chosen = port === 0 ? this.#freePort(station) : port;
@@ -223,7 +230,8 @@ export class Fabric {
       if (server === null) return void fail(answerMs, "unreachable", `${dial.hello} is not served there`);
       const local = { host: target === from ? "127.0.0.1" : from.name, port: this.#freePort(from) };
       const [near, far] = this.#pair(dial, server, [there, back], target);
-      const forgetNear = owner.keep(() => near.close("reset")); // until the socket is handed over
+      // If the process dies before it receives the socket, the connection is reset.
+      const forgetNear = owner.keep(() => near.close("reset"));
       const forgetFar = server.keep(() => far.close("reset"));
       const open = () => {
         const openMs = this.scheduler.nowMs + answerMs;
@@ -307,7 +315,7 @@ export class Fabric {
   }
 }
 
-/** DNS of the simulation: lookups succeed at once, or hang while a fault lasts. */
+/** Simulated DNS. Lookups succeed immediately, or hang for the duration of a fault. */
 export class NameServers {
   /** Machines whose lookups hang, with their pending lookups. */
   readonly #silent = new Map<string, (() => void)[]>();
@@ -320,7 +328,7 @@ export class NameServers {
     for (const answered of waiting) answered();
   }
 
-  /** @returns whether the lookup completed at once */
+  /** @returns whether the lookup completed immediately */
   ask(machine: string, answered: () => void): boolean {
     const waiting = this.#silent.get(machine);
     if (waiting === undefined) answered();

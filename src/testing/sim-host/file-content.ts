@@ -1,14 +1,16 @@
 /**
- * One file on a disk: its content in the page cache, and what would survive a power loss. A sync copies pages from one to the other.
+ * One file on a disk: its content in the page cache, and the content that would survive a power loss. A sync copies
+ * pages from the cache to the durable content.
  *
  *     cache    ▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒     size
  *     dirty         ^^^^      ^^^^^     written since the last sync that covered them
  *     durable  ▒▒▒▒▒▒▒▒▒▒▒▒             durableSize
  *
- * On power loss each dirty page is kept, lost or torn at a sector boundary, and the file has the old length, the new one, or one between.
+ * On power loss, each dirty page is kept, lost, or torn at a sector boundary. The file keeps its old length, its new
+ * length, or a length in between.
  *
- * Most files are only appended to. Until another kind of write happens, the durable content is a prefix of the cache and shares its buffer, as do pending
- * syncs.
+ * Most files are only appended to. Until another kind of write happens, the durable content is a prefix of the cache
+ * and shares its buffer, as do pending syncs.
  */
 import { bytesTotal } from "../../platform/base/bytes.js";
 import type { SeededRandom } from "./seeded-random.js";
@@ -18,13 +20,13 @@ export const PAGE_BYTES = 4096;
 const SECTOR_BYTES = 512;
 const FIRST_CAPACITY_BYTES = 256;
 
-/** What a pending sync will make durable. */
+/** The data that a pending sync will make durable. */
 export interface SyncSnapshot {
   readonly version: number;
   readonly size: number;
-  /** By index. */
+  /** The indexes of the dirty pages. */
   readonly pages: readonly number[];
-  /** Content of those pages; null while the cache still holds the same. */
+  /** A copy of the dirty pages, or null while the page cache still has the same content. */
   bytes: readonly Uint8Array[] | null;
 }
 
@@ -34,25 +36,25 @@ export type Survival = "none" | "all" | "mixed";
 export class FileContent {
   readonly kind = "file";
   size = 0;
-  /** By the wall clock of its machine. */
+  /** The modification time, according to the machine's wall clock. */
   modifiedMs = 0;
   durableSize = 0;
   /** Directory entries and open handles; the space is freed when both are 0. */
   links = 0;
   handles = 0;
-  /** Handles that are not closed; the others wait for a pending read or sync. */
+  /** The number of handles that are not closed. `handles` also counts closed handles with a pending read or sync. */
   open = 0;
-  /** A sync has failed: pages that a later one covers may still be missing on disk. */
+  /** Whether a sync has failed. If so, pages may be missing on disk even after a later sync succeeds. */
   hasHoles = false;
   #cache = Buffer.alloc(FIRST_CAPACITY_BYTES);
-  /** Null while it is a prefix of the cache. */
+  /** The content on disk, or null while that content is a prefix of the cache. */
   #durable: Buffer<ArrayBuffer> | null = null;
   /** Pending syncs that share the cache's buffer, and the highest offset that they cover. */
   #shared: SyncSnapshot[] = [];
   #sharedEnd = 0;
   /** Page → version of its last write. */
   readonly #dirty = new Map<number, number>();
-  /** The cache's buffer has announced bytes up to here, which are not part of the file. */
+  /** The end of the bytes passed to `announce`. They are in the cache's buffer, but not yet part of the file. */
   #announcedEnd = 0;
   #version = 0;
   #syncedVersion = 0;
@@ -83,7 +85,7 @@ export class FileContent {
     this.#markDirty(position, end);
   }
 
-  /** A process will write these bytes, and serves them from its memory until then. Only `peek` shows them. */
+  /** Records bytes that a process has buffered in memory and will write later. Only `peek` returns them. */
   announce(position: number, parts: readonly Uint8Array[]): void {
     const bytes = Buffer.concat(parts).subarray(Math.max(0, this.size - position));
     const from = Math.max(position, this.size);
@@ -92,7 +94,9 @@ export class FileContent {
     this.#cache.set(bytes, from);
   }
 
-  /** Whether this write would change nothing that `peek` shows. */
+  /**
+   * Whether this write only repeats bytes that were passed to `announce`, so that the result of `peek` stays the same.
+   */
   isAnnounced(position: number, parts: readonly Uint8Array[]): boolean {
     const end = position + bytesTotal(parts);
     return (
@@ -100,7 +104,7 @@ export class FileContent {
     );
   }
 
-  /** @returns whether there were announced bytes that are not written */
+  /** Discards bytes that were announced but never written. @returns whether there were any */
   dropAnnounced(): boolean {
     const end = this.#announcedEnd;
     this.#announcedEnd = 0;
@@ -134,12 +138,12 @@ export class FileContent {
     return new Uint8Array(this.#cache.subarray(0, this.size));
   }
 
-  /** The page cache itself and what is announced, valid until the next change. Read-only. */
+  /** A read-only view of the page cache, including bytes passed to `announce`. Valid until the next change. */
   peek(): Buffer {
     return this.#cache.subarray(0, Math.max(this.size, this.#announcedEnd));
   }
 
-  /** The same for what would survive a power loss. */
+  /** A read-only view of the content that would survive a power loss. Valid until the next change. */
   peekDurable(): Buffer {
     return (this.#durable ?? this.#cache).subarray(0, this.durableSize);
   }
@@ -154,7 +158,7 @@ export class FileContent {
     return snapshot;
   }
 
-  /** What was written before the sync began is durable. Does nothing if a later sync ended first. */
+  /** Makes the data that was written before the sync began durable, unless a later sync completed first. */
   completeSync(snapshot: SyncSnapshot): void {
     this.#markClean(snapshot);
     this.#unshare(snapshot);
@@ -180,7 +184,10 @@ export class FileContent {
     this.#markClean(snapshot);
   }
 
-  /** Flips one bit on disk, and in the page cache if that page is clean. @returns false if there is no such byte on disk */
+  /**
+   * Flips one bit on disk, and in the page cache if that page is clean.
+   * @returns false if there is no such byte on disk
+   */
   flip(position: number, bit: number): boolean {
     if (position >= this.durableSize) return false;
     const mask = 1 << bit;
@@ -191,7 +198,7 @@ export class FileContent {
     return true;
   }
 
-  /** @returns pages lost or torn */
+  /** @returns the number of lost or torn pages */
   losePower(seeded: SeededRandom, survival: Survival): number {
     this.dropAnnounced();
     let lost = 0;
@@ -232,7 +239,7 @@ export class FileContent {
     return pages === 0 ? this.size : (Math.floor(least / PAGE_BYTES) + 1 + seeded.below(pages)) * PAGE_BYTES;
   }
 
-  /** Gives the durable content and each pending sync buffers of their own. */
+  /** Copies the durable content and the pages of pending syncs, so that they no longer share the cache's buffer. */
   #detach(): void {
     if (this.#durable !== null) return;
     this.#durable = Buffer.from(this.#cache.subarray(0, this.durableSize));
@@ -275,7 +282,7 @@ function keptOfPage(seeded: SeededRandom, survival: Survival): number {
   return draw < 8 ? PAGE_BYTES : seeded.below(PAGE_BYTES / SECTOR_BYTES) * SECTOR_BYTES;
 }
 
-/** Grows the buffer to at least so many bytes, filled with zeros. */
+/** Grows the buffer to at least `bytes`, padding it with zeros. */
 function withRoom(buffer: Buffer<ArrayBuffer>, bytes: number): Buffer<ArrayBuffer> {
   if (buffer.length >= bytes) return buffer;
   const grown = Buffer.alloc(Math.max(bytes, buffer.length * 2, FIRST_CAPACITY_BYTES));

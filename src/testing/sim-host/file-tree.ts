@@ -1,7 +1,8 @@
 /**
- * The directory tree, as processes see it and as it would be after a power loss. Each creation, rename and removal is pending until its
- * directory is synced. On power loss either a prefix of the pending ones survives (a journal, as in ext4) or any subset (all that POSIX
- * guarantees); a rename is atomic. Renames that Windows refuses are refused here. Each volume has a journal of its own.
+ * The directory tree, as processes see it and as it would be after a power loss. Each creation, rename and removal is
+ * pending until its directory is synced. A power loss keeps either a prefix of the pending operations (as with ext4's
+ * journal) or any subset (all that POSIX guarantees). Renames are atomic, and renames that would fail on Windows also
+ * fail here. Each volume has its own journal.
  */
 import { DiskFault } from "../../platform/world/disk.js";
 import { FileContent } from "./file-content.js";
@@ -14,14 +15,14 @@ export class Folder {
   readonly kind = "directory";
   readonly entries = new Map<string, TreeNode>();
   readonly durable = new Map<string, TreeNode>();
-  /** Increase with each change of the entries and of the durable ones, so that readers can cache them. */
+  /** Counters that increase with each change of `entries` and `durable`, so that readers can cache the listings. */
   entriesVersion = 0;
   durableVersion = 0;
 
   constructor(readonly volume: Volume) {}
 }
 
-/** How names become durable: "journal" in order, "any" independently of each other. */
+/** How directory operations become durable: in order ("journal"), or independently of each other ("any"). */
 export type NameOrder = "journal" | "any";
 
 interface NameChange {
@@ -34,7 +35,7 @@ export type NameOperation = readonly NameChange[];
 
 export class FileTree {
   readonly root: Folder;
-  /** Besides the root's; inner ones first. */
+  /** The volumes other than the root volume, innermost mount point first. */
   #mounted: readonly Volume[] = [];
   #pending: NameOperation[] = [];
 
@@ -121,7 +122,10 @@ export class FileTree {
     ]);
   }
 
-  /** The name is pending like any other, and makes none of the content durable. @returns false across volumes */
+  /**
+   * Creates a hard link. The new entry is not durable until it is synced, and does not make the content durable.
+   * @returns false if the paths are on different volumes
+   */
   link(from: string, to: string): boolean {
     const node = this.findFile(from);
     if (node === null) throw new DiskFault("missing", from, "no such file");
@@ -146,7 +150,10 @@ export class FileTree {
     this.#change([{ ...this.#place(path), node: null }]);
   }
 
-  /** The operations that a sync of this folder covers, including earlier ones on the same names. */
+  /**
+   * Returns the operations that a sync of this directory makes durable, including earlier operations on the same
+   * entries.
+   */
   beginSync(folder: Folder): readonly NameOperation[] {
     if (this.order === "journal") return this.#pendingOn(folder.volume);
     const covered: NameOperation[] = [];
@@ -162,7 +169,9 @@ export class FileTree {
     return covered;
   }
 
-  /** The operations that a sync of this file covers: it flushes the journal too. */
+  /**
+   * Returns the directory operations that an fsync of this file makes durable by flushing the file system's journal.
+   */
   beginSyncOf(file: FileContent): readonly NameOperation[] {
     return this.order === "journal" ? this.#pendingOn(file.volume) : [];
   }
@@ -177,7 +186,7 @@ export class FileTree {
     });
   }
 
-  /** Makes all names durable, as for a mount point. */
+  /** Makes all directory entries durable, for example after creating a mount point. */
   makeDurable(): void {
     for (const operation of this.#pending) keep(operation);
     this.#pending = [];
@@ -218,7 +227,7 @@ export class FileTree {
     return node?.kind === "file" ? node : null;
   }
 
-  /** Frees the space of a file without names and handles. */
+  /** Frees the space of a file that has no links and no open handles. */
   free(file: FileContent): void {
     if (file.links === 0 && file.handles === 0) file.volume.usedBytes -= file.size;
   }

@@ -1,6 +1,6 @@
 /**
- * The life of a simulated World. It also counts calls, so that a crash can be injected at the Nth: before a synchronous one, or where an asynchronous one
- * begins or settles.
+ * The lifetime of a simulated World. It counts the World's calls, so that a crash can be injected at the Nth call:
+ * before a synchronous call, or when an asynchronous call starts or completes.
  */
 import { type Halt, Lifetime, never } from "../../platform/world/lifetime.js";
 import { PendingCalls } from "../../platform/world/disk.js";
@@ -8,7 +8,7 @@ import type { Observer } from "./observer.js";
 import type { SimEvent, Thread } from "./scheduler.js";
 
 export class Life extends Lifetime {
-  /** Synchronous calls with side effects, and starts and ends of asynchronous ones. */
+  /** Counts synchronous calls with side effects, and the starts and completions of asynchronous calls. */
   calls = 0;
   /** Pending asynchronous calls. */
   pending = 0;
@@ -25,18 +25,18 @@ export class Life extends Lifetime {
     super(onHalt);
   }
 
-  /** Observes what reaches disks and wires; null if unused. */
+  /** The observer of disk and network I/O, or null if unused. */
   get observer(): Observer | null {
     return this.thread.scheduler.observer;
   }
 
-  /** Injects `crash` at the `count`th call from now. It must halt this life. */
+  /** Runs `crash` at the `count`th call from now. `crash` must halt this World. */
   crashAfter(count: number, crash: () => void): void {
     this.#crashAt = this.calls + count;
     this.#crash = crash;
   }
 
-  /** An injected crash happens here. @throws Halted */
+  /** Counts a call, and triggers an injected crash if it is due. @throws Halted */
   override check(): void {
     this.alive();
     this.#count();
@@ -84,7 +84,7 @@ export class Life extends Lifetime {
     if (this.#closeFaults.length > 0) throw this.#closeFaults[0];
   }
 
-  /** A bug of the simulation, which ends the run. */
+  /** A failure to close a resource is a bug in the simulation, and ends the run. */
   protected override onCloseFailed(error: unknown): void {
     this.#closeFaults.push(error);
   }

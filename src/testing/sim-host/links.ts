@@ -3,22 +3,22 @@ import { Bottleneck } from "./bottleneck.js";
 import type { Scheduler } from "./scheduler.js";
 import type { SeededRandom } from "./seeded-random.js";
 
-/** One direction, as plain data. */
+/** The faults of one direction of a link. */
 export interface LinkFaults {
-  /** "stalled": data waits. "black-hole": connection attempts get no answer either, and RST packets are lost. */
+  /** "stalled" holds back data. "black-hole" also drops connection attempts and RST packets. */
   readonly state: "up" | "stalled" | "black-hole";
   /** Connection attempts are refused although the port is open. */
   readonly refuses: boolean;
-  /** Factor on latency. */
+  /** A multiplier for the latency. */
   readonly slowness: number;
 }
 
 export const NO_LINK_FAULTS: LinkFaults = { state: "up", refuses: false, slowness: 1 };
 
-/** Lasting properties of the links between two machines. Those left out stay as they are. */
+/** Permanent properties of the links between two machines. Omitted properties are unchanged. */
 export interface LinkShape {
   readonly roundTripMs?: number;
-  /** Of each direction; Infinity removes the limit. */
+  /** The bandwidth in each direction. Infinity removes the limit. */
   readonly bytesPerSecond?: number;
 }
 
@@ -34,11 +34,11 @@ export type NetworkFaultEffect =
 /** A machine as the network sees it. */
 export interface Station {
   readonly name: string;
-  /** Since when it answers nothing: without power, or frozen as a whole. */
+  /** When the machine became unreachable because of a power loss or a freeze, or null if it is reachable. */
   readonly silentSinceMs: number | null;
 }
 
-/** Is notified when a link goes down or comes back. */
+/** A socket that is notified when a link goes down or recovers. */
 export interface LinkUser {
   linkUp(): void;
   linkDown(): void;
@@ -48,9 +48,9 @@ const RETRANSMIT_MS = 120; // typical time until a stalled stream retransmits
 
 export class Link {
   readonly #usualMs: number;
-  /** Latency of distance. Not a fault: it stays when faults end. */
+  /** The latency caused by distance. It is not a fault, so it remains when faults end. */
   distanceMs = 0;
-  /** Bandwidth. Like the distance, it stays when faults end. */
+  /** The bandwidth. Like `distanceMs`, it remains when faults end. */
   bytesPerSecond = Infinity;
   readonly bottleneck: Bottleneck;
   #faults: LinkFaults = NO_LINK_FAULTS;
@@ -71,7 +71,7 @@ export class Link {
     return this.#faults;
   }
 
-  /** Changes some of the faults; the others stay. */
+  /** Updates the given faults, and leaves the others unchanged. */
   fault(change: Partial<LinkFaults>): void {
     const before = this.#faults.state;
     this.#faults = { ...this.#faults, ...change };
@@ -88,14 +88,17 @@ export class Link {
     }
   }
 
-  /** @param fromGone the sender has lost power: what it sent before still arrives */
+  /**
+   * Whether the link delivers data.
+   * @param fromGone whether the sender has lost power. Data that it sent earlier still arrives.
+   */
   carries(fromGone = false): boolean {
     return (
       this.#faults.state === "up" && this.to.silentSinceMs === null && (fromGone || this.from.silentSinceMs === null)
     );
   }
 
-  /** How long it has been down; 0 if it is up. */
+  /** How long the link has been down, or 0 if it is up. */
   downForMs(): number {
     const sinceMs = Math.min(
       this.#downSinceMs ?? Infinity,

@@ -1,4 +1,4 @@
-/** Log lines, kept as text in the trace if that is enabled. */
+/** The simulated logger. It writes lines to the trace if text output is enabled. */
 import { isError } from "../../platform/base/realm.js";
 import type { LogFields, Logger } from "../../platform/world/logger.js";
 import type { Life } from "./life.js";
@@ -25,7 +25,7 @@ export function simLogger(life: Life, sink: LogSink, own: LogFields): Logger {
   };
 }
 
-/** JSON, with errors as their fields and causes, and bigints as text. */
+/** Formats log fields as JSON. Errors are expanded to their fields and causes, and bigints become strings. */
 export function fieldsText(fields: LogFields): string {
   const given = Object.entries(fields).filter(([, value]) => value !== undefined);
   return `{${given.map(([name, value]) => `${JSON.stringify(name)}:${valueText(value)}`).join(",")}}`;
@@ -39,6 +39,6 @@ function valueText(given: unknown): string {
       return { ...value, name: value.name, message: value.message, cause: value.cause };
     });
   } catch (error) {
-    return JSON.stringify(String(error)); // circular: logging must not change the run
+    return JSON.stringify(String(error)); // a circular value must not throw, because logging must not change the run
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The disk of one machine, which outlives its processes: its files, faults and latencies, and what is left after a crash. A killed process leaves
- * the page cache intact; a power loss leaves what was synced and a random part of the rest.
+ * The disk of one machine, with its files, faults and latencies. It outlives the machine's processes. Killing a process
+ * leaves the page cache intact, while a power loss keeps the synced data and a random part of the rest.
  */
 import { createHash } from "node:crypto";
 import { assert } from "../../platform/base/assert.js";
@@ -17,31 +17,31 @@ import type { SeededRandom } from "./seeded-random.js";
 import type { Volume } from "./volume.js";
 
 export interface DiskOptions {
-  /** How names survive a power loss; random if left out. */
+  /** Which unsynced directory operations can survive a power loss. Random by default. */
   readonly names?: NameOrder;
-  /** 64 GiB if left out. */
+  /** Defaults to 64 GiB. */
   readonly capacityBytes?: number;
-  /** Folders that are file systems of their own, with their capacities in bytes. */
+  /** The mount points of separate file systems, with their capacities in bytes. */
   readonly volumes?: { readonly [path: string]: number };
-  /** See `Disk.ballastBytes`; 0 if left out. */
+  /** See `Disk.ballastBytes`. Defaults to 0. */
   readonly ballastBytes?: number;
-  /** Typical duration of a sync; random from 0.2 to 3 ms if left out. */
+  /** The typical duration of a sync. Defaults to a random value from 0.2 to 3 ms. */
   readonly syncMs?: number;
 }
 
 export type DiskWork = "sync" | "read" | "names";
 
 export const DISK_BYTES = 64 * 2 ** 30;
-/** Slower than this is a stalled disk, which is another fault. */
+/** The maximum latency of a slow disk. Longer delays are simulated by the separate stall fault. */
 const SLOWEST_MS = 10_000;
 const USUAL_MS: { readonly [work in Exclude<DiskWork, "sync">]: number } = { read: 0.08, names: 0.12 };
 
 export class MachineDisk {
   tree: FileTree;
   readonly ballastBytes: number;
-  /** Called after a process has created, replaced or removed a name, for faults that wait for a moment. */
+  /** Called after a directory entry is created, replaced or removed. Faults use this to trigger at a specific step. */
   readonly onNamed = new Set<(path: string) => void>();
-  /** Added to every sync. A property of the device, not a fault: it stays when faults end. */
+  /** Extra latency for every sync. It is a property of the device, so it remains when faults end. */
   syncDelayMs = 0;
   readonly #syncMs: number;
   #faults: DiskFaults = NO_DISK_FAULTS;
@@ -65,7 +65,7 @@ export class MachineDisk {
     for (const [path, bytes] of Object.entries(options.volumes ?? {})) this.tree.mount(path, bytes);
   }
 
-  // ------------------------------------------------------------------------------------------------------------ called by Worlds
+  // ---- called by Worlds
 
   get observer(): Observer | null {
     return this.scheduler.observer;
@@ -85,9 +85,10 @@ export class MachineDisk {
   }
 
   /**
-   * An asynchronous call. A change of names takes effect at its start or at its end, at random, so that a crash in between finds either state.
-   * @param path absolute; it determines the volume
-   * @param act its exceptions reject the promise
+   * Simulates an asynchronous call. A directory operation randomly takes effect at the start or the end of the call, so
+   * that a crash in between can leave either state.
+   * @param path the absolute path, which determines the volume
+   * @param act performs the operation. An exception rejects the promise.
    */
   later<T>(life: Life, work: DiskWork, path: string, act: () => T): Promise<T> {
     return life.awaited<T>((resolve, reject) => {
@@ -165,7 +166,7 @@ export class MachineDisk {
     return syncs === "lie" ? "lie" : "fail";
   }
 
-  /** A sync that outlives its volume says nothing about the one in its place. */
+  /** Reports a failed sync to the observer, unless the volume has been replaced since the sync began. */
   syncFailed(life: Life, volume: Volume, path: string): void {
     if (this.volume(path) === volume) this.observer?.syncFailed(this, path, life);
   }
@@ -210,13 +211,13 @@ export class MachineDisk {
     );
   }
 
-  // ------------------------------------------------------------------------------------------------------------ called by the simulation
+  // ---- called by the simulation
 
   get faults(): DiskFaults {
     return this.#faults;
   }
 
-  /** Changes some of the faults; the others stay. */
+  /** Updates the given faults, and leaves the others unchanged. */
   fault(change: Partial<DiskFaults>): void {
     this.#faults = { ...this.#faults, ...change };
     this.#retryHeld();
@@ -235,7 +236,11 @@ export class MachineDisk {
     for (const resume of held) resume();
   }
 
-  /** No process may run. @param survives how much of the unsynced data; random if left out. @returns what was lost */
+  /**
+   * Simulates a power loss. No process may be running.
+   * @param survives how much unsynced data survives; random by default
+   * @returns the numbers of lost pages and directory operations
+   */
   losePower(survives?: Survival): { readonly pages: number; readonly names: number } {
     this.#boots++;
     this.durableVersion++;
@@ -246,7 +251,7 @@ export class MachineDisk {
     return lost;
   }
 
-  /** One volume loses what it has not synced, and the boot id stays. No process may run. */
+  /** Discards unsynced data of one volume without changing the boot id. No process may be running. */
   remount(path: string): void {
     this.durableVersion++;
     this.#loseUnsynced(this.#drawSurvival(), [this.volume(path)]);
@@ -272,7 +277,7 @@ export class MachineDisk {
     return draw < 4 ? "none" : draw === 4 ? "all" : "mixed";
   }
 
-  /** Replaces the disk by an empty one. No process may run. */
+  /** Replaces the disk with an empty disk. No process may be running. */
   wipe(): void {
     const { order, root, mounted } = this.tree;
     this.tree = new FileTree(order, root.volume.capacityBytes);
@@ -284,7 +289,10 @@ export class MachineDisk {
     this.observer?.invalidated(this);
   }
 
-  /** Replaces one mounted volume by an empty one that works, also while processes run. Their handles on the old one fail. */
+  /**
+   * Replaces a mounted volume with an empty, working volume, even while processes are running. Calls on handles of the
+   * old volume fail.
+   */
   replaceVolume(path: string): void {
     const old = this.volume(path);
     assert(old.path === path, `a volume is mounted at ${path}`);
@@ -301,7 +309,7 @@ export class MachineDisk {
     return imageOf(this.tree, this.#boots);
   }
 
-  /** Replaces the disk by a copy. No process may run. */
+  /** Replaces the disk's content with an image. No process may be running. */
   load(image: DiskImage): void {
     this.wipe();
     this.#boots = image.boots;
@@ -330,14 +338,14 @@ export class MachineDisk {
     return flipped;
   }
 
-  // ------------------------------------------------------------------------------------------------------------ called by checks
+  // ---- called by checks
 
   /** Paths of all durable files. */
   durablePaths(): readonly string[] {
     return this.tree.files("durable").map((one) => one.path);
   }
 
-  /** Durable content of a file; null if its name is not durable. */
+  /** The durable content of a file, or null if its directory entry is not durable. */
   durable(path: string): Uint8Array | null {
     const file = this.tree.durableFile(path);
     return file === null ? null : new Uint8Array(file.peekDurable());
@@ -349,7 +357,7 @@ export class MachineDisk {
     return node?.kind === "file" ? node.bytes() : null;
   }
 
-  /** Paths and bytes of all durable files. */
+  /** A hash of the paths and contents of all durable files. */
   hash(): string {
     const hash = createHash("sha256");
     for (const { path, file } of this.tree.files("durable"))

@@ -23,16 +23,16 @@ import { SimWorld, type WorldCounts, type WorldKnobs } from "./world.js";
 
 export interface MachineOptions {
   readonly disk?: DiskOptions;
-  /** How far its wall clock is ahead of true time. */
+  /** How far the machine's wall clock is ahead of simulation time. */
   readonly wallAheadMs?: number;
-  /** Its wall clock, where that does not follow simulated time. */
+  /** Overrides the wall clock with a source that is independent of simulation time. */
   readonly wall?: () => number;
-  /** Its clock's speed, 1 if left out. */
+  /** The relative speed of the machine's clock. Defaults to 1. */
   readonly rate?: number;
   readonly knobs?: WorldKnobs;
 }
 
-/** What all machines of a simulation share. */
+/** The services and callbacks that all machines of a simulation share. */
 export interface MachineContext {
   readonly scheduler: Scheduler;
   readonly fabric: Fabric;
@@ -50,17 +50,20 @@ export interface MachineHalt extends Halt {
 }
 
 export interface ProcessOptions {
-  /** For logs; "node" if left out. */
+  /** The process name in logs. Defaults to "node". */
   readonly name?: string;
-  /** Port of its rpc hub; without one it only dials. */
+  /** The port on which the process serves RPCs. Without a port, it only opens outgoing streams. */
   readonly rpcPort?: number | null;
-  /** Whether the process ends when one of its roles does, as a node does; true if left out. */
+  /** Whether the process exits when any of its roles halts, as a node does. Defaults to true. */
   readonly endsTogether?: boolean;
 }
 
 export interface WorldOptions {
   readonly role: string;
-  /** Absolute path of the working directory, created durably before the process starts, as a mount point is. "/data" if left out. */
+  /**
+   * The absolute path of the working directory, "/data" by default. Like a mount point, it exists durably before the
+   * process starts.
+   */
   readonly root?: string;
   readonly jobs?: JobTable;
 }
@@ -160,9 +163,11 @@ export class Machine implements Station {
     return process;
   }
 
-  // ------------------------------------------------------------------------------------------------------------ faults
+  // ---- faults
 
-  /** kill -9 of all its processes, or of one: the page cache stays intact, and peers see connection resets. */
+  /**
+   * Simulates kill -9 of one process or all processes. The page cache stays intact, and peers see connection resets.
+   */
   crash(only?: SimProcess): void {
     for (const process of only === undefined ? [...this.processes] : [only]) {
       if (process.ended) continue;
@@ -172,12 +177,18 @@ export class Machine implements Station {
     }
   }
 
-  /** Crashes at the `count`th call from now that a role makes to its World: before or during a synchronous one, or at the start or end of an asynchronous one. */
+  /**
+   * Crashes at the `count`th call from now that a role makes to its World: before or during a synchronous call, or at
+   * the start or end of an asynchronous call.
+   */
   crashAfter(count: number, world: SimWorld, how: "kill" | "power" = "kill"): void {
     world.life.crashAfter(count, () => (how === "kill" ? this.crash() : this.powerLoss()));
   }
 
-  /** All processes stop, peers get no FIN or RST, and a random part of the unsynced data is lost unless `survives` is given. */
+  /**
+   * All processes stop, peers get no FIN or RST, and a random part of the unsynced data is lost unless `survives` is
+   * given.
+   */
   powerLoss(survives?: Survival): void {
     if (!this.#powered) return;
     const { fabric, scheduler, onEffect } = this.around;
@@ -200,7 +211,10 @@ export class Machine implements Station {
     this.around.fabric.notifyLinks(this);
   }
 
-  /** "process": like SIGSTOP, the kernel still accepts connections and data. "machine": nothing is answered. */
+  /**
+   * Freezing a "process" is like SIGSTOP: the kernel still accepts connections and data. A frozen "machine" does not
+   * respond at all.
+   */
   freeze(what: "process" | "machine" = "process"): void {
     if (!this.#powered || this.#frozen !== null) return;
     this.#frozen = what;
@@ -213,7 +227,9 @@ export class Machine implements Station {
     } else this.around.fabric.suspect(this);
   }
 
-  /** Freezes the machine until `resume`. As with CLOCK_MONOTONIC on Linux, only its wall clock counts that time. */
+  /**
+   * Freezes the machine until `resume`. As on Linux, the wall clock advances meanwhile, but CLOCK_MONOTONIC does not.
+   */
   suspend(): void {
     if (!this.#powered || this.#frozen !== null) return;
     this.freeze("machine");
@@ -256,7 +272,7 @@ export class Machine implements Station {
     this.clock.drift(rate, (event) => event.thread !== null && threads.has(event.thread));
   }
 
-  /** Changes the links from here to others, and back if `ways` is "both". */
+  /** Sets faults on the links from this machine to `others`, and on the reverse links if `ways` is "both". */
   links(others: readonly string[], change: Partial<LinkFaults>, ways: "both" | "there" = "both"): void {
     this.around.fabric.fault([this.name], others, change, ways);
   }

@@ -17,7 +17,7 @@ import type { Station } from "./links.js";
 import type { SeededRandom } from "./seeded-random.js";
 import type { Keepalive, Socket } from "./socket.js";
 
-/** As src/platform/host configures TCP, with Linux's nine probes of 75 s. */
+/** The TCP keepalive settings of src/platform/host, with Linux's default of nine probes at 75 s intervals. */
 const KEEPALIVE: Keepalive = { everyMs: 30_000, deadMs: 705_000 };
 
 export class SimNetwork implements Network {

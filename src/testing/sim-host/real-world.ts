@@ -1,20 +1,23 @@
 /**
- * The only file of sim-host/ that touches the real world: it runs the simulation's turns, and keeps other code from the real clock, timers and random numbers meanwhile.
+ * Runs the simulation's steps ("turns") on Node's real event loop, and meanwhile blocks access to the real clock,
+ * timers and random numbers. No other file in sim-host/ uses the real environment.
  *
- * Between two events every promise chain has to settle. Only the end of a macrotask guarantees that, and Node runs the microtasks between any
- * two immediates of one list. So turns are scheduled by the hundred, one immediate each, all in one phase of the event loop: no
- * other callback (a socket, a test runner's timer) runs between them. Measured on Node 20: 0.07 µs a turn in a list of 512 and 0.25 µs with
- * promises to settle, against 1.5 µs for an immediate that schedules the next one, which polls the operating system each time.
- * (`process._tickCallback` and V8's natives would drain too, but guarantee nothing; `vm` drains only promises born in its context.)
+ * Between two events, every promise chain has to settle. Only the end of a macrotask guarantees that, and Node runs the
+ * microtasks between any two immediates. So turns are scheduled in batches of hundreds, with one immediate each. A
+ * batch runs in one phase of the event loop, so no other callback (a socket, a test runner's timer) interrupts it. On
+ * Node 20, a turn in a batch of 512 takes 0.07 µs, or 0.25 µs with promises to settle. An immediate that schedules the
+ * next one takes 1.5 µs, because it polls the operating system each time. (`process._tickCallback` and V8's natives
+ * also drain microtasks, but without guarantees. `vm` drains only promises created in its context.)
  *
- * Within a list the globals that reach the real world throw for any caller, packages included, so that a run cannot depend on them. Only
- * a reference taken beforehand escapes this; the architecture test ensures that our own code has none.
+ * During a batch, nondeterministic globals throw for every caller, including packages, so that a run cannot depend on
+ * them. Only a reference that was saved earlier bypasses this guard, and the architecture test ensures that our own
+ * code saves none.
  */
 import { BufferPool } from "../../platform/base/buffer-pool.js";
 import { isBytes, toError } from "../../platform/base/realm.js";
 import { FrameSplitter } from "../../protocol/wire/frame.js";
 
-/** The list starts short, for runs of a few events, and doubles. */
+/** The size of the first batch of turns. It is small for the sake of short runs, and doubles with each batch. */
 const TURNS_FIRST = 64;
 const TURNS_MOST = 4096;
 const UNINITIALIZED = 0xa7; // fills new buffers, so that uninitialized memory is the same in every run
@@ -28,7 +31,7 @@ const real = {
   allocUnsafeSlow: Buffer.allocUnsafeSlow,
 };
 
-/** Thrown by the real world's globals while a simulation runs. */
+/** Thrown if a nondeterministic global, such as `Date.now`, is used while a simulation runs. */
 export class RealWorldTouched extends Error {
   override readonly name = "RealWorldTouched";
   constructor(what: string) {
@@ -42,11 +45,11 @@ export function realMs(): number {
 }
 
 export interface TurnsOptions {
-  /** Whether the globals throw during the turns. False only for tests whose own code uses them. */
+  /** Whether nondeterministic globals throw during the turns. False only for tests whose own code uses them. */
   readonly guarded: boolean;
-  /** An unhandled rejection of a turn. */
+  /** Called with unhandled promise rejections that occur during a turn. */
   readonly onStray: (error: unknown) => void;
-  /** Called between lists of turns, while the globals work. */
+  /** Called between batches of turns, when the real clock and timers are usable. */
   readonly onPause?: () => void;
 }
 
@@ -99,15 +102,16 @@ type Call = (...given: unknown[]) => unknown;
 interface Guarded {
   readonly target: object;
   readonly name: string;
-  /** Makes its replacement. */
+  /** Creates the guarded replacement for the original function. */
   readonly instead: (original: Call) => unknown;
 }
 
 const guard = { isInPlace: false, raised: 0 };
 
 /**
- * Makes the globals throw until the result is called. The replacements are installed once and stay: while the guard is down they call the originals. Each
- * change of `Math` or `Buffer` makes V8 discard all optimized code that uses them; restoring them every time took a quarter of a run.
+ * Makes nondeterministic globals throw until the returned function is called. The replacements are installed
+ * permanently, and call the originals while the guard is inactive. Each change to `Math` or `Buffer` makes V8 discard
+ * all optimized code that uses them, so restoring the originals every time would take a quarter of a run.
  */
 export function raiseGuard(): () => void {
   if (!guard.isInPlace) listGuarded().forEach(replace);
@@ -116,7 +120,9 @@ export function raiseGuard(): () => void {
   return () => void guard.raised--;
 }
 
-/** Skips the few that Node makes non-configurable; they call others of the list. */
+/**
+ * Installs a replacement. The few non-configurable properties are skipped, because they call other guarded functions.
+ */
 function replace({ target, name, instead }: Guarded): void {
   const descriptor = Object.getOwnPropertyDescriptor(target, name);
   if (descriptor?.configurable === false) return;
@@ -133,7 +139,7 @@ function check(what: string): void {
   if (guard.raised > 0) throw new RealWorldTouched(what);
 }
 
-/** Wraps the function and those that are its properties: `hrtime.bigint`, the promisified `setTimeout`. */
+/** Guards a function and its function-valued properties, such as `hrtime.bigint` and the promisified `setTimeout`. */
 function throwing(original: Call, what: string): Call {
   return new Proxy(original, {
     apply(target, self, given: unknown[]) {
@@ -186,7 +192,9 @@ function fresh(allocate: (bytes: number) => Buffer): (bytes: number) => Buffer {
   return (bytes) => (guard.raised > 0 ? allocate(bytes).fill(UNINITIALIZED) : allocate(bytes));
 }
 
-/** Overwrites buffers that are returned to a pool, also those too small to be reused, to expose later reads. */
+/**
+ * Overwrites buffers that are returned to a pool, even if they are too small to be reused, to expose use after release.
+ */
 function emptied(give: Call): Call {
   return function (this: unknown, ...given: unknown[]) {
     const [view] = given;
@@ -195,7 +203,7 @@ function emptied(give: Call): Call {
   };
 }
 
-/** `new Date(wallMs)` computes; only the forms that ask what time it is throw. */
+/** Guards the forms of `Date` that read the current time. `new Date(wallMs)` is still allowed. */
 function guardedDate(): DateConstructor {
   return new Proxy(real.Date, {
     construct(target, given: unknown[], newTarget: new () => object) {

@@ -1,6 +1,7 @@
 /**
- * Message streams between roles, over the same links and faults as connections. A process has one hub: a port that other machines dial, and
- * the methods that its roles serve. A stream to the hub's own process goes the same way over the machine's own link, which no partition cuts.
+ * Simulated RPC streams between roles, with the same links and faults as TCP connections. Each process has one hub,
+ * which consists of a listening port and the methods that its roles serve. Streams within a process use the machine's
+ * loopback link, which network partitions do not affect.
  */
 import { assert } from "../../platform/base/assert.js";
 import { KnownNames } from "../../platform/world/known-names.js";
@@ -11,7 +12,7 @@ import type { Life } from "./life.js";
 import type { Station } from "./links.js";
 import type { Keepalive, Socket, SocketFailure, SocketUser } from "./socket.js";
 
-/** As in src/platform/host. */
+/** These timeouts match those in src/platform/host. */
 const OPEN_MAX_MS = 3_000;
 const CLOSE_MAX_MS = 3_000;
 const KEEPALIVE: Keepalive = { everyMs: 5_000, deadMs: 10_000 };
@@ -22,7 +23,7 @@ interface Method {
 }
 
 export class RpcHub {
-  /** Name cache of the process. */
+  /** The DNS cache of the process. */
   readonly names = new KnownNames<string>();
   readonly served = new Map<string, Method>();
   readonly bound: Bound = {
@@ -31,7 +32,7 @@ export class RpcHub {
     accept: (socket, _local, remote, method) => {
       const served = this.served.get(method);
       if (served === undefined)
-        socket.close("reset"); // it stopped serving meanwhile
+        socket.close("reset"); // the method was unregistered in the meantime
       else served.accept(socket, remote);
     },
   };
@@ -126,7 +127,7 @@ class SimStream implements RawStream, SocketUser {
     this.#socket?.close("reset");
   }
 
-  // ------------------------------------------------------------------------------------------------------------ from the socket
+  // ---- socket callbacks
 
   /** The sender's buffer is read here and not earlier: this exposes callers that change a message after `send`. */
   received(bytes: Uint8Array): void {

@@ -1,19 +1,19 @@
 /**
  * Virtual time: one queue of events, ordered by time and then by the order in which they were scheduled.
  *
- * An event belongs to a thread of a node, or to the simulation itself. While a thread is frozen, or busy with a slow handler or call, its events
- * wait, and run in order once it is free.
+ * An event belongs to a thread of a node, or to the simulation itself. While a thread is frozen, or busy with a slow
+ * handler or call, its events wait, and run in order once it is free.
  */
 import { assert } from "../../platform/base/assert.js";
 import { EventQueue } from "./event-queue.js";
 import type { Observer } from "./observer.js";
 import type { Trace } from "./trace.js";
 
-const SWEEP_FROM = 1024; // cancelled events are removed once they are this many and half of the queue
+const SWEEP_FROM = 1024; // Cancelled events are purged once they reach this count and make up half of the queue.
 
 export class SimEvent {
   constructor(
-    /** Moved only when its machine's clock changes its rate. */
+    /** When the event is due. This changes only if the machine's clock changes its rate. */
     public atMs: number,
     readonly order: number,
     readonly thread: Thread | null,
@@ -26,14 +26,14 @@ export class SimEvent {
 
 export class Scheduler {
   nowMs = 0;
-  /** Events run. */
+  /** The number of events executed so far. */
   count = 0;
   /** The thread whose event runs now. */
   current: Thread | null = null;
-  /** Observes what reaches disks and wires; null if unused. */
+  /** The observer of disk and network I/O, or null if unused. */
   observer: Observer | null = null;
   #queue = new EventQueue<SimEvent>();
-  #soon: SimEvent[] = []; // due now, in order
+  #soon: SimEvent[] = []; // the events that are due now, in order
   #soonHead = 0;
   #orders = 0;
   #cancelled = 0;
@@ -45,7 +45,7 @@ export class Scheduler {
     return new Thread(this, ++this.#threads, name);
   }
 
-  /** @param atMs true virtual time; now if that has passed */
+  /** @param atMs the simulation time of the event. A time in the past means now. */
   at(atMs: number, thread: Thread | null, fn: () => void, deadlineMs: number | null = null): SimEvent {
     assert(atMs < Infinity, "an event has a time");
     const event = new SimEvent(Math.max(atMs, this.nowMs), this.#orders++, thread, fn, deadlineMs);
@@ -61,7 +61,7 @@ export class Scheduler {
     if (this.#cancelled >= SWEEP_FROM && this.#cancelled * 2 >= this.#queue.size) this.replan((one) => one);
   }
 
-  /** Rebuilds the queue. `change` returns the event to keep for each pending one, or null to drop it. */
+  /** Rebuilds the queue. For each pending event, `change` returns the event to keep, or null to drop it. */
   replan(change: (event: SimEvent) => SimEvent | null): void {
     const queue = new EventQueue<SimEvent>();
     for (let one = this.#queue.pop(); one !== undefined; one = this.#queue.pop()) {
@@ -84,7 +84,10 @@ export class Scheduler {
     return this.#soonHead < this.#soon.length ? this.nowMs : (this.#queue.peek()?.atMs ?? Infinity);
   }
 
-  /** Runs the next event that is due by `untilMs` on a free thread. @returns false if there is none; time is `untilMs` then */
+  /**
+   * Runs the next event that is due by `untilMs` and whose thread is free.
+   * @returns false if there is none, after advancing the time to `untilMs`
+   */
   runNext(untilMs: number): boolean {
     for (;;) {
       const event = this.#take(untilMs);
@@ -160,12 +163,12 @@ export class Thread {
     readonly name: string,
   ) {}
 
-  /** Current time for code that runs here: ahead of true time within a slow handler. */
+  /** The current time for code on this thread. Inside a slow handler, it is ahead of the scheduler's time. */
   get nowMs(): number {
     return Math.max(this.scheduler.nowMs, this.#busyUntilMs);
   }
 
-  /** Its World has halted. */
+  /** Whether the thread's World has halted. */
   get ended(): boolean {
     return this.#dead;
   }
@@ -174,12 +177,12 @@ export class Thread {
     return this.#waiting.length;
   }
 
-  /** True time at which it was frozen; null if it runs. */
+  /** The simulation time at which the thread was frozen, or null if it is running. */
   get frozenSinceMs(): number | null {
     return this.#frozenSinceMs;
   }
 
-  /** Blocks the thread for so long, from now or from when it is free. */
+  /** Blocks the thread for `ms`, in addition to any time for which it is already blocked. */
   spend(ms: number): void {
     this.#busyUntilMs = this.nowMs + ms;
     if (this.#waiting.length > 0) this.#arm();
@@ -197,7 +200,7 @@ export class Thread {
     if (this.#waiting.length > 0) this.#arm();
   }
 
-  /** Drops its events. */
+  /** Terminates the thread and drops its events. */
   end(): void {
     this.#dead = true;
     this.#waiting = [];
@@ -228,7 +231,7 @@ export class Thread {
     const fn = event?.fn ?? null;
     if (event === undefined || fn === null) return;
     event.fn = null;
-    if (this.#waiting.length > 0) this.#arm(); // before the events that this one schedules
+    if (this.#waiting.length > 0) this.#arm(); // waiting events run before any events that this one schedules
     this.scheduler.current = this;
     this.events++;
     fn();

@@ -1,8 +1,10 @@
 /**
- * Random numbers from a seed. A fork depends only on the path of names from the seed to it, never on what was drawn before. So what one part of a
- * simulation draws does not affect the others, and removing a fault from a plan leaves the rest of the run's random numbers unchanged.
+ * Random numbers from a seed. A fork depends only on the path of names from the seed to it, never on what was drawn
+ * before. So what one part of a simulation draws does not affect the others, and removing a fault from a plan leaves
+ * the rest of the run's random numbers unchanged.
  *
- * xoshiro128** (Blackman and Vigna), its state filled from the path by FNV-1a and the murmur3 finalizer. Integers only, so that every machine agrees.
+ * xoshiro128** (Blackman and Vigna), its state filled from the path by FNV-1a and the murmur3 finalizer. Integers only,
+ * so that every machine agrees.
  */
 import { assert } from "../../platform/base/assert.js";
 
@@ -17,7 +19,7 @@ export class SeededRandom {
     this.#a = state();
     this.#b = state();
     this.#c = state();
-    this.#d = state() | 1; // never all zero
+    this.#d = state() | 1; // the state must never be all zeros
     for (let i = 0; i < 8; i++) this.next();
   }
 
@@ -25,12 +27,12 @@ export class SeededRandom {
     return new SeededRandom(String(seed));
   }
 
-  /** An independent generator, the same whatever was drawn here or elsewhere. */
+  /** Returns an independent generator, whose sequence does not depend on any earlier draws. */
   fork(name: string | number): SeededRandom {
     return new SeededRandom(`${this.path}/${name}`);
   }
 
-  /** 32 bits, unsigned. */
+  /** Returns an unsigned 32-bit integer. */
   next(): number {
     const times5 = Math.imul(this.#b, 5);
     const result = Math.imul((times5 << 7) | (times5 >>> 25), 9) >>> 0;
@@ -44,7 +46,7 @@ export class SeededRandom {
     return result;
   }
 
-  /** A whole number from 0 to below `end`, 1 <= end <= 2^32, without bias worth the name (2^-21 at most). */
+  /** Returns an integer in [0, end), for 1 <= end <= 2^32. The bias is at most 2^-21. */
   below(end: number): number {
     assert(
       Number.isInteger(end) && end >= 1 && end <= 2 ** 32,
@@ -53,17 +55,20 @@ export class SeededRandom {
     return end <= 2 ** 11 ? Math.floor((this.next() / 2 ** 32) * end) : Math.floor(this.fraction() * end);
   }
 
-  /** From 0 inclusive to 1 exclusive, 53 bits. */
+  /** Returns a number in [0, 1) with 53 random bits. */
   fraction(): number {
     return ((this.next() >>> 5) * 2 ** 26 + (this.next() >>> 6)) / 2 ** 53;
   }
 
-  /** From `least` to below `most`, evenly. */
+  /** Returns a uniformly distributed number from `least` (inclusive) to `most` (exclusive). */
   between(least: number, most: number): number {
     return least + (this.next() / 2 ** 32) * (most - least);
   }
 
-  /** Heavy-tailed around `usual`: half of the draws below it, one in a hundred near seven times it, at most `most`. Latencies look like that. */
+  /**
+   * Returns a heavy-tailed value that models a latency. Half of the values are below `usual`, one in a hundred is about
+   * seven times as large, and none exceeds `most`.
+   */
   around(usual: number, most: number = usual * 20): number {
     const f = this.next() / 2 ** 32;
     return Math.min(most, usual * (0.4 + 0.6 * f + (0.3 * f * f) / (1.02 - f)));
@@ -75,14 +80,14 @@ export class SeededRandom {
 
   pick<T>(choices: readonly T[]): T {
     assert(choices.length > 0, "there are choices");
-    return choices[this.below(choices.length)] as T; // below its length
+    return choices[this.below(choices.length)] as T; // the index is in range
   }
 
   shuffled<T>(items: readonly T[]): T[] {
     const mixed = [...items];
     for (let i = mixed.length - 1; i > 0; i--) {
       const j = this.below(i + 1);
-      [mixed[i], mixed[j]] = [mixed[j] as T, mixed[i] as T]; // both within
+      [mixed[i], mixed[j]] = [mixed[j] as T, mixed[i] as T]; // both indexes are in range
     }
     return mixed;
   }

@@ -1,5 +1,6 @@
 /**
- * A simulation: machines on a network, made from a seed, and the loop that runs them. One seed and one sequence of calls give one trace.
+ * A simulation: machines on a network, and the loop that runs them. The same seed and the same sequence of calls always
+ * produce the same trace.
  *
  *     const sim = new Simulation({ seed: 7 });
  *     const process = sim.machine("n1").start({ rpcPort: 9093 });
@@ -17,27 +18,30 @@ import { Trace } from "./trace.js";
 
 export interface SimulationOptions {
   readonly seed: number | string;
-  /** Whether to keep text lines; the hash is the same. */
+  /** Whether the trace keeps log lines. This does not affect the trace's hash. */
   readonly text?: boolean;
-  /** Lowest level of log lines kept with `text`; "info" if left out. */
+  /** The lowest log level that is kept if `text` is set. Defaults to "info". */
   readonly logLevel?: LogLevel;
-  /** Whether the real world's globals throw while it runs; true if left out. */
+  /** Whether nondeterministic globals, such as `Date.now`, throw during the simulation. Defaults to true. */
   readonly guarded?: boolean;
 }
 
 export interface RunOptions {
   /** Checked after each event. */
   readonly stopWhen?: () => boolean;
-  /** Limit of events for this call; more are an error. Unlimited if left out. */
+  /** The run throws if it needs more events than this. Unlimited by default. */
   readonly maxEvents?: number;
-  /** Called when `untilMs` is reached: returns the next one, or null to end the run. */
+  /** Called when `untilMs` is reached. Returns the next end time, or null to end the run. */
   readonly onwards?: () => number | null;
-  /** Called now and then between events, while the real world's globals work. */
+  /** Called periodically between events, when the real clock and timers are usable. */
   readonly onPause?: () => void;
 }
 
 const LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error"];
-/** Real time without any event after which `drive` gives up: the work awaits something outside of the simulation. */
+/**
+ * `drive` fails after this much real time without an event, which means that the work awaits something outside the
+ * simulation.
+ */
 const IDLE_MAX_MS = 5_000;
 
 export class Simulation {
@@ -45,15 +49,15 @@ export class Simulation {
   readonly trace: Trace;
   readonly scheduler: Scheduler;
   readonly network: Fabric;
-  /** Random numbers of the simulation itself: fork it by name. */
+  /** The root random generator. Each user should fork it with its own name. */
   readonly seeded: SeededRandom;
   /** Faults that took effect, by kind. */
   readonly effects = new Map<string, number>();
-  /** The same by machine, as "n1 killed"; an effect on a link counts for both machines. */
+  /** Counts of fault effects by machine, with keys like "n1 killed". An effect on a link counts for both machines. */
   readonly effectsAt = new Map<string, number>();
   /** Worlds that have halted, by themselves or by a fault. */
   readonly halts: MachineHalt[] = [];
-  /** Called when a World has halted, also by a crash. */
+  /** Called whenever a World halts, including by an injected crash. */
   onHalt: (halt: MachineHalt) => void = () => undefined;
   /** Called after each event, once its promises have settled: for invariants. An exception ends the run. */
   afterEvent: ((thread: Thread | null) => void) | null = null;
@@ -86,14 +90,14 @@ export class Simulation {
 
   readonly #around: ConstructorParameters<typeof Machine>[1];
 
-  /** A fault that was injected into these machines has taken effect. */
+  /** Records that an injected fault has taken effect on these machines. */
   readonly tookEffect = (kind: string, ...machines: readonly string[]): void => {
     this.effects.set(kind, (this.effects.get(kind) ?? 0) + 1);
     for (const machine of machines)
       this.effectsAt.set(`${machine} ${kind}`, (this.effectsAt.get(`${machine} ${kind}`) ?? 0) + 1);
   };
 
-  /** True virtual time since the start. */
+  /** The simulation time since the start. */
   get nowMs(): number {
     return this.scheduler.nowMs;
   }
@@ -127,7 +131,7 @@ export class Simulation {
     this.scheduler.at(atMs, null, act);
   }
 
-  /** Runs until virtual time is `untilMs`, or `stopWhen`. @returns which it was */
+  /** Runs until the simulation time is `untilMs`, or until `stopWhen` is true. @returns the reason for stopping */
   async run(untilMs: number, options: RunOptions = {}): Promise<"time" | "stopped"> {
     const last = this.scheduler.count + (options.maxEvents ?? Infinity);
     let stopped = false;
@@ -171,7 +175,7 @@ export class Simulation {
     return promise;
   }
 
-  /** Paths and durable bytes of every disk. */
+  /** Hashes of the durable content of every disk. */
   diskHash(): string {
     return this.machines.map((machine) => `${machine.name}:${machine.disk.hash()}`).join(" ");
   }
@@ -203,10 +207,13 @@ export class Simulation {
     }
   }
 
-  /** An unhandled rejection halts the node in whose event it happened, as it ends a real process; outside of nodes it ends the run. */
+  /**
+   * An unhandled rejection halts the node in whose event it happened, as it ends a real process; outside of nodes it
+   * ends the run.
+   */
   #onStray(error: unknown): void {
     const { current } = this.scheduler;
-    if (current?.ended === true) return; // its node was killed within this event
+    if (current?.ended === true) return; // the node was killed during this event
     for (const machine of this.machines) {
       for (const process of [...machine.processes]) {
         for (const world of process.worlds.values())

@@ -1,10 +1,12 @@
 /**
- * The kernel's side of a stream between two processes: ordered packets with random latencies, a window, FIN and RST. Connections and rpc
- * streams are built on it. Packets in flight still arrive after the process is killed or the connection closed, perhaps after those of the
- * next connection.
+ * The kernel's side of a stream between two processes: ordered packets with random latencies, a window, FIN and RST.
+ * Connections and RPC streams are built on it. Packets in flight still arrive after the process is killed or the
+ * connection is closed, possibly later than the packets of the next connection.
  *
- *     user ─ send ▶ [window] ═══ link ═══▶ user of the peer         killed: in-flight bytes, then RST
- *                                                                   power lost: in-flight bytes, then silence, RST once it is back
+ *     user ─ send ▶ [window] ═══ link ═══▶ user of the peer
+ *
+ * After a kill, the peer receives the in-flight bytes and then RST. After a power loss, it receives the in-flight
+ * bytes, and RST only when the machine is running again.
  */
 import type { Transmission } from "./bottleneck.js";
 import type { LinkUser } from "./links.js";
@@ -15,32 +17,33 @@ import type { Wires } from "./wires.js";
 
 export type { Keepalive, Sent, Watch, Wires } from "./wires.js";
 
-const GIVE_UP_MS = 300_000; // unacknowledged for so long: the kernel ends the connection
+const GIVE_UP_MS = 300_000; // the kernel closes a connection whose data stays unacknowledged for this long
 
 export type SocketFailure = "reset" | "timed-out";
 
-/** Called on the owner's thread, only while it is open. */
+/** A socket's callbacks. They run on the owner's thread, and only while the socket is open. */
 export interface SocketUser {
   received(bytes: Uint8Array): void;
-  /** The peer's FIN. */
+  /** Called when the peer's FIN arrives. */
   finished(): void;
   /** The peer has received all data and the FIN. */
   finishDelivered(): void;
   failed(end: SocketFailure): void;
-  /** There is room again after `send` was held back by the window. */
+  /** Called when a full send window has capacity again. */
   room(): void;
 }
 
 interface Parcel {
-  /** Null is FIN. */
+  /** The payload, or null for FIN. */
   readonly bytes: Uint8Array | null;
   /** Earliest time of arrival. */
   atMs: number;
-  /** Set while it waits for bandwidth. */
+  /** Set while the packet waits for bandwidth. */
   unsent: Transmission | null;
 }
 
-type State = "open" | "closed" | "gone" | "mute"; // gone: its machine lost power. mute: half-open, nothing is ever answered
+// "gone" means that the machine lost power. "mute" is the dead end of a half-open connection, which never responds.
+type State = "open" | "closed" | "gone" | "mute";
 
 export class Socket implements LinkUser {
   #user: SocketUser | null = null;
@@ -78,7 +81,7 @@ export class Socket implements LinkUser {
     return this.#state === "open";
   }
 
-  /** Whether both sides have it open. */
+  /** Whether both ends of the stream are open. */
   get isShared(): boolean {
     return this.#state === "open" && this.#peer !== null && this.#peer.#state === "open";
   }
@@ -95,12 +98,15 @@ export class Socket implements LinkUser {
     this.wires.scheduler.at(this.wires.scheduler.nowMs, this.owner.thread, () => user.failed(missed));
   }
 
-  /** Nothing arrives before this time. */
+  /** Delays the arrival of packets sent from now on until at least `atMs`. */
   notBefore(atMs: number): void {
     this.#lastMs = Math.max(this.#lastMs, atMs);
   }
 
-  /** How many bytes can be sent now. A packet larger than the window is accepted when the window is empty. If less than wanted, `room` is called later. */
+  /**
+   * How many bytes can be sent now. A packet larger than the window is accepted when the window is empty. If less than
+   * wanted, `room` is called later.
+   */
   roomBytes(wanted: number): number {
     const room =
       this.#inFlightBytes === 0
@@ -133,7 +139,7 @@ export class Socket implements LinkUser {
     if (this.#peer !== null) this.#peer.#arm();
   }
 
-  /** Closed by the process: packets in flight still arrive, then FIN or RST. */
+  /** Closes the socket on behalf of the process. Packets in flight still arrive, followed by FIN or RST. */
   close(how: "finish" | "reset"): void {
     if (this.#state !== "open") return;
     if (how === "finish") this.finish();
@@ -144,7 +150,7 @@ export class Socket implements LinkUser {
     if (how === "reset" && before === "open") this.#resetPeerLater(Math.max(this.#lastMs, this.wires.scheduler.nowMs));
   }
 
-  /** Its machine has lost power. */
+  /** Discards the socket without notifying the peer, because its machine has lost power. */
   vanish(): void {
     if (this.#state === "mute") return;
     this.#state = "gone";
@@ -178,7 +184,7 @@ export class Socket implements LinkUser {
     this.#arm();
   }
 
-  /** Keepalive probes may get no answer from now on: checks again when they would have timed out. */
+  /** Keepalive probes may fail from now on, so this schedules a check for when they would time out. */
   linkDown(): void {
     if (this.#state !== "open" || this.#suspects) return;
     this.#suspects = true;
@@ -194,11 +200,12 @@ export class Socket implements LinkUser {
       const silentMs = this.#silentForMs();
       if (silentMs >= deadMs) return this.#fail("timed-out", "closed");
       this.#suspects = silentMs > 0;
-      if (silentMs > 0) this.#lookAgain(Math.max(1, deadMs - silentMs), deadMs); // a rounding error must still advance time
+      // A rounding error must still advance time.
+      if (silentMs > 0) this.#lookAgain(Math.max(1, deadMs - silentMs), deadMs);
     });
   }
 
-  /** The peer no longer knows this stream, and answers the next probe with RST. */
+  /** Schedules the RST with which a peer that has lost this stream's state responds to the next keepalive probe. */
   #probeForgotten(): void {
     if (this.#state === "open")
       this.#later(() => this.reset(), this.wires.keepalive.everyMs * (this.wires.link.below(1000) / 1000));
@@ -264,7 +271,7 @@ export class Socket implements LinkUser {
     });
   }
 
-  /** Waits for the link, up to GIVE_UP_MS. */
+  /** Holds packets until the link recovers. The connection times out after `GIVE_UP_MS`. */
   #hold(): void {
     this.wires.onEffect("bytes-held");
     const { scheduler } = this.wires;
@@ -307,7 +314,7 @@ export class Socket implements LinkUser {
   }
 
   #arriveAtClosed(peer: Socket, isFinish: boolean): void {
-    if (peer.#state === "mute") return this.#hold(); // no answer until the timeout
+    if (peer.#state === "mute") return this.#hold(); // the peer never responds, so the connection will time out
     const wasClosedToo = isFinish && peer.#state === "closed" && peer.#finishing;
     this.#discardUnsent();
     this.#parcels.length = 0;
@@ -316,7 +323,9 @@ export class Socket implements LinkUser {
     this.#leaveLinkIfDone();
   }
 
-  /** Runs on this side's thread when the peer's packet has come back; retransmitted while the link is down. */
+  /**
+   * Runs `act` on this side's thread when the peer's reply arrives. The reply is retransmitted while the link is down.
+   */
   #later(act: () => void, delayMs = 0): void {
     const { scheduler, back } = this.wires;
     if (this.#state !== "open") return;
@@ -345,12 +354,14 @@ export class Socket implements LinkUser {
     this.#head = null;
     this.#settleDown();
     const peer = this.#peer;
-    if (end === "timed-out" && peer !== null) peer.#probeForgotten(); // it learns of the failure by its next probe, also if a frozen process was the cause and not a link
+    // The peer detects the failure with its next keepalive probe, even if the cause was a frozen process and not the
+    // link.
+    if (end === "timed-out" && peer !== null) peer.#probeForgotten();
     if (this.#user === null) this.#missed = end;
     else this.#user.failed(end);
   }
 
-  /** Packets that still arrive are handled by the kernel, not by the owner's thread. */
+  /** Cleans up after a close. Packets that arrive later are handled by the kernel instead of the owner's thread. */
   #settleDown(): void {
     this.#stopGivingUp();
     if (this.wires.back !== this.wires.link) this.wires.back.users.delete(this);

@@ -1,6 +1,7 @@
 /**
- * What happened in a run, as one running hash: two runs with equal hashes were the same. Text lines do not affect it.
- * Each note is a kind, a thread or machine, the virtual time and two numbers; FNV-1a over 32-bit words, twice with different primes.
+ * A running hash of all events in a run. Equal hashes mean identical runs, and log lines do not affect the hash. Each
+ * entry consists of a kind, a thread or machine, the simulation time and two numbers. The hash is FNV-1a over 32-bit
+ * words, computed twice with different primes.
  */
 const RING = 400;
 
@@ -13,13 +14,13 @@ export interface TraceLine {
 }
 
 export class Trace {
-  /** Notes so far. */
+  /** The number of entries hashed so far. */
   count = 0;
   #high = 0x811c9dc5 | 0;
   #low = 0x1b873593 | 0;
   readonly #time = new Float64Array(1);
   readonly #words = new Uint32Array(this.#time.buffer);
-  /** The newest lines of each place; null if text is off. */
+  /** The latest log lines of each source, such as a machine, or null if text output is disabled. */
   readonly #lines: Map<string, TraceLine[]> | null;
 
   constructor(options: { readonly text: boolean }) {
@@ -49,12 +50,12 @@ export class Trace {
     if (lines.length > 2 * RING) lines.splice(0, RING);
   }
 
-  /** The newest lines of each place, in order of time. */
+  /** Returns the latest log lines of all sources in chronological order. */
   lines(): readonly TraceLine[] {
     return [...(this.#lines?.values() ?? [])].flat().sort((a, b) => a.atMs - b.atMs);
   }
 
-  /** 16 hexadecimal digits. */
+  /** Returns the hash as 16 hexadecimal digits. */
   hash(): string {
     const hex = (word: number) => (word >>> 0).toString(16).padStart(8, "0");
     return hex(this.#high) + hex(this.#low);

@@ -1,17 +1,17 @@
-/** One file system of a machine: the folder where it is mounted, its room, and whether its device works. */
+/** One file system of a machine: its mount point, its capacity, and the health of its device. */
 
 export class Volume {
-  /** By files, including deleted ones that are still open. */
+  /** The space used by files, including deleted files that are still open. */
   usedBytes = 0;
-  /** Every call that touches it fails. */
+  /** If set, every call on this volume fails. */
   failed = false;
   /** Asynchronous calls wait. Set by `MachineDisk.stallVolume`. */
   stalled = false;
-  /** Added to each fsync on this volume. */
+  /** Extra latency for each fsync on this volume. */
   syncDelayMs = 0;
   #foreignBytes = 0;
 
-  /** @param path absolute; "" for the root */
+  /** @param path the absolute mount point, or "" for the root volume */
   constructor(
     readonly path: string,
     public capacityBytes: number,
@@ -25,7 +25,10 @@ export class Volume {
     return path.startsWith(this.path) && (path.length === this.path.length || path[this.path.length] === "/");
   }
 
-  /** Another program takes or returns room until so much is free; with `Infinity` it returns all. What is deleted afterwards is free again. */
+  /**
+   * Simulates another program that fills the volume until `bytes` are free. `Infinity` releases all of that program's
+   * space. Deleting files afterwards still frees space.
+   */
   leaveFree(bytes: number): void {
     this.#foreignBytes = Math.max(0, this.capacityBytes - this.usedBytes - bytes);
   }

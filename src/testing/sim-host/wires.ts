@@ -1,43 +1,43 @@
-/** What connects a pair of sockets, and how tests observe the packets between them. */
+/** The links and settings of a socket pair, and the hook through which tests observe its packets. */
 import type { Link, NetworkFaultEffect } from "./links.js";
 import type { Scheduler } from "./scheduler.js";
 
-/** Keepalive probes on an idle stream: of gRPC, or of TCP itself. */
+/** The timing of gRPC or TCP keepalive probes on an idle stream. */
 export interface Keepalive {
-  /** A peer that no longer knows the stream answers a probe with RST. */
+  /** The probe interval. A peer that has lost the stream's state responds to a probe with RST. */
   readonly everyMs: number;
-  /** The stream fails after so long without an answer. */
+  /** The stream fails after this long without a response. */
   readonly deadMs: number;
 }
 
 /** A packet from one process to another, as `Watch` sees it. */
 export interface Sent {
-  /** Number of the stream, from 1 up. */
+  /** The stream's number, starting at 1. */
   readonly stream: number;
   readonly kind: "bytes" | "rpc";
-  /** Machines. */
+  /** The names of the sending and receiving machines. */
   readonly from: string;
   readonly to: string;
-  /** Who dialled. */
+  /** The machine that opened the connection. */
   readonly dialler: string;
-  /** The port that was dialled, and the rpc's method. */
+  /** The server's port, and the RPC method. */
   readonly port: number;
   readonly hello: string;
-  /** Null: FIN. */
+  /** The payload, or null for FIN. */
   readonly bytes: Uint8Array | null;
 }
 
-/** Sees each packet. @returns by how many milliseconds to delay it and all behind it */
+/** Called for each packet. @returns the delay in milliseconds for this packet and all later packets of its stream */
 export type Watch = (sent: Sent) => number;
 
 export interface Wires {
   readonly describe: Pick<Sent, "stream" | "kind" | "dialler" | "port" | "hello">;
   /** Names the TCP connection, whose streams queue behind each other on a link with limited bandwidth. */
   readonly connection: string;
-  /** Read for each packet, since it can change. */
+  /** Returns the current packet hook. Called for each packet, because the hook can change. */
   readonly watch: () => Watch | null;
   readonly scheduler: Scheduler;
-  /** From this socket to its peer, and back. */
+  /** The link from this socket to its peer, and the reverse link. */
   readonly link: Link;
   readonly back: Link;
   readonly windowBytes: number;

@@ -30,13 +30,13 @@ export interface WorldKnobs {
   readonly rpcMarks?: WaterMarks;
   /** Offloaded work takes no time. */
   readonly instantJobs?: boolean;
-  /** Limits of memory shares, in bytes. The others are those of a node with 4 GiB. */
+  /** Overrides the limits of memory budget shares, in bytes. Other shares are sized as on a node with 4 GiB. */
   readonly memoryShares?: ShareLimits;
-  /** Steps per slice of long work. */
+  /** The number of steps after which long-running work yields. */
   readonly sliceSteps?: number;
 }
 
-/** What a World is made of. */
+/** The dependencies and options of a `SimWorld`. */
 export interface WorldParts {
   readonly name: string;
   readonly machine: Station & { readonly clock: MachineClock; readonly disk: MachineDisk };
@@ -55,7 +55,7 @@ export interface WorldParts {
 export interface WorldCounts {
   readonly timers: number;
   readonly connections: number;
-  /** Those that the peers have open too. */
+  /** The connections that are also open on the peer's side. */
   readonly sharedConnections: number;
   readonly listeners: number;
   readonly streams: number;
@@ -86,7 +86,7 @@ export class SimWorld implements World {
   readonly memoryBudget: MemoryBudget;
   readonly slices: Slices;
   readonly meter = { observe: () => undefined }; // metrics are not simulated
-  /** Used by the simulation to crash and freeze it. */
+  /** The simulation uses this to crash and freeze the World. */
   readonly life: Life;
   readonly #carrier: SimCarrier;
   readonly #draws: SeededRandom;
@@ -121,7 +121,7 @@ export class SimWorld implements World {
   readonly offload = (name: string, input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array> =>
     this.#run(name, input, parameters, new Map());
 
-  /** In virtual time. */
+  /** Creates a worker whose jobs run in simulation time instead of on a real thread. */
   readonly worker = (): OwnWorker =>
     workerHere(
       (memory) =>
@@ -132,7 +132,7 @@ export class SimWorld implements World {
   #run(name: string, input: Uint8Array, parameters: OffloadParameters, memory: OffloadMemory): Promise<Uint8Array> {
     const { life } = this;
     return life.awaited<Uint8Array>((resolve, reject) => {
-      const own = new Uint8Array(input); // it goes to another thread
+      const own = new Uint8Array(input); // copied, as if it were sent to another thread
       const delayMs = this.#instantJobs ? 0 : this.#draws.around(JOB_MS + own.length / JOB_BYTES_PER_MS);
       life.after(delayMs, () => {
         const job = this.#jobs[name];

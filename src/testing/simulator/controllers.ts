@@ -1,4 +1,7 @@
-/** Finds a cluster's active controller and its committed metadata: the quorum's leader, or the broker that ZooKeeper has elected. */
+/**
+ * Finds a cluster's active controller and its committed metadata: the quorum's leader, or the broker that ZooKeeper has
+ * elected.
+ */
 import type { MetadataImage, PartitionImage } from "../../controller/metadata/image.js";
 import type { QuorumInspection } from "../../controller/raft/quorum.js";
 import type { SimCluster } from "./cluster/cluster.js";
@@ -12,7 +15,7 @@ export interface ControllerView extends Controller {
   readonly quorum: QuorumInspection;
 }
 
-/** Ids of the nodes to look at; all if left out. */
+/** The ids of the nodes to inspect. Undefined means all nodes. */
 type Among = readonly number[] | undefined;
 
 function running({ nodes }: Pick<SimCluster, "nodes">, among: Among) {
@@ -36,7 +39,7 @@ export function activeController(seen: readonly ControllerView[]): ControllerVie
 
 export interface ElectedController extends Controller {
   readonly epoch: number;
-  /** Decisions that it has written and not seen committed. */
+  /** The number of metadata batches that the controller has written but not yet seen committed. */
   readonly open: number;
 }
 

@@ -1,4 +1,7 @@
-/** The reasons for which a checker accepts what would otherwise be a violation. Each goes back to the plan. */
+/**
+ * An excuse is an exemption: a reason for a checker to accept what would otherwise be a violation. Each excuse must
+ * follow from the plan's settings or faults.
+ */
 import { getOrInsert } from "./maps.js";
 
 /** Listed in docs/internals/invariants.md. */
@@ -22,7 +25,7 @@ export const EXCUSES = [
 
 export type Excuse = (typeof EXCUSES)[number];
 
-/** Counts the nodes or partitions that each excuse was granted to, however often checkers ask. */
+/** Counts the distinct nodes or partitions to which each exemption was granted. */
 export class Excuses {
   readonly #subjects = new Map<Excuse, Set<number | string>>();
 

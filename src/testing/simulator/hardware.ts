@@ -1,7 +1,13 @@
-/** A plan's slow hardware. Unlike a fault it lasts through the liveness checks: the cluster has to recover on it. */
+/**
+ * Simulates a plan's slow disks and links. Unlike faults, they persist during the liveness checks, so the cluster has
+ * to recover despite them.
+ */
 import type { Run } from "./run.js";
 
-/** It affects the links between nodes, not those to clients. @returns makes the hardware fast again */
+/**
+ * Slows down disks and the links between nodes, but not links to clients.
+ * @returns a function that restores full speed
+ */
 export function applyHardware({ sim, cluster, plan }: Run): () => void {
   const names = cluster.nodes.map(({ machine }) => machine.name);
   let isOver = false;

@@ -1,4 +1,7 @@
-/** Whether a cluster, or a core of it that should work alone, is healthy, according to what its nodes report to `inspect`. */
+/**
+ * Health checks based on the nodes' `inspect` results. They apply to the whole cluster or to its "core", a majority of
+ * the nodes that must keep working while the others have permanent faults.
+ */
 import type { NodeId } from "../../platform/base/ids.js";
 import { replicationFactor, type MetadataImage, type PartitionImage } from "../../controller/metadata/image.js";
 import { conditionOf } from "../../controller/metadata/replica-condition.js";
@@ -16,7 +19,7 @@ import type { Run } from "./run.js";
 
 const MIN_ISR = "min.insync.replicas";
 
-/** @returns the first of these nodes that is not ready; null if all are */
+/** @returns a description of the first node that is not ready, or null if all are ready */
 export function notReadyReason(cluster: SimCluster, ids: readonly number[]): string | null {
   for (const { id, isUp, isReady, offlineFolders } of ids.map((one) => cluster.node(one))) {
     if (!isReady) return `node ${id} is ${isUp ? "not ready" : "down"}`;
@@ -26,10 +29,10 @@ export function notReadyReason(cluster: SimCluster, ids: readonly number[]): str
 }
 
 /**
- * A replica whose hardware has a slow disk may have left the ISR for that reason. It is marked as slow only after it
- * has joined, so it still has to catch up.
+ * A replica on a permanently slow disk may be out of the ISR. It is marked as slow only after it has joined the ISR, so
+ * it still has to catch up first.
  *
- * @returns why the cluster is not healthy; null if it is
+ * @returns why the cluster is unhealthy, or null if it is healthy
  */
 export function unhealthyReason(cluster: SimCluster): string | null {
   const ids = cluster.nodes.map((node) => node.id);
@@ -63,7 +66,7 @@ export function unbalancedReason(cluster: SimCluster): string | null {
   return null;
 }
 
-/** @returns why the nodes are not one quorum */
+/** @returns why the nodes do not form a complete, caught-up quorum, or null if they do */
 function dividedQuorum(cluster: SimCluster, ids: readonly number[]): string | null {
   const seen = controllerViews(cluster);
   const leader = activeController(seen);
@@ -77,7 +80,10 @@ function dividedQuorum(cluster: SimCluster, ids: readonly number[]): string | nu
   return learner === undefined ? null : `node ${learner} is not a voter`;
 }
 
-/** @returns why the brokers do not all follow one controller of a complete ensemble */
+/**
+ * @returns the problem if a ZooKeeper server is down or the brokers are not in sync with a single controller, or else
+ *   null
+ */
 function dividedBrokers(cluster: SimCluster): string | null {
   const away = cluster.ensemble.find((member) => member.mode === null);
   if (away !== undefined) return `member ${away.id} of the ZooKeeper ensemble does not serve`;
@@ -95,8 +101,8 @@ function dividedBrokers(cluster: SimCluster): string | null {
 }
 
 /**
- * @param could the partitions that the core must serve, as `topic-index`
- * @returns why the core does not work without the others; null if it does
+ * @param could the partitions that the `core` nodes must serve, as `topic-index`
+ * @returns why the `core` nodes do not work without the other nodes, or null if they do
  */
 export function coreUnhealthyReason(
   cluster: SimCluster,
@@ -111,9 +117,11 @@ export function coreUnhealthyReason(
   for (const [partition, topic] of partitionsOf(leader.image)) {
     const name = `${topic}-${partition.index}`;
     const minIsr = minIsrOf(cluster, leader.image, topic, partition);
-    if (!could.has(name) || !isHeldBy(core, partition, minIsr)) continue; // the second: a reassignment may have ended since `could` was determined
+    // The replicas are checked again, because a reassignment may have completed since `could` was computed.
+    if (!could.has(name) || !isHeldBy(core, partition, minIsr)) continue;
     const { leader: first, isr, elr } = partition;
-    // Eligible replicas of the core may have reported lost records since, so that only one outside has all acknowledged records. min-isr checks that none is removed without such a reason.
+    // Eligible replicas in the core may since have reported lost records, so that only a replica outside the core has
+    // all acknowledged records. The min-isr invariant checks that no replica loses eligibility without such a reason.
     if (first === null && ![...isr, ...elr].some((one) => core.includes(one))) continue;
     const counts = (one: number) =>
       core.includes(one) || hangsUnnoticed(cluster, one, { topic, partition: partition.index, leader: first });
@@ -146,7 +154,10 @@ function hangsUnnoticed(
   return led !== undefined && led.highWatermark === led.end;
 }
 
-/** Whether the core alone can acknowledge a record of these topics with acks=all. It cannot if the only eligible leader is outside. */
+/**
+ * Whether the core alone can acknowledge a record of these topics with acks=all. It cannot if the only eligible leader
+ * is outside.
+ */
 export function takesWrites(cluster: SimCluster, core: readonly number[], topics: ReadonlySet<string>): boolean {
   const image = controllerFor(cluster, core)?.image;
   if (image === undefined) return false;
@@ -158,7 +169,9 @@ export function takesWrites(cluster: SimCluster, core: readonly number[], topics
   return false;
 }
 
-/** Partitions that the core must serve alone: enough of their replicas are in it, and one of those is eligible to lead. */
+/**
+ * Partitions that the core must serve alone: enough of their replicas are in it, and one of those is eligible to lead.
+ */
 export function partitionsOfCore(cluster: SimCluster, core: readonly number[]): ReadonlySet<string> {
   const image = controllerAmong(cluster)?.image ?? controllerViews(cluster)[0]?.image;
   const names = new Set<string>();
@@ -171,12 +184,15 @@ export function partitionsOfCore(cluster: SimCluster, core: readonly number[]): 
   return names;
 }
 
-/** Enough of its replicas are among these nodes. */
+/** Whether at least `minIsr` of the partition's replicas are on these nodes. */
 function isHeldBy(nodes: readonly number[], partition: PartitionImage, minIsr: number): boolean {
   return partition.replicas.filter((one) => nodes.includes(one)).length >= minIsr;
 }
 
-/** As leaders and controllers determine it: the topic's setting, else the cluster's, else that of the nodes, and at most the replication factor. */
+/**
+ * The effective `min.insync.replicas`, as leaders and controllers compute it: the topic, cluster or node setting, in
+ * that order, capped at the replication factor.
+ */
 export function minIsrOf(
   { nodes }: SimCluster,
   image: MetadataImage,

@@ -1,4 +1,7 @@
-/** Finds leaks: after a run, once the clients are gone, each node must have no more open timers, connections and streams than an idle one. */
+/**
+ * Finds leaks: after a run, once the clients are gone, each node must have no more open timers, connections and streams
+ * than an idle one.
+ */
 import { parseFolderName } from "../../broker/log/files/file-names.js";
 import { isFuture, MOVING_IN, MOVING_OUT } from "../../broker/log/move/move-names.js";
 import type { SimCluster } from "./cluster/cluster.js";
@@ -13,15 +16,16 @@ const AT_REST: { readonly [what in Counted]: (nodes: number, partitions: number,
   connections: (nodes) => 4 * nodes + 4,
   sharedConnections: (nodes) => 2 * (nodes - 1), // each broker fetches from each other one over a single connection
   listeners: () => 2,
-  // A broker has its session and its metadata feed; a controller one to and one from each other voter, and at most the sessions and feeds of all brokers.
+  // A broker has a session stream and a metadata feed. A controller has two streams for each other voter, and at most
+  // the sessions and feeds of all brokers.
   streams: (nodes, _, role) => (role === "broker" ? 2 : 4 * nodes - 2),
-  spareHandles: () => 0, // the number of open files is limited by their cache
+  spareHandles: () => 0, // only redundant handles are checked, because a cache limits the number of open files
   queuedBytes: () => 64 * 1024,
   pending: () => 8,
   waiting: () => 4,
 };
 
-/** Any broker may be the controller, which has a stream to each broker. */
+/** Additional allowances in ZooKeeper mode, where any broker may be the controller and have a stream to each broker. */
 const MORE_ON_ZOOKEEPER: { readonly [what in Counted]?: (nodes: number) => number } = {
   timers: () => 10,
   connections: () => 1,
@@ -30,8 +34,9 @@ const MORE_ON_ZOOKEEPER: { readonly [what in Counted]?: (nodes: number) => numbe
 };
 
 /**
- * @param of "others" leaves out connections and the timers of delayed removals, which both take longer to go; "removals" counts those timers too
- * @returns the first count above its limit
+ * @param of "others" ignores connections and the timers of delayed file deletions, which both take longer to disappear.
+ *   "removals" also counts those timers.
+ * @returns a description of the first count that exceeds its limit, or null
  */
 export function leakIn({ nodes, ensemble }: SimCluster, of: "others" | "removals" | "connections"): string | null {
   for (const node of nodes) {
@@ -46,7 +51,7 @@ export function leakIn({ nodes, ensemble }: SimCluster, of: "others" | "removals
       image === undefined ? 0 : [...image.topics()].reduce((sum, topic) => sum + topic.partitionCount, 0);
     for (const [world, counts] of Object.entries(machine.inspect())) {
       for (const [what, bound] of Object.entries(AT_REST) as [Counted, (typeof AT_REST)[Counted]][]) {
-        // its own keys
+        // The cast is safe, because these are the keys of `AT_REST`.
         if ((what === "connections") !== (of === "connections")) continue;
         const role = world.slice(world.lastIndexOf("/") + 1);
         const most =
@@ -72,13 +77,19 @@ function memoryInFlight({ current }: SimNode): string | null {
   return count === 0 ? null : `counts ${count} cold reads, though it has no clients`;
 }
 
-/** Each has a timer until `file.delete.delay.ms` is over, and compaction may have left many just now. */
+/**
+ * Counts delayed file deletions. Each holds a timer for `file.delete.delay.ms`, and a recent compaction may have
+ * created many.
+ */
 function waitingRemovals({ current }: SimNode): number {
   const directories = current?.broker?.services.replicas.directories.online ?? [];
   return directories.reduce((sum, one) => sum + one.inspect().waitingRemovals, 0);
 }
 
-/** A copy, a marker, or a second folder of one partition. An empty `-future` folder only notes a move for the next start. */
+/**
+ * Finds leftovers of a replica move between log directories: a partial copy, a marker file or a duplicate partition
+ * directory. An empty `-future` directory only records a move for the next start.
+ */
 function leftOfMove({ folders, machine }: SimNode): string | null {
   const seen = new Set<string>();
   for (const path of folders) {

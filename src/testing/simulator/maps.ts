@@ -1,4 +1,4 @@
-/** What maps lack: values that are made on first use, and counters. */
+/** Map helpers for lazily created values and counters. */
 interface MapOf<K, V> {
   get(key: K): V | undefined;
   set(key: K, value: V): unknown;

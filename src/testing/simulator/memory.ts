@@ -1,6 +1,7 @@
 /**
- * A plan's small shares of replicated state. They reject clients permanently, so they apply only in turns and while
- * faults do. Small buffers and caches last through the liveness checks: see `machineOptions`.
+ * Applies a plan's tiny memory limits for replicated state. These limits would reject clients permanently, so they are
+ * toggled on and off, and only in the fault phase. Limits on buffers and caches persist during the liveness checks: see
+ * `machineOptions`.
  */
 import { isReplicated, SHARE_NAMES } from "../../platform/world/memory-shares.js";
 import type { Run } from "./run.js";

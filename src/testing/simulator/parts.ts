@@ -1,4 +1,6 @@
-/** The parts of every run besides nodes and faults: clients with their oracle, and all invariants. */
+/**
+ * The standard components of a run besides nodes and faults: the client workload with its oracle, and all invariants.
+ */
 import { watchInvariants } from "./invariants/all.js";
 import type { Parts } from "./run-plan.js";
 import { Workload } from "./workload/workload.js";

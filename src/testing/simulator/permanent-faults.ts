@@ -1,4 +1,7 @@
-/** For the second phase: every node outside of the healthy core gets a permanent fault. */
+/**
+ * In the second phase of a run, a majority of the nodes (the core) stays healthy, and every other node gets a permanent
+ * fault.
+ */
 import { controllerAmong } from "./controllers.js";
 import type { ActiveFaults } from "./faults/active-faults.js";
 import type { FaultListener } from "./faults/fault-schedule.js";
@@ -8,8 +11,9 @@ import type { Run } from "./run.js";
 const PERMANENT_FAULTS = ["kill", "power-loss", "isolate", "freeze", "disk-stalled"] as const;
 
 /**
- * Nodes outside of the core, and one member of the ensemble, keep their current faults, and get one of the above at random.
- * @returns ends the added faults
+ * Adds a random permanent fault to the current faults of each node outside the core, and kills one ZooKeeper server if
+ * there is an ensemble.
+ * @returns a function that ends the added faults
  */
 export function failOutsideCore(run: Run, activeFaults: ActiveFaults, listener: FaultListener): () => void {
   const seeded = run.sim.seeded.fork("outside");
@@ -44,8 +48,9 @@ export function failOutsideCore(run: Run, activeFaults: ActiveFaults, listener: 
 }
 
 /**
- * The nodes of the core that can become ready while the others are still there. A controller outside of the core keeps
- * its faults, and stays active if they cut it off from a part of the core only. That part waits until it is gone.
+ * Returns the core nodes that can become ready while the other nodes are still running. A controller outside the core
+ * keeps its faults, and stays active if they isolate it from only some core nodes. Those nodes cannot become ready
+ * until the controller is replaced.
  */
 export function coreWithinReach(
   { cluster, plan: { core }, excuse }: Run,

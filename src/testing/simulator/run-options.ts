@@ -4,19 +4,19 @@ import type { ActiveFaults } from "./faults/active-faults.js";
 import type { Phase, Violation } from "./run.js";
 
 export interface RunOptions {
-  /** Keeps text lines. */
+  /** Whether to keep log lines. */
   readonly text?: boolean;
   readonly maxEvents?: number;
   readonly maxRealMs?: number;
-  /** Called now and then between events. */
+  /** Called periodically between events. */
   readonly onProgress?: (progress: Progress) => void;
   readonly watcher?: Watcher | undefined;
 }
 
-/** Looks at a run, and must not change it. */
+/** An observer of a run, which must not change the run. */
 export interface Watcher {
   afterEvent(cluster: SimCluster, faults: ActiveFaults): void;
-  /** @returns what is called at the fault's end */
+  /** @returns a callback for the end of the fault */
   onFault(kind: string, machines: readonly string[], fromMs: number): (untilMs: number) => void;
 }
 

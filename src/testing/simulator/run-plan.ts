@@ -1,12 +1,13 @@
 /**
- * One run of a plan, in three phases:
+ * Executes a plan in three phases:
  *
- *     faults   faults as planned; invariants are checked after each event
- *     core     faults of a core of nodes end, those of the others become permanent; the core must work alone
- *     healed   all faults end; the cluster must recover in time, on its slow hardware and while producers keep writing.
- *              Then the clients stop, and the logs must match what they saw
+ *     faults   The planned faults are injected. Invariants are checked after each event.
+ *     core     Faults end on a majority of nodes (the core) and become permanent on the others. The core must work
+ *              alone.
+ *     healed   All faults end. The cluster must recover in time, despite slow hardware and continuing writes.
+ *              Then the clients stop, and the logs must match what they observed.
  *
- * The same plan always gives the same trace, with or without text.
+ * The same plan always produces the same trace, whether or not log lines are kept.
  */
 import { initCodecs } from "../../protocol/records/codecs.js";
 import { SimCluster } from "./cluster/cluster.js";
@@ -51,21 +52,23 @@ export type { Progress, RunOptions, Watcher } from "./run-options.js";
 const LOOK_EVERY_MS = 250; // interval at which an awaited condition is checked
 const SCAN_EVERY_MS = 1_000;
 const ATLAS_EVERY_MS = 500;
-const REPAIR_MAX_MS = 90_000; // for repairs once all faults have ended
-const CALM_MS = 3_000; // clients continue for so long after the last fault
+const REPAIR_MAX_MS = 90_000; // the time limit for repairs after all faults have ended
+const CALM_MS = 3_000; // how long clients run after the last fault before the recovery checks begin
 const QUIET_MAX_MS = 90_000;
-const CORE_DWELL_MS = 5_000; // the core has to stay healthy for so long
-const SERVERS_SETTLE_MS = 5_000; // until brokers have closed what the clients left
+const CORE_DWELL_MS = 5_000; // how long the core nodes keep running alone after they have recovered
+const SERVERS_SETTLE_MS = 5_000; // the time for brokers to clean up after the clients have exited
 const REST_MAX_MS = 60_000;
-/** Compaction goes on until tombstones have expired, and its last files then wait for file.delete.delay.ms. */
+/** Compaction continues until tombstones have expired, and its last files are deleted after `file.delete.delay.ms`. */
 const REMOVALS_MAX_MS = REST_MAX_MS + 61_000;
-const CONNECTIONS_MAX_MS = 610_000; // one whose peer vanished without FIN stays open for connections.max.idle.ms, until the next check for idle ones
+// A connection whose peer vanished without FIN stays open for `connections.max.idle.ms`, plus the interval of the idle
+// check.
+const CONNECTIONS_MAX_MS = 610_000;
 const MAX_EVENTS = 20_000_000;
 const MAX_REAL_MS = 600_000;
 const NO_COUNTS: Counts = { requests: { ok: 0, failed: 0, unknown: 0 }, acknowledged: { none: 0, leader: 0, all: 0 } };
 
 export async function runPlan(plan: Plan, parts: Parts, options: RunOptions = {}): Promise<RunResult> {
-  await initCodecs(); // before the real world's globals throw
+  await initCodecs(); // this must happen before the simulation blocks the real clock and timers
   return new Running(plan, parts, options).run();
 }
 
@@ -83,7 +86,7 @@ class Running {
   #restoreHardware: () => void = () => undefined;
   readonly #begunMs = realMs();
   #checkers: readonly Checker[] = [];
-  /** Those that check after each event. */
+  /** The checks that run after each event. */
   #onEvent: readonly (() => void)[] = [];
   #workload: Workload | null = null;
   #phase: Phase = "faults";
@@ -157,9 +160,9 @@ class Running {
     this.#faults.begin(0);
   }
 
-  // ------------------------------------------------------------------------------------------------------------ phases
+  // ---- phases
 
-  /** Ends the core's faults, lets it recover, and then takes the other nodes away. */
+  /** Ends the faults of the core nodes, lets them recover, and then gives the other nodes permanent faults. */
   async #coreAlone(): Promise<void> {
     if (this.#isOver()) return;
     this.#phase = "core";
@@ -181,7 +184,8 @@ class Running {
       );
       if (this.#isOver()) return;
     }
-    // If the plan has faults of name servers, the core loses them too: a starting node may need them, a ready one must not.
+    // If the plan has DNS faults, the core nodes also lose DNS. A starting node may need DNS, but a ready node must
+    // not.
     const losesNames = this.plan.faults.some(({ kind }) => kind === NAMES_SILENT);
     if (losesNames) await this.#untilReady(() => coreWithinReach(this.#run, this.#activeFaults));
     if (this.#isOver()) return;
@@ -246,7 +250,10 @@ class Running {
     this.#endPhase();
   }
 
-  /** A broker whose clock is an hour behind refuses current records; operators have to correct it. */
+  /**
+   * Corrects the wall clocks, as an operator would have to: a broker whose clock is an hour behind rejects current
+   * records.
+   */
   #setClocks(which: (id: number) => boolean): void {
     for (const { id, machine } of this.#cluster.nodes) if (which(id)) machine.clock.setRight();
   }
@@ -268,7 +275,7 @@ class Running {
     for (const checker of this.#checkers) checker.atEnd?.(this.#phase);
   }
 
-  // ------------------------------------------------------------------------------------------------------------ the loop
+  // ---- the loop
 
   /** Runs until `lacks` returns null. It is a violation if that takes too long. */
   async #until(rule: string, withinMs: number, lacks: () => string | null): Promise<void> {
@@ -327,7 +334,7 @@ class Running {
   }
 
   #violate(rule: string, text: string): void {
-    if (this.#violations.length > 0) return; // only the first one is reported
+    if (this.#violations.length > 0) return; // only the first violation is reported
     this.#violations.push({ rule, atMs: this.#sim.nowMs, text });
     for (const node of this.#cluster.nodes) this.#sim.say(node.machine.name, () => describeNode(node));
     this.#sim.say("violation", () => `${rule}: ${text}`);
@@ -337,7 +344,7 @@ class Running {
     return this.#violations.length > 0;
   }
 
-  // ------------------------------------------------------------------------------------------------------------ results
+  // ---- results
 
   get #counts(): Counts {
     return this.#workload?.counts ?? NO_COUNTS;

@@ -2,9 +2,9 @@
 import type { TraceLine } from "../sim-host/trace.js";
 import { count } from "./maps.js";
 
-const LINES_MAX = 60; // of each node, in the timeline of a violation
+const LINES_MAX = 60; // the limit for each node in the timeline of a violation
 
-/** The newest lines of each place, by time. */
+/** Formats the latest log lines of each node in chronological order. */
 export function timeline(all: readonly TraceLine[]): readonly string[] {
   const counts = new Map<string, number>();
   const newest = [...all].reverse().filter(({ where }) => count(counts, where) <= LINES_MAX);

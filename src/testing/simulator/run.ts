@@ -1,4 +1,4 @@
-/** What the parts of a run share. The run itself is in run-plan.ts. */
+/** Types that the components of a run share. run-plan.ts executes the run. */
 import { isError } from "../../platform/base/realm.js";
 import type { SimCluster } from "./cluster/cluster.js";
 import type { Excuse } from "./excuses.js";
@@ -8,35 +8,41 @@ import type { CoveragePoint } from "./coverage/points.js";
 
 /** A broken invariant or oracle rule. */
 export interface Violation {
-  /** Its `name` in invariants/ or oracle/, for instance "election-safety". */
+  /** The `name` of the invariant or rule, such as "election-safety". */
   readonly rule: string;
   readonly atMs: number;
   readonly text: string;
 }
 
-/** The run, as its parts see it. */
+/** The interface through which checkers, faults and clients access a run. */
 export interface Run {
   readonly sim: Simulation;
   readonly cluster: SimCluster;
   readonly plan: Plan;
-  /** The first one ends the run. */
+  /** Reports a violation. The first violation ends the run. */
   violate(rule: string, text: string): void;
   /** Records that a coverage point was reached. */
   cover(point: CoveragePoint): void;
   /** Whether durable data of this node was wiped or corrupted and is not repaired yet. See faults/damage-tracker.ts. */
   isDamaged(node: number): boolean;
-  /** Counts that a checker makes an exception for a node or a partition. */
+  /** Records that a checker has exempted a node or a partition from a rule. */
   readonly excuse?: (excuse: Excuse, subject: number | string) => void;
   readonly removals: Removals;
-  /** Partitions, as `topic-index`, that had an unclean election which the plan explains: acknowledged records may be lost. */
+  /**
+   * Partitions, as `topic-index`, that had an unclean election which the plan explains: acknowledged records may be
+   * lost.
+   */
   readonly uncleanlyLed: Set<string>;
   /** The highest log start that any leader had, by `topic-index`. */
   readonly highestStarts: Map<string, number>;
 }
 
-/** Voters that clients remove from the quorum. Together with damaged nodes they must leave a majority. See faults/damage-tracker.ts. */
+/**
+ * Tracks the voters that clients remove from the quorum. Removed and corrupt nodes together must remain a minority. See
+ * faults/damage-tracker.ts.
+ */
 export interface Removals {
-  /** Called before the removal is requested. @returns whether the others are enough now */
+  /** Called before a removal is requested. @returns whether the quorum can currently do without this node */
   begin(node: number): boolean;
   /** The node is a voter again, and no removal is pending. */
   end(node: number): void;
@@ -44,7 +50,7 @@ export interface Removals {
 
 export type Phase = "faults" | "core" | "healed" | "over";
 
-/** What became of the clients' requests, and how many records were acknowledged, by acks. */
+/** The number of client requests by outcome, and the number of acknowledged records by `acks` setting. */
 export interface Counts {
   readonly requests: { ok: number; failed: number; unknown: number };
   readonly acknowledged: { none: number; leader: number; all: number };
@@ -62,10 +68,10 @@ export interface RunResult extends Counts {
   readonly diskHash: string;
   /** Faults that took effect, by kind. */
   readonly bites: { readonly [kind: string]: number };
-  /** Whether two of them overlapped. */
+  /** Whether two faults that took effect overlapped. */
   readonly overlapped: boolean;
   readonly sometimes: { readonly [point: string]: number };
-  /** Nodes or partitions for which checkers made an exception, by reason (excuses.ts). */
+  /** The number of nodes or partitions that checkers exempted, by reason (excuses.ts). */
   readonly excuses?: { readonly [excuse: string]: number };
   /** The last lines of each node; empty without `text`. */
   readonly lines: readonly string[];

@@ -1,6 +1,7 @@
 /**
- * Minimizes a failing plan: removes whatever is not needed to violate the same rule, until nothing more can go or the limit of reruns is reached.
- * Delta debugging (Zeller and Hildebrandt, 2002) over faults, then clients, topics and settings; phases are shortened to the violation.
+ * Minimizes a failing plan: removes whatever is not needed to violate the same rule, until nothing more can go or the
+ * limit of reruns is reached. Delta debugging (Zeller and Hildebrandt, 2002) over faults, then clients, topics and
+ * settings; phases are shortened to the violation.
  */
 import type { Plan, TopicPlan } from "./plan/plan.js";
 
@@ -168,7 +169,7 @@ class Shrinking {
     return shrunk;
   }
 
-  /** Tries one simpler plan for each of these. */
+  /** For each item, tries the simplified plan that `simpler` returns. */
   async #each<T>(items: readonly T[], simpler: (item: T, plan: Plan) => Plan | null): Promise<boolean> {
     let shrunk = false;
     for (const item of items) {

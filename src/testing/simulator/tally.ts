@@ -1,13 +1,13 @@
 /**
- * Sums up the results of many seeds. A seed in which hardly anything happened does not count. The swarm has failed to test something if a kind of fault
- * never took effect, or a coverage point was never reached.
+ * Aggregates the results of many seeds. A seed with too little activity does not count. Coverage is incomplete if a
+ * kind of fault never took effect, or a coverage point was never reached.
  */
 import { count } from "./maps.js";
 import type { RunResult, Violation } from "./run.js";
 
-/** Minimum for one seed to count. */
+/** The activity that a seed needs in order to count toward the goals. */
 const ENOUGH = { faultsMs: 60_000, acknowledged: 1_000, bites: 5, okLeast: 0.3, okMost: 0.99 };
-/** Minimum for all seeds together. */
+/** The minimum coverage for all seeds combined. */
 const TOGETHER = { bitesOfEachKind: 5, overlapped: 0.5 };
 
 export interface SwarmGoals {
@@ -46,7 +46,7 @@ export class Tally {
   readonly bites = new Map<string, number>();
   readonly sometimes = new Map<string, number>();
   readonly excuses = new Map<string, number>();
-  /** Reasons why other seeds do not count. */
+  /** The number of seeds that had too little activity to count, by reason. */
   readonly tooLittle = new Map<string, number>();
   #overlapped = 0;
 
@@ -66,7 +66,7 @@ export class Tally {
     if (result.overlapped) this.#overlapped++;
   }
 
-  /** @returns what was not tested, one line each; empty if everything was */
+  /** @returns one line for each violation and each unmet goal */
   lacks({ seeds, kinds, points }: SwarmGoals): readonly string[] {
     const lines = this.violations.map(({ seed, violation }) => `seed ${seed} violates ${violation.rule}`);
     if (this.counting < seeds)
@@ -84,7 +84,7 @@ export class Tally {
   }
 }
 
-/** By name, as one line. */
+/** Formats counts as one line, sorted by name. */
 export function listed(counts: ReadonlyMap<string, number>): string {
   return [...counts]
     .sort(([a], [b]) => (a < b ? -1 : 1))

@@ -1,12 +1,14 @@
-/** The earliest true time by which a time span may have passed on wall clocks that drift and jump. */
+/** Computes the earliest simulation time at which a duration may have elapsed on wall clocks that drift and jump. */
 import type { ClockSegment, MachineClock } from "../sim-host/clock.js";
 
 const ROUNDING_MS = 1; // clocks show whole milliseconds
 
 /**
- * The first true time at which one of these clocks may show `spanMs` more than one of them has shown since `sinceMs`.
+ * Returns the earliest simulation time at which any of these clocks may read `spanMs` more than the lowest reading of
+ * any of them since `sinceMs`.
  *
- * @param clocks of nodes that share timestamps: one may compare its clock with a time that another one has stored
+ * @param clocks the clocks of nodes that share timestamps. A node may compare its clock with a time that another node
+ *   has stored.
  */
 export function earliestPassedMs(
   clocks: readonly Pick<MachineClock, "segments">[],
@@ -20,7 +22,8 @@ export function earliestPassedMs(
   let least = Infinity;
   for (const [i, fromMs] of times.entries()) {
     const segments = clocks.map((clock) => segmentAt(clock.segments, fromMs));
-    least = Math.min(least, ...segments.map((segment) => shown(segment, fromMs))); // all advance between two changes
+    // Clocks only advance within a segment, so the minimum is at the segment's start.
+    least = Math.min(least, ...segments.map((segment) => shown(segment, fromMs)));
     const passed = Math.min(
       ...segments.map(
         (segment) => fromMs + Math.max(0, least + spanMs - ROUNDING_MS - shown(segment, fromMs)) / segment.rate,

@@ -1,6 +1,6 @@
 /**
- * Nodes 1 to n on machines "n1" to "nn", with default settings and those of a plan, and the ZooKeeper ensemble if there is one. A process that ends is
- * restarted after a while, as by an init system.
+ * A simulated cluster: nodes 1 to n on machines "n1", "n2" and so on, and optionally a ZooKeeper ensemble. The plan's
+ * settings override the defaults. A process that exits is restarted after a delay, as if by an init system.
  */
 import type { MachineHalt } from "../../sim-host/machine.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
@@ -10,9 +10,9 @@ import { CONNECT, EnsembleMember, memberName, MEMBERS } from "./ensemble-member.
 import type { Host } from "./host.js";
 import { BROKER_PORT, CONTROLLER_PORT, DATA, SimNode } from "./node.js";
 
-/** Default for plans, as long as the session timeout with a quorum. */
+/** The default ZooKeeper session timeout, which equals the broker session timeout in Raft mode. */
 const SESSION_MS = "3000";
-const RESTART_MS = 800; // default for plans
+const RESTART_MS = 800; // the typical restart delay, unless the plan sets one
 
 export class SimCluster {
   readonly nodes: readonly SimNode[];
@@ -20,7 +20,10 @@ export class SimCluster {
   readonly voters: readonly number[];
   /** Empty if the nodes are a Raft quorum. */
   readonly ensemble: readonly EnsembleMember[];
-  /** Processes that ended by an error, not killed by the plan. Only an injected disk fault explains one. */
+  /**
+   * Processes that exited with an error instead of being killed. Only an injected disk fault can justify such a
+   * failure.
+   */
   readonly failures: MachineHalt[] = [];
   readonly #seeded: SeededRandom;
   /** Hosts with a scheduled restart. */
@@ -98,7 +101,7 @@ export class SimCluster {
     const host = [...this.nodes, ...this.ensemble].find((one) => one.machine.name === halt.machine);
     if (host === undefined) return;
     if (halt.cause !== undefined) this.failures.push(halt);
-    if (this.#returning.has(host)) return; // called for each of its Worlds
+    if (this.#returning.has(host)) return; // this method is called once for each World of the process
     this.#returning.add(host);
     const delayMs = this.#seeded.around(
       this.#restartMs === null ? RESTART_MS : this.#seeded.pick(this.#restartMs),

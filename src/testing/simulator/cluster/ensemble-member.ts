@@ -1,10 +1,10 @@
-/** One server of the ZooKeeper ensemble: the one in src/controller/zookeeper/server, on a machine "z1" to "z3". */
+/** A member of the ZooKeeper ensemble. It runs src/controller/zookeeper/server on one of the machines "z1" to "z3". */
 import { nodeId } from "../../../platform/base/ids.js";
 import type { Machine, SimProcess } from "../../sim-host/machine.js";
 import { startZooKeeperServer, type ZooKeeperServer } from "../../../controller/zookeeper/server/server.js";
 import type { Host } from "./host.js";
 
-/** Tolerates the loss of one. */
+/** The ensemble tolerates the loss of one member. */
 export const ENSEMBLE_SIZE = 3;
 export const MEMBERS: readonly number[] = Array.from({ length: ENSEMBLE_SIZE }, (_, i) => i + 1);
 export const CLIENT_PORT = 2181;
@@ -34,7 +34,7 @@ export class EnsembleMember implements Host {
     return this.#process !== null && !this.#process.ended;
   }
 
-  /** Null until it has started. */
+  /** The running server, or null until it has started. */
   get server(): ZooKeeperServer | null {
     return this.isUp ? this.#server : null;
   }

@@ -20,9 +20,9 @@ export const DATA = "/data";
 /** One process of a node. */
 export interface Incarnation {
   readonly process: SimProcess;
-  /** The same World for both with ZooKeeper. */
+  /** In ZooKeeper mode, both roles share one World. */
   readonly worlds: { readonly controller: SimWorld; readonly broker: SimWorld };
-  /** Null with a Raft quorum, and until it has started. */
+  /** The broker's ZooKeeper session. Null in Raft mode, and until the broker starts. */
   zookeeper: BrokerSession<ZooKeeperMembership> | null;
   /** Null until started, and for a broker without this role. */
   controller: ControllerRole | null;
@@ -33,9 +33,9 @@ export interface Incarnation {
 
 export class SimNode implements Host {
   readonly config: ProcessConfig;
-  /** `log.dirs`. */
+  /** The absolute paths of `log.dirs`. */
   readonly folders: readonly string[];
-  /** A path on each of its volumes: DATA, and each folder outside of it. */
+  /** One path on each of the node's volumes: `DATA`, and each log directory outside it. */
   readonly volumes: readonly string[];
   readonly reserve: Reserve;
   current: Incarnation | null = null;
@@ -57,18 +57,18 @@ export class SimNode implements Host {
     return this.current !== null && !this.current.process.ended;
   }
 
-  /** It has caught up with the metadata, and serves clients. */
+  /** Whether the broker has caught up with the metadata and serves clients. */
   get isReady(): boolean {
     return this.isUp && this.current?.broker?.isReady() === true;
   }
 
-  /** Folders that its broker has given up. */
+  /** The log directories that the broker has taken offline. */
   get offlineFolders(): readonly string[] {
     const slots = this.isUp ? (this.current?.broker?.services.replicas.directories.slots ?? []) : [];
     return slots.flatMap(({ path, failure }) => (failure === null ? [] : absolute(path)));
   }
 
-  /** An uncaught error halts its World, as it ends a real process. */
+  /** Starts the node. An uncaught error halts the World, just as it would terminate a real process. */
   start(): void {
     if (this.isUp) return;
     this.wanted = true;

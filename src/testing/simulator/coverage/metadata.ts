@@ -1,4 +1,4 @@
-/** Coverage points of the metadata, from committed records and from the responses of controllers. */
+/** Detects metadata coverage points in committed records and in controller responses. */
 import type { Probes } from "../probes/probes.js";
 import type { Run } from "../run.js";
 import type { CoveragePoint } from "./points.js";

@@ -1,6 +1,6 @@
 /**
- * Coverage points: rare situations that a swarm of seeds has to reach. They are detected from disks and wires (quorum.ts, metadata.ts, watch.ts) or by
- * clients, never reported by a node itself.
+ * Coverage points are rare situations that a set of seeds has to reach. They are detected in disk and network I/O
+ * (quorum.ts, metadata.ts, watch.ts) or by clients, and never reported by a node itself.
  */
 export const POINTS = [
   // the quorum
@@ -37,7 +37,7 @@ export const POINTS = [
   "retention removed a segment",
   "duplicate answered after a failover",
   "written batch lost with its leader",
-  // what clients see
+  // client-visible behavior
   "fetch fenced by epoch",
   "records read from a follower",
   "consumer fell back from a follower",

@@ -1,4 +1,4 @@
-/** Coverage points of the quorum, from its disks and messages. */
+/** Detects Raft coverage points in the quorum's files and messages. */
 import type { Probes } from "../probes/probes.js";
 import { memberKey, type Membership, NO_MEMBERS } from "../../../controller/raft/types.js";
 import type { EntryFact } from "../probes/raft-node.js";
@@ -30,7 +30,7 @@ export function watchQuorum(run: Run, { raft, onTailCut }: Probes): void {
     if (message.kind === "pre-vote") {
       preVotes.set(`${node.id}>${to}`, message);
       const last = led.get(node.id);
-      // It has not seen a later term, so it did not step down for a successor.
+      // The former leader has not seen a later term, so it did not step down for a successor.
       if (last?.process === run.cluster.node(node.id).current && last?.term === node.vote?.term)
         run.cover("leader without a quorum stepped down");
       return;
@@ -79,7 +79,7 @@ export function watchQuorum(run: Run, { raft, onTailCut }: Probes): void {
       run.cover("quorum log cut where it diverged");
   });
   raft.onSnapshot.on(({ node, point }) => {
-    if (node.entry(point.index, "written") !== null) return; // its own snapshot of applied entries
+    if (node.entry(point.index, "written") !== null) return; // the node created this snapshot itself
     run.cover("snapshot installed");
     const changes =
       newestMembers !== null &&
@@ -91,7 +91,10 @@ export function watchQuorum(run: Run, { raft, onTailCut }: Probes): void {
   });
 }
 
-/** A voter that becomes a learner, or the reverse, was changed on request. A wiped disk leaves the quorum, and its replacement joins, without one. */
+/**
+ * Detects requested membership changes, in which a voter becomes a learner or vice versa. The replacement of a wiped
+ * voter is automatic and does not count.
+ */
 function noteRequests(run: Run, before: Membership, now: Membership): void {
   const has = (members: Membership["voters"], key: string) => members.some((one) => memberKey(one) === key);
   for (const one of before.voters) if (has(now.learners, memberKey(one))) run.cover("voter removed on request");

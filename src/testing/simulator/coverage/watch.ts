@@ -1,4 +1,4 @@
-/** Detects the coverage points that are visible on disks and wires; clients and the oracle report the others. */
+/** Detects the coverage points that are visible in disk and network I/O. Clients and the oracle report the others. */
 import { SHARE_STATE_TOPIC } from "../oracle/share-history.js";
 import type { Probes } from "../probes/probes.js";
 import type { Run } from "../run.js";
@@ -11,7 +11,7 @@ export function watchCoverage(run: Run, probes: Probes): void {
   watchPartitions(run, probes);
 }
 
-/** Coverage points of partitions, from the logs on disk and the responses of brokers. */
+/** Detects partition coverage points in the logs on disk and in broker responses. */
 function watchPartitions(run: Run, { logs, brokers, clients, metadata, onTailCut }: Probes): void {
   logs.onCut.on(({ replica, facts: gone }) => {
     const [first] = gone;
@@ -35,7 +35,7 @@ function watchPartitions(run: Run, { logs, brokers, clients, metadata, onTailCut
     const { node, partition, base } = acknowledged;
     const name = metadata.topic(acknowledged)?.name ?? acknowledged.topic;
     const batch = logs.replica(node, name, partition)?.batchAt(base) ?? null;
-    // The node that wrote it first was the leader then.
+    // The node that first wrote the batch was the leader at that time.
     if (batch !== null && batch.producerId >= 0 && batch.node !== node)
       run.cover("duplicate answered after a failover");
   });

@@ -1,6 +1,6 @@
 /**
- * Combines overlapping faults: two of them may keep the same node down, cut the same link or slow the same disk. Each registers its part here and
- * removes it when it ends; a machine, link or disk has the sum of all registered parts.
+ * Combines overlapping faults, which may keep the same node down, cut the same link or slow the same disk. Each fault
+ * registers its effect here and removes it when it ends. A machine, link or disk is subject to all registered effects.
  */
 import { count, getOrInsert } from "../maps.js";
 import type { SimCluster } from "../cluster/cluster.js";
@@ -14,9 +14,9 @@ import type { Watch } from "../../sim-host/socket.js";
 /** One direction of a link, by the names of its machines. */
 export type Direction = readonly [from: string, to: string];
 
-/** What a fault does to one volume. */
+/** The effect of a fault on one volume. */
 export interface VolumeChange {
-  /** Another program takes the rest. */
+  /** The space that remains free after another program has filled the volume. */
   readonly freeBytes?: number;
   readonly capacityBytes?: number;
 }
@@ -38,14 +38,17 @@ export class ActiveFaults {
     readonly cluster: SimCluster,
   ) {}
 
-  /** Prevents restarts of a host; the caller ends its process. @returns allows them again, and starts the host unless another fault keeps it down */
+  /**
+   * Prevents a host from restarting. The caller terminates the process.
+   * @returns a function that allows restarts again, and starts the host unless another fault keeps it down
+   */
   holdDown(host: Host): () => void {
     const { name } = host.machine;
     host.wanted = false;
     count(this.#down, name);
     return once(() => {
       if (count(this.#down, name, -1) > 0) return;
-      host.wanted = true; // even if it has not ended yet
+      host.wanted = true; // even if the old process has not exited yet
       host.start();
     });
   }
@@ -54,7 +57,7 @@ export class ActiveFaults {
     return (this.#down.get(machine.name) ?? 0) > 0;
   }
 
-  /** Whether a fault holds back data between them, in either direction. */
+  /** Whether a fault blocks traffic between the two hosts in either direction. */
   isCut({ machine: a }: Host, { machine: b }: Host): boolean {
     return [`${a.name}>${b.name}`, `${b.name}>${a.name}`].some((way) =>
       [...(this.#links.get(way) ?? [])].some(({ state = "up" }) => state !== "up"),
@@ -79,7 +82,7 @@ export class ActiveFaults {
     });
   }
 
-  /** DNS lookups of these machines hang. */
+  /** Makes DNS lookups on these machines hang. */
   silentNames(names: readonly string[]): () => void {
     for (const name of names) if (count(this.#unnamed, name) === 1) this.sim.network.names.silence(name, true);
     return once(() => {
@@ -147,13 +150,13 @@ export class ActiveFaults {
     this.sim.network.link(...way).fault({ state, refuses, slowness });
   }
 
-  /** Messages are only watched while a fault needs it, since that takes time. */
+  /** Installs the packet hook only while a fault needs it, because it slows down the simulation. */
   #settleMessages(): void {
     const all = [...this.#messages];
     this.sim.network.watch = all.length === 0 ? null : (sent) => Math.max(...all.map((late) => late(sent)));
   }
 
-  /** After the one sync has failed, removes that fault, so that another change of faults does not restore it. */
+  /** Removes a "fail-once" fault after it has fired, so that recomputing the disk's faults does not rearm it. */
   #forgetSpent(id: number): void {
     const changes = this.#disks.get(id);
     if (changes === undefined || this.cluster.node(id).machine.disk.faults.syncs !== "ok") return;

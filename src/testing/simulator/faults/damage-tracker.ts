@@ -1,9 +1,13 @@
 /**
- * Tracks damaged disks, to prevent more damage than the cluster is built to survive. A disk may be wiped, or bits of it flipped, only while
- * every committed entry of the quorum stays intact on a majority of voters without it, and every acknowledged record on another member of ISR or
- * ELR. A node counts as damaged until it is repaired: no flipped bit is left on its disk, the quorum's leader knows that it has all committed
- * entries, and it has registered again and is in the ISR of each of its partitions. Both are determined from the running nodes; while that is
- * not possible, no disk may be damaged and none counts as repaired. With ZooKeeper, brokers' disks hold no quorum log.
+ * Tracks wiped and corrupt disks, so that faults never destroy more data than the cluster is designed to survive. A
+ * disk may be wiped or corrupted only if, without it, a majority of voters has every committed Raft entry, and another
+ * ISR or ELR member has every acknowledged record.
+ *
+ * A node counts as corrupt until it is repaired: its disk has no flipped bits, the Raft leader knows that it has all
+ * committed entries, and it has registered again and is in the ISR of all its partitions.
+ *
+ * These conditions are read from the running nodes. While that is not possible, no disk may be corrupted and none
+ * counts as repaired. In ZooKeeper mode, brokers' disks have no Raft log.
  */
 import { InvariantError } from "../../../platform/base/assert.js";
 import type { NodeId } from "../../../platform/base/ids.js";
@@ -34,10 +38,13 @@ interface Flip {
 }
 
 interface Damage {
-  /** Broker epoch at the time of the damage; a repaired node has a newer one. Null if one volume was replaced while the broker ran. */
+  /**
+   * The broker epoch at the time of the corruption. A repaired node has a newer epoch. Null if a volume was replaced
+   * while the broker was running.
+   */
   brokerEpoch: bigint | null;
   readonly flips: Flip[];
-  /** Since when its node has not run for RUNS_AFTER_MS; null while it does. */
+  /** Since when the node has failed to stay up for `RUNS_AFTER_MS`, or null while it runs stably. */
   downSinceMs: number | null;
   /** The latest process of the node, and when it was first seen. */
   seen: { readonly incarnation: object | null; readonly sinceMs: number };
@@ -47,16 +54,19 @@ interface Damage {
 const AFTERMATH_MS = 30_000;
 /** Errors that are bugs, whatever the state of the disk. */
 const BUGS = [InvariantError, TypeError, RangeError, ReferenceError] as const;
-/** A node that does not start with its damaged disk for so long gets an empty one, as an operator would do. */
+/** If a node fails to start with a corrupt disk for this long, the disk is replaced, as an operator would do. */
 const REPLACE_AFTER_MS = 15_000;
-/** A node has accepted its disk once its broker has run for so long: it learns only from its controllers whether the cluster id matches. */
+/**
+ * A start counts as successful after the broker has run for this long, because it detects a wrong cluster id only when
+ * it reaches a controller.
+ */
 const RUNS_AFTER_MS = 3_000;
 
 export class DamageTracker {
   readonly #damaged = new Map<number, Damage>();
   /** Voters that clients have removed from the quorum or are removing. */
   readonly #removed = new Set<number>();
-  /** Node → until when its disk fails calls; Infinity during the fault. */
+  /** Node → when its injected I/O errors ended, or Infinity while they continue. */
   readonly #failing = new Map<number, { untilMs: number; holds: number }>();
 
   constructor(
@@ -64,13 +74,16 @@ export class DamageTracker {
     readonly cluster: SimCluster,
   ) {}
 
-  // ------------------------------------------------------------------------------------------------------------ excuses
+  // ---- exemptions
 
   isDamaged(node: number): boolean {
     return this.#damaged.has(node);
   }
 
-  /** Whether an injected fault explains that a process has just failed: a failed sync or write, detected corruption. A bug is never excused, and neither is a full disk. */
+  /**
+   * Whether an injected fault, such as an I/O error or corruption, explains a process failure. Programming errors and
+   * full disks never justify a failure.
+   */
   explainsFailure(node: number, cause: unknown): boolean {
     if (BUGS.some((bug) => cause instanceof bug) || isFull(cause)) return false;
     const failing = this.#failing.get(node);
@@ -94,9 +107,9 @@ export class DamageTracker {
     return [...this.#damaged.keys()].sort((a, b) => a - b);
   }
 
-  // ------------------------------------------------------------------------------------------------------------ called by fault injectors
+  // ---- called by fault injectors
 
-  /** Notes that calls of its disk fail until the result is called. */
+  /** Records that the node's disk returns I/O errors until the returned function is called. */
   beginFailing(node: number): () => void {
     const failing = this.#failing.get(node) ?? { untilMs: 0, holds: 0 };
     this.#failing.set(node, failing);
@@ -107,7 +120,7 @@ export class DamageTracker {
     };
   }
 
-  /** Whether this node's disk may be wiped or damaged now. */
+  /** Whether the cluster can tolerate wiping or corrupting this node's disk now. */
   mayDamage(id: number): boolean {
     const image = this.#committedWithout(id);
     if (image === null) return false;
@@ -137,7 +150,7 @@ export class DamageTracker {
     const file = disk.tree.durableFile(path);
     const before = file?.peekDurable()[position];
     if (file === null || before === undefined) return false;
-    this.#declare(id).flips.push({ path, file, position, bit, before }); // declared before observers see the change
+    this.#declare(id).flips.push({ path, file, position, bit, before }); // recorded before observers see the change
     return disk.flipBit(path, position, bit);
   }
 
@@ -149,12 +162,12 @@ export class DamageTracker {
     }
   }
 
-  // ------------------------------------------------------------------------------------------------------------ judging
+  // ---- safety and repair checks
 
   #declare(id: number): Damage {
     let damage = this.#damaged.get(id);
     const image = this.#newest()?.image ?? controllerAmong(this.cluster)?.image;
-    const epoch = image?.broker(id as NodeId)?.epoch ?? -1n; // ids of the plan are node ids
+    const epoch = image?.broker(id as NodeId)?.epoch ?? -1n; // the cast is safe, because the plan's ids are node ids
     if (damage === undefined) {
       damage = {
         brokerEpoch: epoch,
@@ -164,12 +177,15 @@ export class DamageTracker {
       };
       this.#damaged.set(id, damage);
     }
-    // A registration after an earlier damage does not report this one.
+    // A registration that followed an earlier corruption cannot have reported this one, so a newer epoch is required.
     if (damage.brokerEpoch === null || epoch > damage.brokerEpoch) damage.brokerEpoch = epoch;
     return damage;
   }
 
-  /** Replaces the disk of a node that keeps failing to start with it, as an operator would do. That loses no more than the damage did. */
+  /**
+   * Replaces a corrupt disk with which the node repeatedly fails to start, as an operator would do. This is safe,
+   * because the disk already counts as lost.
+   */
   #replaceIfRefused(id: number): void {
     const damage = this.#damaged.get(id);
     const node = this.cluster.node(id);
@@ -193,7 +209,9 @@ export class DamageTracker {
     this.wipe(id);
   }
 
-  /** @returns the commit index, if a majority of the voters has all committed entries without this node; otherwise null */
+  /**
+   * @returns the commit index, if a majority of the voters has all committed entries without this node; otherwise null
+   */
   #quorumWithout(id: number): number | null {
     const size = this.cluster.voters.length;
     const minority = Math.floor((size - 1) / 2);
@@ -218,7 +236,7 @@ export class DamageTracker {
     return newest !== undefined && newest.quorum.appliedIndex >= (committed ?? 0) ? newest.image : null;
   }
 
-  /** @returns why a node does not count as repaired; null if it does, or was never damaged */
+  /** @returns why the node does not count as repaired, or null if it is repaired or was never corrupt */
   lacks(id: number, { flips = true }: { readonly flips?: boolean } = {}): string | null {
     const damage = this.#damaged.get(id);
     if (damage === undefined) return null;
@@ -264,7 +282,10 @@ export class DamageTracker {
   }
 }
 
-/** A broker gives up a folder without registering again, and the controller may not know of it yet. */
+/**
+ * Checks a JBOD broker's replicas directly. A broker takes a log directory offline without registering again, so the
+ * controller may not know yet.
+ */
 function lacksOfFolders(cluster: SimCluster, id: number, image: MetadataImage): string | null {
   const [offline] = cluster.node(id).offlineFolders;
   if (offline !== undefined) return `${offline} of node ${id} is offline`;
@@ -281,7 +302,10 @@ function lacksOfFolders(cluster: SimCluster, id: number, image: MetadataImage): 
   return null;
 }
 
-/** @returns where a flipped bit still is on disk, even if its file was renamed or moved to another disk since; null if it is gone */
+/**
+ * @returns where a flipped bit still is on disk, even if its file was renamed or moved to another disk since; null if
+ *   it is gone
+ */
 function remaining(tree: FileTree, flip: Flip): string | null {
   const { file, position, before } = flip;
   if (file.durableSize <= position || file.peekDurable()[position] === before) return null;
@@ -289,7 +313,10 @@ function remaining(tree: FileTree, flip: Flip): string | null {
   return found === undefined ? null : `byte ${position} of ${found.path}`;
 }
 
-/** A move between disks copies damaged bytes as they are. A segment may have been truncated behind them since. */
+/**
+ * Whether `file` is a copy of the corrupt file. A move between disks copies corrupt bytes unchanged, and a segment may
+ * since have been truncated after them.
+ */
 function isCopy(flip: Flip, path: string, file: FileContent): boolean {
   const name = flip.path
     .replace(/\.swap$/, "")
@@ -301,7 +328,10 @@ function isCopy(flip: Flip, path: string, file: FileContent): boolean {
   return file.peekDurable().subarray(0, end).equals(flip.file.peekDurable().subarray(0, end));
 }
 
-/** It runs and reaches ZooKeeper but does not join: its disk has another cluster id or node id. */
+/**
+ * Whether the broker is connected to ZooKeeper but does not register, because its disk has the wrong cluster id or node
+ * id.
+ */
 function isRejected({ isUp, current }: SimNode): boolean {
   const seen = isUp ? current?.zookeeper?.inspect() : undefined;
   return seen?.epoch === null && seen.zookeeper?.state === "connected";

@@ -1,4 +1,7 @@
-/** Faults of disks: slow, stalled, failing, corrupted, wiped. Those that lose durable data go through the damage tracker. */
+/**
+ * Disk faults: slow, stalled, failing, corrupt and wiped disks. Faults that destroy durable data need the permission of
+ * `DamageTracker`.
+ */
 import type { DiskFaults } from "../../sim-host/disk-faults.js";
 import { controllerAmong } from "../controllers.js";
 import { getOrInsert } from "../maps.js";
@@ -8,7 +11,7 @@ import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode, some
 
 const ASK_AGAIN_MS = 500;
 
-/** A fault without errors. */
+/** Defines a disk fault that causes no I/O errors. */
 function passive(
   effect: string,
   draw: FaultInjector["draw"],
@@ -23,7 +26,7 @@ function passive(
   };
 }
 
-/** A fault with errors, which may end the node. */
+/** Defines a disk fault that causes I/O errors, which may terminate the node. */
 function failing(effect: string, change: Partial<DiskFaults>, mostMs: number): FaultInjector {
   return {
     effects: [effect],
@@ -56,14 +59,20 @@ export const syncFails = failing("sync-failed", { syncs: "fail" }, 5_000);
 export const readsFail = failing("read-failed", { reads: "fail" }, 5_000);
 /** The next sync fails and drops its dirty pages; later ones succeed. */
 export const oneSyncFails = failing("sync-failed", { syncs: "fail-once" }, 4_000);
-/** A negative control, not used in swarms: the oracle must detect the losses. */
+/**
+ * The disk reports successful syncs but persists nothing. Random plans never include this fault. It is a negative
+ * control, whose losses the oracle must detect.
+ */
 export const lyingDisk = passive(
   "sync-lied",
   (seeded, ids) => ({ forMs: 10_000, nodes: someNodes(seeded, ids), with: {} }),
   () => ({ syncs: "lie" }),
 );
 
-/** Kills the node once its disk may be damaged, damages it, and restarts the node; sometimes it kills the controller too, to cause an election at that moment. */
+/**
+ * Defines a fault that destroys data. It waits until the cluster can tolerate the loss, kills the node, corrupts its
+ * disk and restarts it. Sometimes it also kills the controller, to cause an election at that moment.
+ */
 function damaging(
   effect: string,
   drawWith: (seeded: SeededRandom) => FaultPlan["with"],
@@ -95,7 +104,7 @@ function damaging(
   };
 }
 
-/** The cluster restarts it. */
+/** Kills the node of the active controller, which `SimCluster` then restarts. */
 function killLeader({ cluster }: FaultContext): void {
   const leader = controllerAmong(cluster);
   if (leader !== null) cluster.node(leader.id).machine.crash();

@@ -11,7 +11,7 @@ export const frozen: FaultInjector = {
   draw: drawn(100, 15_000, someNodes, (seeded) => ({ what: seeded.pick(["process", "machine"]) })),
 };
 
-/** Cuts members off from each other, and from the brokers too if `brokers` is set. */
+/** Isolates ensemble members from each other, and also from the brokers if `brokers` is set. */
 export const isolated: FaultInjector = {
   of: "ensemble",
   effects: ["bytes-held", "dial-unanswered"],

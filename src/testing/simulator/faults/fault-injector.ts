@@ -1,4 +1,4 @@
-/** A fault injector draws faults of one kind and executes them. fault-injectors.ts lists them all. */
+/** A fault injector generates random faults of one kind and executes them. fault-injectors.ts lists all injectors. */
 import type { Host } from "../cluster/host.js";
 import type { FaultPlan } from "../plan/plan.js";
 import type { Run } from "../run.js";
@@ -13,14 +13,14 @@ type DrawWith = (seeded: SeededRandom) => FaultPlan["with"];
 export interface FaultInjector {
   /** Set if the fault's nodes are members of the ZooKeeper ensemble. */
   readonly of?: "ensemble";
-  /** Names in `sim.effects`: the fault counts only if one of them was recorded at one of its nodes. */
+  /** Keys of `sim.effects`. The fault counts as effective only if one of these effects occurred on one of its nodes. */
   readonly effects: readonly string[];
   /** @param ids all nodes that can have the fault */
   draw(seeded: SeededRandom, ids: readonly number[]): DrawnFault;
   inject(stage: FaultContext): void;
 }
 
-/** One fault of a plan while it lasts. */
+/** The context of an active fault. */
 export class FaultContext {
   readonly cluster: Run["cluster"];
   readonly sim: Run["sim"];
@@ -47,7 +47,7 @@ export class FaultContext {
     return this.hosts.map((host) => host.machine.name);
   }
 
-  /** Registers what ends the fault: after `forMs`, or at the end of a phase. */
+  /** Registers a function that undoes the fault. It runs after `forMs`, or at the end of the phase. */
   readonly onEnd = (undo: () => void): void => void this.#undos.push(undo);
 
   /** Schedules an action, which is skipped if the fault has ended by then. */
@@ -67,7 +67,7 @@ export class FaultContext {
     return typeof value === "number" ? value : otherwise;
   }
 
-  /** The first word is the default. */
+  /** Returns a string parameter of the fault. The first of the allowed `words` is the default. */
   word<T extends string>(name: string, words: readonly [T, ...T[]]): T {
     return words.find((word) => word === this.fault.with[name]) ?? words[0];
   }
@@ -77,7 +77,7 @@ export class FaultContext {
   }
 }
 
-/** How most faults are drawn: shortest and longest duration, nodes, parameters. */
+/** Builds the usual `draw` function from a duration range and generators for the nodes and parameters. */
 export function drawn(leastMs: number, mostMs: number, nodes: DrawNodes, drawWith: DrawWith = () => ({})) {
   return (seeded: SeededRandom, ids: readonly number[]): DrawnFault => ({
     forMs: logUniform(seeded, leastMs, mostMs),
@@ -86,7 +86,7 @@ export function drawn(leastMs: number, mostMs: number, nodes: DrawNodes, drawWit
   });
 }
 
-/** Usually one node, sometimes several, rarely all. */
+/** Usually selects one node, sometimes several, and rarely all. */
 export function someNodes(seeded: SeededRandom, ids: readonly number[]): readonly number[] {
   const draw = seeded.below(10);
   const count = draw < 6 ? 1 : draw < 9 ? 1 + seeded.below(ids.length) : ids.length;

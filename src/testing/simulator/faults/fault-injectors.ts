@@ -66,18 +66,21 @@ export const ZOOKEEPER_KINDS: readonly string[] = [...FAULT_INJECTORS.keys()].fi
   name.includes("zookeeper"),
 );
 
-/** Drawn with the topics that retention under pressure may delete of. */
+/** Disk space faults. Plans with these faults also get topics that allow early deletion when space is low. */
 export const ROOM_KINDS: readonly string[] = ["disk-filled", "disk-small"];
-/** Drawn with several folders in `log.dirs`. */
+/** Log directory faults. Plans with these faults get several directories in `log.dirs`. */
 export const FOLDER_KINDS: readonly string[] = ["folder-fails", "folder-lost", "kill-while-moving"];
-/** Drawn in addition to the other faults of a plan. */
+/** Stall faults, which are generated in addition to the other faults of a plan. */
 export const STALL_KINDS: readonly string[] = ["directory-stalled", "suspend", "late-heartbeat"];
-/** They last longer than other faults, and only narrow plans draw them. */
+/** Long-lasting faults, which only the focused plans of draw-narrow.ts include. */
 export const DEGRADED_KINDS: readonly string[] = ["disk-degraded", "port-blocked"];
-/** They take room or a volume away, and leave the rest of the node alone. */
+/** Faults that fill or disable a volume, and do not affect the rest of the node. */
 export const VOLUME_KINDS: ReadonlySet<string> = new Set(["disk-full", ...ROOM_KINDS, "folder-fails", "folder-lost"]);
 
-/** Kinds for swarms: all except the negative control and those of ZooKeeper. */
+/**
+ * The kinds from which random plans choose by default. This excludes the negative control and the groups that are
+ * selected separately.
+ */
 export const SWARM_KINDS: readonly string[] = [...FAULT_INJECTORS.keys()].filter(
   (name) =>
     name !== "lying-disk" &&

@@ -12,11 +12,11 @@ import type { ActiveFaults } from "./active-faults.js";
 interface Active {
   readonly fault: FaultPlan;
   readonly stage: FaultContext;
-  /** Effects recorded at its nodes before it started. */
+  /** The number of effects that were recorded on the fault's nodes before the fault started. */
   readonly before: number;
 }
 
-/** Is told of a fault that begins at these machines. @returns what is called at its end */
+/** Called when a fault starts on these machines. @returns a callback for the end of the fault */
 export type FaultListener = (kind: string, machines: readonly string[]) => () => void;
 
 export class FaultSchedule {
@@ -39,12 +39,15 @@ export class FaultSchedule {
     this.run.plan.faults.forEach((fault, i) => this.run.sim.at(sinceMs + fault.atMs, () => this.#apply(i, fault)));
   }
 
-  /** Starts no more faults. Active ones stay until `end`. */
+  /** Stops starting new faults. Active faults continue until `end` is called. */
   close(): void {
     this.#over = true;
   }
 
-  /** Ends the faults of these nodes, all faults of the ensemble, and those that would yet kill the controller, whose node may be one of these. */
+  /**
+   * Ends the faults on the selected nodes and all ZooKeeper faults. Also ends faults that could still kill the
+   * controller, which may run on a selected node.
+   */
   endAt(inCore: (id: number) => boolean): void {
     this.end(
       (fault) =>

@@ -1,11 +1,17 @@
-/** Faults of nodes with several folders in `log.dirs`. The broker must go on with the other folders; operator.ts brings the failed one back. */
+/**
+ * Faults for nodes with several log directories. The broker must keep serving from the other directories, and
+ * operator.ts restores the failed directory.
+ */
 import { MOVING_IN } from "../../../broker/log/move/move-names.js";
 import type { SimNode } from "../cluster/node.js";
 import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode } from "./fault-injector.js";
 
 const ASK_AGAIN_MS = 300;
 
-/** A volume fails, and works again at the end. With `remounted` the node is stopped for that, and what was not synced is gone although the machine has not booted. */
+/**
+ * A volume fails, and recovers when the fault ends. With `remounted`, the node is killed at that point and the volume
+ * loses unsynced data, although the machine does not reboot.
+ */
 export const folderFails: FaultInjector = {
   effects: ["volume-failed"],
   draw: drawn(500, 25_000, oneNode, (seeded) => ({ folder: seeded.below(2), remounted: seeded.chance(0.5) })),
@@ -22,7 +28,10 @@ export const folderFails: FaultInjector = {
     }),
 };
 
-/** A volume fails, and an empty one takes its place as soon as the cluster can do without it: while the node runs if it has noticed, and otherwise at a restart. */
+/**
+ * A volume fails, and is replaced with an empty volume as soon as the cluster can tolerate the loss. The node can keep
+ * running if it has taken the directory offline, and is restarted otherwise.
+ */
 export const folderLost: FaultInjector = {
   effects: ["volume-replaced"],
   draw: drawn(5_000, 25_000, oneNode, (seeded) => ({
@@ -34,7 +43,7 @@ export const folderLost: FaultInjector = {
     onEachFolder(stage, (node, path) => {
       const volume = node.machine.disk.volume(path);
       const replace = () => {
-        if (node.machine.disk.volume(path) !== volume) return; // all of the disk was wiped
+        if (node.machine.disk.volume(path) !== volume) return; // the whole disk has been wiped
         if (!stage.damage.mayDamage(node.id)) return stage.later(ASK_AGAIN_MS, replace);
         if (stage.word("restart", ["none", "kill"]) === "kill" || !node.offlineFolders.includes(path))
           node.machine.crash();
@@ -48,7 +57,10 @@ export const folderLost: FaultInjector = {
     }),
 };
 
-/** Ends a node at the Nth call of its broker after it has begun the last steps of a move between folders. */
+/**
+ * Crashes a node at its broker's Nth World call after a replica move between log directories has entered its final
+ * steps.
+ */
 export const killWhileMoving: FaultInjector = {
   effects: ["killed", "power-lost"],
   draw: drawn(3_000, 20_000, oneNode, (seeded) => ({
@@ -77,7 +89,10 @@ export const killWhileMoving: FaultInjector = {
   },
 };
 
-/** Leaves out a node that has a failed folder already: with its last one a broker ends. */
+/**
+ * Fails one log directory on each of the fault's nodes. Skips nodes that already have a failed directory, because a
+ * broker exits when it loses its last one.
+ */
 function onEachFolder(stage: FaultContext, fail: (node: SimNode, path: string) => void): void {
   for (const node of stage.fault.nodes.map((id) => stage.cluster.node(id))) {
     const mounted = node.volumes.slice(1);

@@ -37,10 +37,10 @@ function clientsOf(stage: FaultContext): readonly string[] {
   return stage.flag("clients") ? names.filter((name) => !servers.includes(name)) : [];
 }
 
-/** Nodes without the fault. */
+/** The nodes that the fault does not target. */
 const othersOf = (stage: FaultContext) => allNodes(stage).filter((name) => !stage.here.includes(name));
 
-/** The directions between the fault's nodes and others that its `ways` selects. */
+/** Returns the links between the fault's nodes and `others`, in the directions that the `ways` parameter selects. */
 function selectedWays(stage: FaultContext, others: readonly string[]): readonly Direction[] {
   const ways = stage.word("ways", ["both", "out", "in"]);
   return bothWays(stage.here, others).filter(
@@ -64,14 +64,14 @@ function partition(
 const shuffled = (seeded: SeededRandom, ids: readonly number[]) => seeded.shuffled(ids);
 const nothing = () => ({});
 
-/** Cuts one node off from all others and ZooKeeper, and sometimes from clients. */
+/** Isolates one node from all other nodes and ZooKeeper, and sometimes from clients. */
 export const isolate = partition(
   oneNode,
   (seeded) => ({ clients: seeded.chance(0.5) }),
   (stage) => bothWays(stage.here, [...allNodes(stage), ...ensembleOf(stage), ...clientsOf(stage)]),
 );
 
-/** Cuts nodes off from ZooKeeper only, in one direction or both. */
+/** Isolates nodes from ZooKeeper only, in one or both directions. */
 export const ensembleCut = partition(
   someNodes,
   (seeded) => ({ ways: seeded.pick(["both", "out", "in"]) }),
@@ -179,8 +179,8 @@ export const resets = ending("reset");
 export const halfOpen = ending("half-open");
 
 /**
- * DNS lookups of these nodes hang. Running nodes must not need them, and starting nodes must find the others
- * afterwards. In plans with this fault, the healthy core has no DNS in the second phase (run-plan.ts).
+ * DNS lookups on these nodes hang. Running nodes must not depend on DNS, and starting nodes must find their peers
+ * afterwards. In plans with this fault, the healthy nodes also lose DNS in the second phase (run-plan.ts).
  */
 export const namesSilent: FaultInjector = {
   effects: ["name-unanswered"],
@@ -204,19 +204,19 @@ export const refusedDials: FaultInjector = {
     ];
     const ways = from.flatMap((a) => stage.here.map((b): Direction => [a, b]));
     stage.onEnd(stage.activeFaults.links(ways, { refuses: true }));
-    // The reset makes them reconnect.
+    // The reset forces the peers to reconnect.
     if (stage.flag("reset")) for (const way of ways) stage.sim.network.breakConnections(way, "reset");
   },
 };
 
-/** APIs of transactions; leaders also send AddPartitionsToTxn to coordinators. */
+/** The API keys of transactional requests. Partition leaders also send AddPartitionsToTxn to coordinators. */
 const TRANSACTIONS: ReadonlySet<number> = new Set([22, 24, 25, 26, 27, 28]);
-const API_KEY_AT = 4; // after the frame's size
+const API_KEY_AT = 4; // the API key follows the frame's size field
 
 /**
- * Delays single messages by seconds, and with them all behind them on the same connection, as repeated packet loss
- * does. A client that gives up and retries on another
- * connection is received twice, the retry first.
+ * Delays individual messages by seconds, along with all later messages on the same connection, as repeated packet loss
+ * does. If a client times out and retries on another connection, the broker receives the retry before the original
+ * request.
  */
 export const lateMessages: FaultInjector = {
   effects: ["bytes-held"],
@@ -248,7 +248,7 @@ export const lateMessages: FaultInjector = {
         if (answers) asked.add(stream);
       } else if (!asked.delete(stream)) return 0;
       if (isRequest === answers || !seeded.chance(share)) return 0;
-      return Math.max(0, Math.min(lateMs, endMs - sim.nowMs)); // not beyond the end of the fault
+      return Math.max(0, Math.min(lateMs, endMs - sim.nowMs)); // the delay ends with the fault
     };
     stage.onEnd(stage.activeFaults.messages(late));
   },

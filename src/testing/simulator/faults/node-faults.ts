@@ -3,7 +3,7 @@ import { once } from "./active-faults.js";
 import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode, someNodes } from "./fault-injector.js";
 
 const POLL_MS = 100;
-const STOP_MAX_MS = 20_000; // killed after that, as by an init system
+const STOP_MAX_MS = 20_000; // a node that takes longer to shut down is killed, as by an init system
 const READY_MAX_MS = 15_000;
 
 export const kill: FaultInjector = {
@@ -34,8 +34,9 @@ export const killAtCall: FaultInjector = {
       const world = current.worlds[stage.word("role", ["broker", "controller"])];
       machine.crashAfter(stage.number("call", 1), world, how);
       const poll = () => {
+        // A machine without power does not restart by itself.
         if (!current.process.ended) later(POLL_MS, poll);
-        else if (!machine.powered) onEnd(activeFaults.holdDown(node)); // a machine without power does not restart by itself
+        else if (!machine.powered) onEnd(activeFaults.holdDown(node));
       };
       if (how === "power") poll();
       onEnd(() => {
@@ -130,7 +131,7 @@ export const controlledStop: FaultInjector = {
   },
 };
 
-/** Restarts all nodes, each once the one before is ready. */
+/** Restarts the nodes one at a time, and waits for each to become ready. */
 export const rollingRestart: FaultInjector = {
   effects: ["stopped"],
   draw: (seeded, ids) => ({
@@ -159,7 +160,11 @@ export const rollingRestart: FaultInjector = {
   },
 };
 
-/** Shuts a node down and prevents its restart. @returns allows it, after a kill if the node has not stopped; the fault's end does the same */
+/**
+ * Shuts a node down and prevents its restart.
+ * @returns a function that kills the node if it is still running, and allows the restart. It also runs when the fault
+ *   ends.
+ */
 export function stop({ sim, cluster, activeFaults, onEnd }: FaultContext, id: number, then: () => void): () => void {
   const node = cluster.node(id);
   const up = activeFaults.holdDown(node);

@@ -1,4 +1,7 @@
-/** Does what the log line of an offline folder asks for, once its disk works: replaces it if the disk is empty, and otherwise restarts the node. */
+/**
+ * A simulated human operator who restores offline log directories, as the broker's log message advises. Once the disk
+ * works again, the operator replaces the directory if it is empty, and otherwise restarts the node.
+ */
 import { wasLastEligible } from "../../../controller/coordination/decide/elections.js";
 import type { PartitionImage } from "../../../controller/metadata/image.js";
 import { lacksAwaitedDirectory } from "../../../controller/metadata/replica-condition.js";
@@ -7,7 +10,7 @@ import type { Incarnation, SimNode } from "../cluster/node.js";
 import { partitionsOf } from "../controllers.js";
 import type { DamageTracker } from "./damage-tracker.js";
 
-/** Between attempts. */
+/** The interval between the operator's attempts. */
 const PATIENCE_MS = 5_000;
 
 export class Operator {
@@ -63,7 +66,7 @@ export class Operator {
     if (current.process.ended) return;
     const folder = machine.disk.tree.find(path);
     const isEmpty = folder?.kind === "directory" && folder.entries.size === 0;
-    if (isEmpty && !node.isReady) return; // it answers no request yet
+    if (isEmpty && !node.isReady) return; // the broker does not handle requests yet
     sim.say(machine.name, () => (isEmpty ? `the operator replaces ${path}` : `the operator restarts it for ${path}`));
     if (!isEmpty) return machine.crash();
     const { broker } = current.worlds;

@@ -1,14 +1,14 @@
-/** Disks that run out of room. No process may end of that. */
+/** Faults that exhaust disk space. They must never cause a process to exit. */
 import { reserveBytesOf } from "../../../broker/log/directory/room.js";
 import type { SimNode } from "../cluster/node.js";
 import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode, someNodes } from "./fault-injector.js";
 import { stop } from "./node-faults.js";
 
-/** Multiples of the reserve: the bounds of the levels, and places between them. */
+/** Free space as multiples of the disk reserve, at and between the thresholds of the disk space levels. */
 const RESERVES: readonly number[] = [2, 1.5, 1, 1, 0.5, 0.5, 0.25, 0.1, 0, 0, 0];
 const RESTARTS = ["none", "kill", "power", "stop"] as const;
 
-/** Nothing fits on any volume, whatever is deleted: another program takes each byte. */
+/** Every volume is full. Deleting files does not help, as if another program consumed each freed byte. */
 export const diskFull: FaultInjector = {
   effects: ["disk-full"],
   draw: drawn(100, 10_000, oneNode),
@@ -17,7 +17,10 @@ export const diskFull: FaultInjector = {
   },
 };
 
-/** Another program fills a volume until `reserves` times the reserve and `bytes` more are free. What the node deletes is free again. */
+/**
+ * Another program fills a volume until the free space is `reserves` times the disk reserve, plus `bytes`. The node can
+ * free space by deleting files.
+ */
 export const diskFilled: FaultInjector = {
   effects: ["disk-filled"],
   draw: drawn(2_000, 30_000, someNodes, (seeded) => ({
@@ -36,7 +39,10 @@ export const diskFilled: FaultInjector = {
     }),
 };
 
-/** A volume is so small that its clients fill it: after about `bytes` more it is near its reserve, and deleting makes it ample again. It grows at the end. */
+/**
+ * Shrinks a volume so that clients fill it. After about `bytes` more data, free space is near the reserve until the
+ * node deletes files. The capacity is restored when the fault ends.
+ */
 export const diskSmall: FaultInjector = {
   effects: ["disk-filled"],
   draw: drawn(10_000, 50_000, someNodes, (seeded) => ({

@@ -125,7 +125,7 @@ export const INVARIANTS: readonly Invariant[] = [
   memoryNotNegative,
 ];
 
-/** For `Parts.invariants` of a run. */
+/** Attaches all invariants to a run. Used as `Parts.invariants`. */
 export function watchInvariants(run: Run): readonly Checker[] {
   return watchAll(run, INVARIANTS);
 }

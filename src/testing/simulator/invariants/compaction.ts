@@ -48,7 +48,10 @@ export const compaction: Invariant = {
       return null;
     }
 
-    /** @returns a replica that has older records of the key or transaction, but not this record that ends them */
+    /**
+     * @returns a replica that lacks this tombstone or marker but still has the older records to which it applies, or
+     *   null
+     */
     function revives({ facts, node }: LogReplica, record: LoggedRecord): number | null {
       const replicas = metadata.image.topic(facts.topic)?.partition(facts.partition)?.replicas ?? [];
       for (const id of replicas) {

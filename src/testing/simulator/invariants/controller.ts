@@ -1,4 +1,4 @@
-/** Invariants of what the active controller tells brokers: responses, leases and registrations. */
+/** Invariants of the active controller's responses, leases and broker registrations. */
 import { patienceMs, undisputedMs } from "../../../controller/coordination/failure-detector/verdict.js";
 import type { ProcessConfig } from "../../../node/process-config.js";
 import { nodeId } from "../../../platform/base/ids.js";
@@ -15,7 +15,7 @@ export const answersCommitted: Invariant = {
     controllers.onAnswered.on(({ from, to, position }) => {
       if (position <= raft.committedEnd) return;
       const node = raft.nodes.get(from);
-      // Its own disk may be the last to have the entry, if its followers are a majority without it.
+      // The leader's own disk may be the last to store the entry, if the followers alone form a majority.
       const fact = node === undefined ? null : raft.entryMeant(node, node.vote?.term ?? 0, position);
       // A leader knows that an entry is committed before it announces it.
       if (
@@ -35,11 +35,13 @@ export const leaseConfirmed: Invariant = {
   source: "Ongaro's thesis §6.4",
   says: "A controller confirms a broker's lease only if the broker was not fenced when it sent the request.",
   watch(_, { controllers, metadata, uncommitted }, violate) {
-    /** Broker, controller and call → the epoch of its registration, if that was already fenced. */
+    /**
+     * Broker, controller and call id → the broker's epoch, if the broker was already fenced when it sent the request.
+     */
     const over = new Map<string, bigint>();
     /** Epoch of a broker's registration if it is fenced; otherwise null. */
     const fenced = (id: number): bigint | null => {
-      const broker = metadata.image.broker(id as never); // a node id
+      const broker = metadata.image.broker(id as never); // the cast is safe, because `id` is a node id
       return broker?.fenced === true ? broker.epoch : null;
     };
     controllers.onConfirm.on(({ broker, controller, call, stands }) => {
@@ -62,7 +64,7 @@ export const leaseConfirmed: Invariant = {
 const LATE = 1.1;
 const SLACK_MS = 100;
 
-/** Otherwise another broker may coordinate the group and have newer commits. */
+/** Without a valid lease, another broker may already coordinate the group and have newer offset commits. */
 export const readsLeased: Invariant = {
   name: "reads-leased",
   source: "Ongaro's thesis §6.4",
@@ -84,7 +86,7 @@ export const readsLeased: Invariant = {
   },
 };
 
-/** `reads-leased` looks at the broker's side of a lease, and this at the controllers'. */
+/** `reads-leased` checks the broker's side of a lease, and this invariant checks the controllers' side. */
 export const leasesExclusive: Invariant = {
   name: "leases-exclusive",
   source: "Ongaro's thesis §6.4.1",
@@ -111,7 +113,10 @@ export const leasesExclusive: Invariant = {
   },
 };
 
-/** A ZooKeeper session is no lease: it may expire while a server that is cut off from its leader still answers. */
+/**
+ * Returns the lease duration, which is 0 with ZooKeeper: a session may expire while a server that is isolated from its
+ * leader still responds.
+ */
 function leaseOf(config: ProcessConfig | undefined): number {
   if (config?.coordinator !== "raft") return 0;
   const leaseMs = config.settings.number("broker.session.timeout.ms");
@@ -122,31 +127,32 @@ function leaseOf(config: ProcessConfig | undefined): number {
 }
 
 const TIMEOUT_MS = 1_000; // default election timeout of the simulator
-/** Tolerance for clocks, on half that timeout, after which a voter counts as silent. */
+/** A voter counts as unresponsive after half the election timeout. This factor allows for clock drift. */
 const SURE = 0.9;
-/** Messages that arrived later may not have been processed. */
+/** Messages that arrived within this time before a decision may not have been processed yet. */
 const UNREAD_MS = 100;
-/** A single message may have come over a connection that the receiver had closed. */
+/**
+ * A node counts as responsive only if its messages span this interval, because a single message may have arrived on a
+ * closed connection.
+ */
 const APART_MS = 50;
-/** A node that can hear has answered a new leader by then. */
+/** A node that can receive messages responds to a new leader within this time. */
 const ANSWER_MS = 200;
 const ENTRIES_MAX = 2_000;
 
 /**
- * An entry may be committed many seconds after it was written, when a disk that hung responds again, or another has
- * begun to hang.
+ * The state when a metadata entry was written. The entry may be committed many seconds later, when a stalled disk has
+ * recovered or another disk has stalled.
  */
 interface Written {
   readonly atMs: number;
-  /**
-   * Brokers that were giving up leadership of their own accord at that time, or whose registered process had ended.
-   */
+  /** The brokers that were voluntarily handing over leadership at that time, or whose registered process had exited. */
   readonly yielding: readonly number[];
 }
 
 /**
- * This is determined from the messages that the deciding controller had received when it wrote its decision: while a
- * busy broker's heartbeats are late, the voter on the same node, which has its own thread, still answers.
+ * The check uses the Raft messages that the controller had received when it wrote its decision. A busy broker's
+ * heartbeats may be late, but the voter on the same node has its own thread and still responds.
  */
 export const slowKeepsLeaders: Invariant = {
   name: "slow-keeps-leaders",
@@ -156,13 +162,13 @@ export const slowKeepsLeaders: Invariant = {
   watch(run, { controllers, metadata, raft }, violate) {
     const timeoutMs = Number(run.plan.settings["controller.quorum.election.timeout.ms"] ?? TIMEOUT_MS);
     const silentMs = (timeoutMs / 2) * SURE;
-    /** `to from` → the latest messages. */
+    /** Receiver and sender → the latest messages. */
     const arrived = new Map<string, { readonly atMs: number; readonly isPreVote: boolean }[]>();
     const electedMs = new Map<number, number>();
     raft.onLeads.on(({ message }) => void electedMs.set(message.term, run.sim.nowMs));
-    /** Index and term → the first writing of the entry. */
+    /** Index and term → the state when the entry was first written. */
     const written = new Map<string, Written>();
-    /** A later process of the node may send messages as a voter before its broker registers. */
+    /** Broker → the process that registered. A later process may send Raft messages before its broker registers. */
     const registeredIn = new Map<number, Incarnation | null>();
     controllers.onRegistered.on(({ to }) => registeredIn.set(to, run.cluster.node(to).current));
     const yields = ({ id, current }: SimNode) =>
@@ -250,7 +256,8 @@ export const brokerEpoch: Invariant = {
         );
       }
     });
-    // The highest position counts: the next process may send a heartbeat before the decision about this one commits.
+    // Keep the highest position, because the broker's next process may send a heartbeat before the unfencing of this
+    // process commits.
     controllers.onHeartbeat.on((beat) =>
       applied.set(beat.from, Math.max(applied.get(beat.from) ?? -1, Number(beat.applied))),
     );
@@ -258,7 +265,7 @@ export const brokerEpoch: Invariant = {
     const settle = () => {
       for (let i = assigned.length - 1; i >= 0; i--) {
         const assignment = assigned[i];
-        // The controller applies it before others do.
+        // The controller applies a registration before it announces the commit, so the check may have to wait.
         if (assignment === undefined || assignment.epoch > Number(metadata.image.position)) continue;
         assigned.splice(i, 1);
         if (places.get(assignment.epoch) !== assignment.to)

@@ -1,4 +1,4 @@
-/** Invariants of brokers that run, but have a slow disk or cannot be reached by their followers. */
+/** Invariants for running brokers that have a slow disk, or that their followers cannot reach. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import { conditionOf } from "../../../controller/metadata/replica-condition.js";
 import { partitionsOf } from "../controllers.js";
@@ -9,11 +9,11 @@ import type { Run } from "../run.js";
 import { SingleFaults } from "./failover.js";
 import type { Invariant } from "./invariant.js";
 
-/** A slow disk must take eight times as long as the slowest healthy one that the simulator draws. */
+/** To count as slow, an fsync must take eight times as long as on the slowest healthy simulated disk. */
 const SLOW_DISK = { withinMs: 35_000, fromSyncMs: 700 };
 const UNREACHABLE_WITHIN_MS = 22_000;
 
-/** The single fault, if it has lasted for this long and has not ended. */
+/** Returns the only active fault if it has lasted for at least `forMs`. */
 function lasting({ sim }: Run, { current }: SingleFaults, forMs = 0): FaultPlan | undefined {
   if (current === undefined) return undefined;
   return sim.nowMs >= current.atMs + forMs && sim.nowMs < current.atMs + current.forMs ? current : undefined;

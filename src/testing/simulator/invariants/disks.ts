@@ -19,7 +19,7 @@ export const fsyncFailureIsFinal: Invariant = {
   watch(run, probes, violate) {
     const failed: (FailedSync & { readonly atCount: number })[] = [];
     const processOf = (name: string) => name.slice(0, name.lastIndexOf("/"));
-    /** The failed folders of brokers that may go on. */
+    /** The failed log directories of brokers that may keep running because they have several directories. */
     const offline: (FailedSync & {
       readonly atCount: number;
       readonly folder: object | null;
@@ -40,7 +40,7 @@ export const fsyncFailureIsFinal: Invariant = {
           !life.halted &&
           run.sim.scheduler.count > atCount &&
           replica.folder.startsWith(`${root}/`) &&
-          run.cluster.node(node).machine.disk.tree.find(root) === folder, // or an empty volume is in its place
+          run.cluster.node(node).machine.disk.tree.find(root) === folder, // otherwise the volume has been replaced
       );
       if (failure !== undefined)
         violate(`node ${failure.node} appends to ${replica.folder} after a failed sync of ${failure.path}`);
@@ -95,19 +95,19 @@ export const writesReturn: Invariant = {
   },
 };
 
-/** This comes on top of the time that a controller without room takes to step down. */
+/** Extra time in addition to the time that a controller with a full disk needs to step down. */
 const SLACK_MS = 2_000;
 
 interface Watch {
-  /** Since when enough replicas could serve the partition, and nothing has changed. */
+  /** Since when enough replicas have been able to serve the partition, with no other changes. */
   readonly sinceMs: number;
-  /** The first sign since then that it is not served. A broker learns of its disk only when it writes. */
+  /** When writes were first rejected or stalled after `sinceMs`. A broker detects disk problems only when it writes. */
   troubleMs: number | null;
-  /** At the last scan, if the leader had more. */
+  /** The high watermark at the last scan if the leader had uncommitted records, or else null. */
   waitedAt: number | null;
 }
 
-/** Signs are refused records, and a high watermark that stands while the leader has more. */
+/** A partition counts as blocked if it rejects writes, or if its high watermark stalls below the leader's log end. */
 export const servedElsewhere: Invariant = {
   name: "served-elsewhere",
   source: "KIP-112; KIP-858",
@@ -182,8 +182,8 @@ export const servedElsewhere: Invariant = {
 };
 
 /**
- * Each replica may find out only as the leader that it has no room, and the preferred one may get its turn back. A
- * reassignment starts the count again.
+ * Each replica may discover that its disk is full only after it becomes leader, and the preferred replica may then lead
+ * again. A reassignment resets the count.
  */
 export const leadersSettle: Invariant = {
   name: "leaders-settle",
@@ -211,13 +211,13 @@ export const leadersSettle: Invariant = {
 
 const RETENTION: readonly string[] = ["retention.ms", "retention.bytes"];
 const BROKER_RETENTION = ["log.retention.ms", "log.retention.bytes", "log.retention.minutes"] as const;
-/** A deletion may end so long after it was decided. */
+/** The maximum time from the decision to delete segments until the deletion completes. */
 const DECIDED_MS = 5_000;
 
 /**
- * This is checked on each replica, also on followers, whose deletions no client sees. Topics that clients or share
- * coordinators delete records of, or that have a retention of their own, are left out. It applies to every plan,
- * because other invariants accept that records below a leader's log start offset are gone.
+ * This is checked on every replica, including followers, whose deletions no client sees. It skips topics with retention
+ * settings, and topics whose records are deleted by clients or share coordinators. It applies to every plan, because
+ * other invariants accept the loss of records below a leader's log start offset.
  */
 export const pressureSpares: Invariant = {
   name: "pressure-spares",
@@ -240,7 +240,9 @@ export const pressureSpares: Invariant = {
       const calmMs = Math.max(room.calmSinceMs(node), room.at(node, folder)?.nearMs ?? 0);
       return isNew && run.sim.nowMs - calmMs > DECIDED_MS ? "its disk has ample room" : null;
     };
-    /** Partition → the highest start of any replica: others follow it whatever their room. */
+    /**
+     * Partition → the highest log start offset of any replica. Other replicas adopt it regardless of their free space.
+     */
     const highest = new Map<object, number>();
     brokers.onMark.on(({ replica, row, before }) => {
       if (row.start <= (before?.start ?? 0)) return;
@@ -252,13 +254,13 @@ export const pressureSpares: Invariant = {
   },
 };
 
-/** Other invariants excuse all of a node until it is repaired; this one excuses nothing. */
+/** Other invariants exempt a node that has lost data until it is repaired. This invariant does not. */
 export const emptyDiskFollows: Invariant = {
   name: "empty-disk-follows",
   source: "KIP-858; KIP-966",
   says: "After a disk is replaced with an empty disk, a replica on that disk cannot become leader until it has replicated all committed records.",
   watch(_, { logs, brokers }, violate) {
-    /** Node → partitions → what was committed when its copy was lost. */
+    /** Node → partition → the committed end offset when the node's replica was lost. */
     const lost = new Map<number, Map<PartitionFacts, number>>();
     logs.onLost.on(({ node, facts }) => getOrInsert(lost, node, () => new Map()).set(facts, facts.committedEnd));
     brokers.onMark.on(({ node, replica: { facts }, row }) => {

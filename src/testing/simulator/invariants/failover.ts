@@ -1,4 +1,7 @@
-/** When leadership has to move, and when it must not. Both are checked while a healthy cluster has a single fault. */
+/**
+ * Invariants on when leadership must move and when it must not. They apply while an otherwise healthy cluster has a
+ * single fault.
+ */
 import { partitionsOf } from "../controllers.js";
 import { unhealthyReason } from "../health.js";
 import type { FaultPlan } from "../plan/plan.js";
@@ -40,7 +43,7 @@ export class SingleFaults {
   }
 }
 
-/** On top of the time to detect the stall: a heartbeat, a commit, and possibly an election of the quorum. */
+/** The time allowed after a stall is detected, for a heartbeat, a commit, and possibly a Raft election. */
 const HANDOVER_MS = 3_000;
 
 export const stalledDiskYields: Invariant = {
@@ -78,7 +81,7 @@ export const stalledDiskYields: Invariant = {
   },
 };
 
-/** For latency, clock drift and a new connection. */
+/** A margin for latency, clock drift and reconnecting. */
 const SESSION_MARGIN_MS = 250;
 
 export const lateResponseTolerated: Invariant = {

@@ -1,4 +1,4 @@
-/** Invariants of the ids that the controller gives out. */
+/** Invariants of the ids that the controller assigns. */
 import type { Invariant } from "./invariant.js";
 
 export const topicIds: Invariant = {

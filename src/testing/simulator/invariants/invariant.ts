@@ -6,13 +6,13 @@ import { watchCoverage } from "../coverage/watch.js";
 import type { Listeners } from "../probes/listeners.js";
 
 export interface Invariant {
-  /** The file's name. */
+  /** The name under which violations are reported. */
   readonly name: string;
   /** Origin of the property: a KIP, a KAFKA issue, a paper, or a rule of Kafka. */
   readonly source: string;
   /** The property in a sentence or two, for docs/internals/invariants.md. */
   readonly says: string;
-  /** Set if it applies only with this coordinator. */
+  /** Restricts the invariant to Raft mode or ZooKeeper mode. */
   readonly only?: Plan["coordination"];
   /** @param violate reports a violation; does not throw */
   watch(run: Run, probes: Probes, violate: (text: string) => void): Checker | void;
@@ -28,7 +28,7 @@ export interface Checker {
   atEnd?(phase: Phase): void;
 }
 
-/** Checks what was emitted during an event after it, when the probes have read the state of the nodes. */
+/** Defers checks until the current simulation event has finished and the probes have read the nodes' state. */
 export function checkAfterEvent<T>(event: Listeners<T>, check: (what: T) => void): Checker {
   const due: T[] = [];
   event.on((what) => void due.push(what));

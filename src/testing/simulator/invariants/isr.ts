@@ -4,7 +4,7 @@ import { minIsrOf } from "../health.js";
 import type { LogReplica } from "../probes/log-replica.js";
 import type { Invariant } from "./invariant.js";
 
-/** Members must have the broker epoch that the leader knows. */
+/** A joining replica must still have the broker epoch that the leader sent in its request. */
 export const isrByCompareAndSet: Invariant = {
   name: "isr-by-compare-and-set",
   source: "KIP-497; KIP-841; KIP-903; KAFKA-7128",
@@ -48,7 +48,7 @@ export const isrByCompareAndSet: Invariant = {
           );
         else if (broker.epoch !== seen)
           report(`broker ${id} joins the ISR in epoch ${broker.epoch}; the leader saw epoch ${seen ?? "none"}`);
-        // Its process has ended, and is not fenced yet. The next one reports what it has lost when it registers.
+        // The broker's process has exited but is not fenced yet. The next process reports any losses when it registers.
         const process = broker === null ? undefined : processes.get(broker.incarnation);
         if (process !== undefined && process !== run.cluster.node(id).current) continue;
         const facts = logs.partition(before.topicId, topic, before.index);
@@ -72,16 +72,16 @@ const DRIFT = 1.06;
 /** Additional time between heartbeats of a healthy broker. */
 const BEAT_SLACK_MS = 1_000;
 
-/** A follower in the ISR that has not reached `end`, where its leader's log ended at `sinceMs`. */
+/** An ISR follower that has not reached `end`, which was the leader's log end offset at `sinceMs`. */
 interface Behind {
   readonly end: number;
   readonly sinceMs: number;
 }
 
 /**
- * Otherwise acks=all would time out. The leader has to request it, unless it has already requested a change,
- * does not know the partition's newest state, or cannot reach the controller: then the time starts again. It does for
- * all partitions while the quorum commits nothing, since a leader with several unanswered calls sends no more.
+ * A lagging ISR member would make acks=all writes time out, so the leader has to request its removal. The time limit
+ * restarts if the leader has a pending ISR change, has stale partition state, or cannot reach the controller. It
+ * restarts for all partitions while the quorum commits nothing, because a leader limits its in-flight requests.
  */
 export const laggardsLeave: Invariant = {
   name: "laggards-leave",
@@ -98,7 +98,7 @@ export const laggardsLeave: Invariant = {
         beats.set(from, { before: beats.get(from)?.last ?? -Infinity, last: run.sim.nowMs });
     });
     let behind = new Map<string, Behind>();
-    /** Committed position at the last scan, if more was written but not committed. */
+    /** The committed metadata position at the last scan if there were uncommitted entries, or else null. */
     let waitedAt: number | null = null;
 
     const canAsk = ({ node, facts }: LogReplica, epoch: number, partitionEpoch: number): boolean => {
@@ -141,7 +141,7 @@ export const laggardsLeave: Invariant = {
               const known = behind.get(key);
               const lag = known === undefined || end >= known.end ? { end: led.end, sinceMs: nowMs } : known;
               now.set(key, lag);
-              // Two heartbeats since the limit: the leader was running and had a connection to the controller.
+              // Two heartbeats after the lag limit prove that the leader was running and connected to the controller.
               if (beat.before > lag.sinceMs + lagMaxMs)
                 return violate(
                   `node ${id} is still in the ISR of ${led.name} with a durable log up to ${end}; leader ${node.id} had ${lag.end} already ${Math.round(nowMs - lag.sinceMs)} ms ago`,
@@ -187,7 +187,7 @@ export const minIsr: Invariant = {
         row.highWatermark <= before.highWatermark
       )
         return;
-      // The state is read after responses only: the ISR may have been large enough in between.
+      // Broker state is sampled only after responses, so the ISR may have been large enough between the two samples.
       if (before.partitionEpoch !== row.partitionEpoch) return;
       const partition = image.topic(row.topic)?.partition(row.partition) ?? null;
       const least = partition === null ? 1 : minIsrOf(run.cluster, image, row.topic, partition);

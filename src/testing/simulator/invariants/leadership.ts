@@ -1,4 +1,4 @@
-/** Invariants of who may lead a partition, and in which epoch. */
+/** Invariants of partition leader elections and epochs. */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { partitionsOf } from "../controllers.js";
 import { isUncleanEnabled } from "../health.js";
@@ -24,7 +24,7 @@ export const partitionEpochs: Invariant = {
   },
 };
 
-/** The first disk with a batch of an epoch is that of its leader. */
+/** The first node that writes a batch must be the leader of the batch's epoch. */
 export const oneLeaderPerEpoch: Invariant = {
   name: "one-leader-per-epoch",
   source: "KIP-101",
@@ -57,7 +57,7 @@ export const oneLeaderPerEpoch: Invariant = {
       const { facts, node } = replica;
       if (run.isDamaged(node)) return;
       const leader = metadata.leaderOf(facts.topicId, facts.partition, fact.epoch);
-      // A damaged leader's log is only readable up to the damage, so that others seem to have later batches first.
+      // A corrupt leader's log is readable only up to the corruption, so followers appear to write later batches first.
       if (typeof leader === "number" && run.isDamaged(leader)) return;
       if (leader !== node)
         return violate(
@@ -115,7 +115,10 @@ export const leaderInIsrOrElr: Invariant = {
   },
 };
 
-/** Each change of replicas increases the leader epoch, or the leader would continue to count the old ones. */
+/**
+ * Each change of the replica set must also increase the leader epoch, or the leader would keep counting the old
+ * replicas.
+ */
 export const replicasLeaveLast: Invariant = {
   name: "replicas-leave-last",
   source: "KIP-455",
@@ -144,8 +147,8 @@ export const placeLost: Invariant = {
   says: "A broker that registers with a new disk is removed from every ISR and ELR. A broker that reports lost records is removed from the ISR and ELR of the affected partitions.",
   watch(_, { controllers, metadata }, violate) {
     /**
-     * Incarnation → partitions that were in all of its reports of lost records. It registers again when it discovers
-     * more losses.
+     * Incarnation → the partitions that it reported as lost in every registration. A broker registers again when it
+     * discovers more losses.
      */
     const lost = new Map<Uuid, ReadonlySet<string>>();
     controllers.onRegister.on(({ ask }) => {

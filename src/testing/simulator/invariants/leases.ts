@@ -1,9 +1,12 @@
-/** The handover of the right to renew brokers' leases (raft/core/renewal.ts, test/harness/models/lease.pml). */
+/**
+ * Checks how the right to renew broker leases passes between controllers (raft/core/renewal.ts,
+ * test/harness/models/lease.pml).
+ */
 import type { Quorum } from "../../../controller/raft/quorum.js";
 import type { Run } from "../run.js";
 import type { Invariant } from "./invariant.js";
 
-/** Well below the allowance for clock drift. */
+/** This interval is well below the allowance for clock drift. */
 const CHECK_EVERY_MS = 20;
 
 /** Frozen and busy controllers are omitted: their state belongs to another point in time. */
@@ -15,7 +18,10 @@ function runningControllers({ cluster, sim }: Run): readonly { readonly id: numb
   });
 }
 
-/** A stale read needs several coincidences, so `leases-exclusive` rarely sees an error in these times. */
+/**
+ * Checks the deadlines directly. A stale read needs several coincidences, so `leases-exclusive` rarely detects a wrong
+ * deadline.
+ */
 export const renewalCovered: Invariant = {
   name: "renewal-covered",
   source: "Ongaro's thesis §6.4.1",

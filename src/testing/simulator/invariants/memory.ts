@@ -1,4 +1,7 @@
-/** The memory budget only counts, so a missing or repeated release has no other symptom. See also leak-check.ts. */
+/**
+ * The memory budget is only a set of counters, so a missing or repeated release has no other symptom. See also
+ * leak-check.ts.
+ */
 import type { MemoryBudget, MemoryShare } from "../../../platform/world/memory.js";
 import type { Invariant } from "./invariant.js";
 

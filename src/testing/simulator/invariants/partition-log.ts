@@ -1,4 +1,7 @@
-/** Invariants of a partition's log on its replicas: what is acknowledged, kept and shown to readers. */
+/**
+ * Invariants of partition logs: acknowledged records are durable and retained, and consumers see only committed
+ * records.
+ */
 import { decodeCheckpoint, LOG_STARTS } from "../../../broker/log/directory/checkpoint-file.js";
 import type { SimNode } from "../cluster/node.js";
 import { partitionsOf } from "../controllers.js";
@@ -80,7 +83,7 @@ export const ackedDurable: Invariant = {
       const state = named?.partition(partition) ?? null;
       if (replica === null || state === null || replica.facts.topicId !== named?.id) return;
       const batch = replica.batchAt(base);
-      // A replaced leader may have truncated it since.
+      // A deposed leader may have truncated the batch since.
       if (
         base >= replica.keptEnd &&
         !run.isDamaged(node) &&
@@ -124,9 +127,9 @@ export const lineage: Invariant = {
 };
 
 /**
- * In a compacted log, recovery may cut batches that the replica had never synced, and so never acknowledged: a gap
- * among them cannot be told from damage, since the mark that allows gaps was not synced either. Whatever makes such
- * batches durable, recovery too, syncs the mark first (test/broker/log/compacted-mark.test.ts).
+ * In a compacted log, recovery may truncate batches that the replica never synced, and therefore never acknowledged. An
+ * offset gap among them looks like corruption, because the marker that allows gaps was not synced either. Any code that
+ * makes such batches durable, including recovery, syncs the marker first (test/broker/log/compacted-mark.test.ts).
  */
 export const noTruncationBelowHw: Invariant = {
   name: "no-truncation-below-hw",
@@ -134,8 +137,9 @@ export const noTruncationBelowHw: Invariant = {
   says: "No replica truncates a committed batch.",
   watch(run, { logs, metadata, failedSyncs }, violate) {
     /**
-     * A leader that lacked the batch has had it cut, and its successor has committed it before the cut reached a slow
-     * disk. The replica keeps its epoch until then, and nothing counts on it.
+     * Whether the truncation is merely late: a leader that lacked the batch caused it, and the next leader committed
+     * the batch before a slow disk applied the truncation. Until then, the replica stays in the older epoch and is in
+     * neither the ISR nor the ELR.
      */
     const isOvertaken = ({ facts, node }: LogReplica, { epoch }: BatchFact): boolean => {
       const state = metadata.image.topicById(facts.topicId)?.partition(facts.partition) ?? null;
@@ -165,8 +169,8 @@ export const noTruncationBelowHw: Invariant = {
 };
 
 /**
- * How many of the newest batches are checked for a new leader, and at each scan, once a second. At the end of a phase
- * all are.
+ * How many of the newest batches are checked for a new leader, and in the scan that runs every second. All batches are
+ * checked at the end of a phase.
  */
 const NEWEST = 100;
 const NEWEST_OF_SCAN = 25;
@@ -300,7 +304,7 @@ export const visibleBelowHw: Invariant = {
       if (replica === null || replica.facts.topicId !== topic?.id || replica.facts.unclean) return;
       const { facts } = replica;
       const what = `node ${served.node} returns offsets ${served.base} to ${served.last} of ${facts.name}, epoch ${served.epoch}`;
-      if (run.isDamaged(served.node)) return; // its log is only readable up to the damage
+      if (run.isDamaged(served.node)) return; // the node's log is readable only up to the corruption
       const { current, isUp } = run.cluster.node(served.node);
       // The high watermark of a broker that was killed during this event can no longer be read.
       if (served.last >= facts.committedEnd && current !== null && !isUp) return;

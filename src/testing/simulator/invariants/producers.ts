@@ -65,10 +65,11 @@ export const producerState: Invariant = {
     const judge = (replica: LogReplica, offset: number, file: FileContent, path: string) => {
       const bytes = file.peek();
       if (bytes.length < HEAD_BYTES || bytes.readUInt32BE(2) !== crc32c(bytes.subarray(6)) || offset > replica.end)
-        return; // incomplete, or obsolete
+        return; // the snapshot is incomplete or obsolete
       judged.add(file);
-      if (prefixOf(bytes) !== VERSION) return; // a flipped bit that the checksum does not cover: the node ignores the file too
-      if (replica.start > 0) return; // it may include producers whose batches were deleted
+      // The checksum does not cover the version, so a bit may have flipped there. The node also ignores such a file.
+      if (prefixOf(bytes) !== VERSION) return;
+      if (replica.start > 0) return; // the snapshot may include producers whose batches were deleted
       const { producerEntries } = decodeVersioned(ProducerSnapshot, bytes, "refuse");
       const kept = new Map(
         producerEntries.map(({ producerId, epoch, lastSequence: last }) => [Number(producerId), { epoch, last }]),
@@ -77,7 +78,7 @@ export const producerState: Invariant = {
         number,
         { readonly epoch: number; readonly last: number; readonly fact: BatchFact; readonly data: BatchFact | null }
       >();
-      /** Producers whose last batch was emptied: the snapshot may be from before or after that. */
+      /** Producers whose last batch was emptied by compaction, either before or after the snapshot was taken. */
       const inDoubt = new Set<number>();
       let next = 0;
       for (const fact of replica.from(0, offset)) {

@@ -6,7 +6,7 @@ import type { Vote, EntryFact } from "../probes/raft-node.js";
 import type { SentRaftMessage } from "../probes/raft-probe.js";
 import type { Invariant } from "./invariant.js";
 
-/** Leaders and votes are determined from messages that only leaders send, and from sent votes. */
+/** Leaders are identified by messages that only leaders send, and votes by the vote messages. */
 export const electionSafety: Invariant = {
   name: "election-safety",
   source: "Raft (Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm) §5.2",
@@ -14,7 +14,7 @@ export const electionSafety: Invariant = {
   only: "raft",
   watch(_, { raft }, violate) {
     const leaders = new Map<number, string>();
-    /** Term and candidate → its voters. */
+    /** Term and candidate → the voters that voted for the candidate. */
     const votes = new Map<string, Set<string>>();
     raft.onVote.on(({ node, key, to, message }) => {
       getOrInsert(votes, `${message.term} ${message.kind === "vote" ? node.id : to}`, () => new Set()).add(key);
@@ -48,7 +48,8 @@ export const voteOnceDurably: Invariant = {
     raft.onVoteDurable.on(({ node: { key }, now }) => {
       if (key === null) return;
       const before = newest.get(key);
-      if (before?.term === now.term && before.votedFor === now.votedFor) return; // read again after a restart
+      // The same file, reread after a restart.
+      if (before?.term === now.term && before.votedFor === now.votedFor) return;
       if (forgetful.has(key))
         return violate(`${key} has lost its vote file, and writes a new one with the same directory id`);
       if (before !== undefined && now.term < before.term)
@@ -58,7 +59,7 @@ export const voteOnceDurably: Invariant = {
     });
     raft.onDiskInvalidated.on(({ key, findsVote }) => {
       const last = key === null ? undefined : newest.get(key);
-      // The initial vote file, of an interrupted first start, contains no vote.
+      // The initial vote file, which an interrupted first start may lose, contains no vote.
       if (key !== null && !findsVote && last !== undefined && (last.votedFor !== null || last.term > 1))
         forgetful.add(key);
     });
@@ -91,14 +92,14 @@ const PATIENCE_TIMEOUTS = 3;
 
 interface Leading {
   readonly term: number;
-  /** Since when it has been sending without a pause. */
+  /** Since when the leader has been sending messages without a pause. */
   readonly sinceMs: number;
   spokeMs: number;
 }
 
 /**
- * Otherwise voters that still hear from the leader would not elect a new one. This is determined from sent and
- * received messages; the time starts again for a node that was frozen or busy itself.
+ * If the leader did not step down, voters that still receive its messages would not elect a new leader. The check uses
+ * sent and received messages. The time limit restarts if the leader itself was frozen or busy.
  */
 export const checkQuorum: Invariant = {
   name: "check-quorum",
@@ -109,7 +110,7 @@ export const checkQuorum: Invariant = {
     const timeoutMs = Number(run.plan.settings["controller.quorum.election.timeout.ms"] ?? TIMEOUT_MS);
     const patienceMs = PATIENCE_TIMEOUTS * timeoutMs + 1_000;
     const leading = new Map<number, Leading>();
-    /** `to from` → time of the last message. */
+    /** Receiver and sender → the arrival time of the last message. */
     const arrived = new Map<string, number>();
     raft.onArrived.on(({ from, to }) => void arrived.set(`${to} ${from}`, run.sim.nowMs));
     raft.onLeading.on(({ node, key, message }) => {
@@ -131,7 +132,7 @@ export const checkQuorum: Invariant = {
   },
 };
 
-/** This is determined from the disks of leaders, candidates and voters. */
+/** The check reads the disks of leaders, candidates and voters. */
 export const leaderCompleteness: Invariant = {
   name: "leader-completeness",
   source: "Raft §5.4.3",
@@ -181,7 +182,7 @@ export const voterChange: Invariant = {
       if (fact.members === null || seen.has(fact) || fact.index === 1) return;
       seen.add(fact);
       const before = raft.membersBefore(fact);
-      if (before?.members == null) return; // the previous one is in a snapshot
+      if (before?.members == null) return; // the previous membership is in a snapshot
       const { members } = before;
       const changed = votersChanged(members, fact.members);
       if (changed > 1)

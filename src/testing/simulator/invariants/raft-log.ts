@@ -1,4 +1,4 @@
-/** Invariants of the quorum's log: what is committed, applied and kept in snapshots. */
+/** Invariants of the Raft log's committed entries, applied state and snapshots. */
 import type { Membership } from "../../../controller/raft/types.js";
 import { crc32cParts } from "../../../platform/base/crc32c.js";
 import { getOrInsert } from "../maps.js";
@@ -51,7 +51,7 @@ export const stateMachineSafety: Invariant = {
       const sum = images.sumAt(position);
       if (sum === null) return;
       const blocks = blocksOf(point.content.peekDurable());
-      if (blocks === null) return; // corrupt: must be detected when it is loaded
+      if (blocks === null) return; // the snapshot is corrupt, which the node must detect when loading it
       if (crc32cParts(blocks) !== sum)
         violate(`the snapshot of entry ${point.index} on node ${node.id} differs from the committed metadata`);
     };
@@ -91,7 +91,9 @@ export const commitRule: Invariant = {
   watch(run, { raft }, violate) {
     /** Term → follower → highest index that it has reported to the leader of that term. */
     const agreed = new Map<number, Map<VoterKey, number>>();
-    /** A leader may announce an entry that it committed in an earlier term of its own without announcing it then. */
+    /**
+     * Whether the leader had already committed the entry in one of its earlier terms, without announcing the commit.
+     */
     const committedBefore = (by: RaftNode, fact: EntryFact, members: Membership): boolean => {
       const reported = agreed.get(fact.term);
       return (
@@ -104,8 +106,8 @@ export const commitRule: Invariant = {
     raft.onCommitAnnounced.on(({ by, term, index, fact }) => {
       const who = term === 0 ? `node ${by.id}, on the metadata feed,` : `${by.key ?? by.id}, leader of term ${term},`;
       if (fact === null) return violate(`${who} announces entry ${index} as committed, but it is on no disk`);
-      // The newest membership in the log applies, committed or not. A leader may have counted the majority before it
-      // appended that one.
+      // The newest membership in the log applies, even if it is uncommitted. But a leader may have counted the majority
+      // before it appended that membership.
       const own = fact.inForce;
       const before = own === null ? null : (raft.membersBefore(own)?.members ?? null);
       const counted = [...raft.countedBy(fact, by.vote?.term ?? term), ...(before === null ? [] : [before])];

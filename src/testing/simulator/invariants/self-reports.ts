@@ -12,7 +12,7 @@ export const reportsExplained: Invariant = {
       if (controllers.renewed.has(from) && !injected.explainsOfflineDirectory(from)) unexplained(from, "a new disk");
       for (const { topicId, partition } of ask.lost) {
         const topic = metadata.image.topicById(topicId)?.name;
-        if (topic === undefined) continue; // deleted
+        if (topic === undefined) continue; // the topic was deleted
         if (!injected.explainsLoss(from, topic, { topicId, index: partition }))
           unexplained(from, `lost records of ${topic}-${partition}`);
       }

@@ -11,13 +11,13 @@ import {
 } from "../probes/share-probe.js";
 import { type Invariant, checkAfterEvent } from "./invariant.js";
 
-/** When a request arrived: the earliest that a lock may have begun which it has acquired or renewed. */
+/** The state when a request arrived. Locks that the request acquires or renews cannot have started earlier. */
 interface Arrival {
   /** The time by the broker's monotonic clock. */
   readonly atMs: number;
   /** How often the member has opened or closed a session with this broker. */
   readonly session: number;
-  /** The broker's replicas, which may be from some events before. */
+  /** The state of the broker's replicas, which may be a few events old. */
   readonly rows: readonly { readonly topic: string; readonly partition: number; readonly epoch: number }[];
 }
 
@@ -32,8 +32,8 @@ interface Lock {
 const SLACK_MS = 50;
 
 /**
- * A lock ends early when its member acknowledges the record, closes its session or loses its connection, and with the
- * leader epoch.
+ * A lock ends early if its member acknowledges the record, closes its session or loses its connection, or if the leader
+ * epoch changes.
  */
 export const shareLock: Invariant = {
   name: "share-lock",
@@ -48,7 +48,7 @@ export const shareLock: Invariant = {
     const locksOf = ({ group }: ShareRequest, at: TopicPartition) =>
       getOrInsert(locks, shareKey(group, at), () => new Map());
     const arrivals = new WeakMap<ShareRequest, Arrival>();
-    /** The locks of other members on what a request acknowledges, when it arrived. */
+    /** Request → the locks that other members held on its acknowledged records when it arrived. */
     const foreign = new WeakMap<ShareRequest, Set<Lock>>();
     const sessions = new Map<string, number>();
     const sessionKey = ({ node, member }: ShareRequest) => `${node} ${member}`;
@@ -88,7 +88,7 @@ export const shareLock: Invariant = {
         const held = locksOf(request, at);
         for (let offset = at.first; offset <= at.last; offset++) {
           const lock = held.get(offset);
-          if (lock !== undefined && lock.count > at.count) continue; // this response was overtaken
+          if (lock !== undefined && lock.count > at.count) continue; // a later delivery has overtaken this response
           if (lock !== undefined && lock.by.node !== request.node)
             run.cover("record delivered again by another leader");
           else if (lock !== undefined && isHeld(lock, at, offset))
@@ -128,15 +128,15 @@ interface Progress {
   start: number;
   /** Offsets that a member has accepted or rejected, whatever the response. */
   readonly acknowledged: Set<number>;
-  /** Offset → the highest count that was stored. */
+  /** Offset → the highest stored delivery count. */
   readonly counts: Map<number, number>;
 }
 
-const ACKNOWLEDGED = 2; // and the states above it: archiving, archived
+const ACKNOWLEDGED = 2; // this state and the higher states (archiving, archived) mean that a record is completed
 
 /**
- * This is checked on each record of `__share_group_state` as it is written. Compacted topics are left out, since their
- * records may be gone.
+ * This is checked on each record of `__share_group_state` as it is written. Compacted topics are skipped, because their
+ * records may have been removed.
  */
 export const shareSettled: Invariant = {
   name: "share-settled",
@@ -165,7 +165,7 @@ export const shareSettled: Invariant = {
         offset >= facts.start && !isHidden(facts, offset, plan.isolation === "read-committed");
       for (const offset of settle(progress, stored)) {
         if (progress.acknowledged.has(offset) || countOf(offset) >= plan.deliveryLimit || !isDue(offset)) continue;
-        for (const node of run.cluster.nodes) brokers.look(node); // the log may have moved since the last look
+        for (const node of run.cluster.nodes) brokers.look(node); // the offsets may have advanced since the last check
         if (isDue(offset) && (offset < facts.committedEnd || offset >= facts.unreadEnd))
           return violate(
             `${stored.group} is stored as done with offset ${offset} of ${facts.name} after ${countOf(offset)} of ${plan.deliveryLimit} deliveries, but no member has accepted or rejected it`,
@@ -175,7 +175,7 @@ export const shareSettled: Invariant = {
   },
 };
 
-/** Notes the counts and the start offset. @returns the offsets that this state is done with */
+/** Records the delivery counts and the start offset. @returns the offsets that the stored state marks as completed */
 function settle(progress: Progress, { start, ranges }: StoredState): readonly number[] {
   const done: number[] = [];
   for (; progress.start < start; progress.start++) done.push(progress.start);
@@ -188,7 +188,7 @@ function settle(progress: Progress, { start, ranges }: StoredState): readonly nu
   return done;
 }
 
-/** A marker, or with read_committed a record of an aborted transaction. */
+/** Whether the offset holds a transaction marker or, with read_committed, a record of an aborted transaction. */
 function isHidden(facts: PartitionFacts, offset: number, readCommitted: boolean): boolean {
   const index = facts.committedFrom(offset);
   const batch = facts.committed[index];

@@ -10,17 +10,25 @@ interface Marker {
   readonly fact: BatchFact;
   /** The producer has written to this partition since the previous marker. */
   readonly endsData: boolean;
-  /** A disk that was stalled writes it late: there is a newer leader, with which the producer may have continued. */
+  /**
+   * Whether a stalled disk wrote the marker after a newer leader took over. The producer may have continued with that
+   * leader.
+   */
   readonly isSuperseded: boolean;
 }
 
-/** A later leader has written, so this will never be committed. */
+/**
+ * Whether a leader of a later epoch has written to the partition, so that this batch can no longer become committed.
+ */
 const hasLaterLeader = (facts: PartitionFacts, { epoch }: BatchFact): boolean => {
   for (const other of facts.byEpoch.keys()) if (other > epoch) return true;
   return false;
 };
 
-/** The decision was not replicated when its coordinator was replaced: the next one uses the decision before it. */
+/**
+ * Whether the decision was unreplicated when its coordinator was replaced. The next coordinator then uses the previous
+ * decision.
+ */
 const isLost = ({ facts, fact }: TransactionDecision): boolean =>
   hasLaterLeader(facts, fact) && facts.committed[facts.committedFrom(fact.base)] !== fact;
 
@@ -38,7 +46,10 @@ export const markersDecided: Invariant = {
   says: "A transaction marker is written only after its coordinator's decision is committed, matches that decision, and does not end a later transaction.",
   watch(run, { logs, transactions, brokers }, violate) {
     const due: Marker[] = [];
-    /** Partition → producer → whether it has written since its last marker, that marker's decision, and its copies. */
+    /**
+     * Partition → producer → whether the producer has written since its last marker, the decision behind that marker,
+     * and all markers written for that decision.
+     */
     const producers = new WeakMap<
       PartitionFacts,
       Map<number, { wrote: boolean; decision: TransactionDecision | null; markers: BatchFact[] }>
@@ -115,7 +126,7 @@ export const stableDecided: Invariant = {
       const facts = found === null ? undefined : logs.partitions.get(`${found.id}/${partition}`);
       const producers = facts === undefined || facts.unclean || facts.nonDurable ? undefined : open.get(facts);
       if (facts === undefined || producers === undefined || run.isDamaged(node)) return;
-      if (!run.cluster.node(node).isUp) return; // its high watermark can no longer be read
+      if (!run.cluster.node(node).isUp) return; // the node's high watermark can no longer be read
       if (lastStable > facts.committedEnd && lastStable <= facts.unreadEnd) return;
       for (const [producerId, since] of producers)
         if (since < lastStable && since >= facts.start)

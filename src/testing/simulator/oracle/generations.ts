@@ -1,6 +1,7 @@
 /**
- * The generations of each group, each with the time at which a member first got its assignment, and whether the group may have been deleted. An empty group is
- * deleted once it has no offsets or these have expired; a new group with its name starts from the first generation.
+ * The generations of each group, each with the time at which a member first got its assignment, and whether the group
+ * may have been deleted. An empty group is deleted once it has no offsets or these have expired; a new group with its
+ * name starts from the first generation.
  */
 import { getOrInsert } from "../maps.js";
 import type { Entry } from "./history.js";
@@ -9,11 +10,11 @@ import type { Allowances } from "./rule.js";
 interface Group {
   /** In ascending order. */
   generations: { readonly generation: number; readonly atMs: number }[];
-  /** Counts the groups that have had this name. */
+  /** How many times the group has been deleted and recreated. */
   life: number;
-  /** Last time at which it certainly had a member. */
+  /** The last time at which the group certainly had a member. */
   aliveMs: number;
-  /** It has committed offsets, unless they have expired. */
+  /** Whether the group has committed offsets, unless they have expired. */
   holds: boolean;
 }
 
@@ -43,7 +44,7 @@ export class Generations {
     }
   }
 
-  /** The newest generation that had started by then; -1 if none had. */
+  /** The newest generation that had started before `beforeMs`, or -1 if there is none. */
   newest(group: string, beforeMs: number): number {
     return this.#groups.get(group)?.generations.findLast((one) => one.atMs < beforeMs)?.generation ?? -1;
   }
@@ -53,7 +54,7 @@ export class Generations {
     return this.#groups.get(group)?.life ?? 0;
   }
 
-  /** Earliest time at which its offsets may have expired. */
+  /** The earliest time at which the group's offsets may have expired. */
   expiresMs(group: string): number {
     return this.allowances.offsetsExpireMs(this.#groups.get(group)?.aliveMs ?? 0);
   }

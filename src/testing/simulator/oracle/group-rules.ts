@@ -67,7 +67,10 @@ export const oneHolder: Rule = {
   },
 };
 
-/** A member that joins after another one got its assignment gets no older generation, unless the group was deleted. */
+/**
+ * A member that joins after another member received its assignment must not get an older generation, unless the group
+ * was deleted.
+ */
 export const generationBack: Rule = {
   name: "generation-back",
   source: "Kafka's group protocol: each rebalance raises the generation",
@@ -110,14 +113,14 @@ export const oldGenerationCommit: Rule = {
 };
 
 interface Candidate {
-  /** -1 if there is none, initially or after expiry. */
+  /** The committed offset, or -1 before the first commit and after expiry. */
   readonly offset: number;
   readonly commit: Commit | null;
-  /** Earliest time at which it can have taken effect. */
+  /** The earliest time at which the commit can have taken effect. */
   readonly fromMs: number;
-  /** Time by which it had certainly taken effect: it was acknowledged or read. */
+  /** The time by which the commit had certainly taken effect, because it was acknowledged or read. */
   doneMs: number;
-  /** Time at which a later one had certainly replaced it. Earlier requests may still return it. */
+  /** The time by which a later commit had certainly replaced this commit. Earlier requests may still return it. */
   goneMs: number;
 }
 
@@ -141,7 +144,9 @@ export const committedOffset: Rule = {
     const register = (group: string, { number }: Partition) =>
       getOrInsert(ofGroup(group), number, () => [none(-Infinity)]);
 
-    /** One of these has taken effect, so commits before all of them are replaced. */
+    /**
+     * Records that one of the commits in `some` has taken effect, which replaces the commits that precede all of them.
+     */
     function inForce(candidates: readonly Candidate[], some: readonly Candidate[], atMs: number): void {
       const [only, ...others] = some;
       if (only !== undefined && others.length === 0) only.doneMs = Math.min(only.doneMs, atMs);

@@ -10,7 +10,7 @@ export class History {
   }
 }
 
-/** An entry without references to others and without later changes. */
+/** Flattens an entry, omitting references to other entries and fields that were set later. */
 function flat(entry: Entry): object {
   const atMs = Math.round(entry.atMs * 1000) / 1000;
   const named = { f: entry.f, ...("type" in entry ? { type: entry.type } : {}), atMs };
@@ -79,7 +79,7 @@ function flat(entry: Entry): object {
   }
 }
 
-/** Replaces partitions by their names, and what JSON lacks. */
+/** Replaces partitions with their names, and bigints with numbers. */
 function texts(shown: object): object {
   const textOf = (value: unknown): unknown => {
     if (typeof value === "bigint") return Number(value);

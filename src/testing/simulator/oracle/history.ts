@@ -1,6 +1,7 @@
 /**
- * What clients did and saw, by time: each operation as `invoke`, then `ok`, `fail` or `info` (it may have happened, or may still happen), and the
- * responses of brokers. The rules check each entry as it is added.
+ * The chronological history of client operations and broker responses. As in Jepsen, an operation appears as `invoke`,
+ * and then as `ok`, `fail` or `info` (it may have happened, or may still happen). The rules check each entry as it is
+ * added.
  */
 import type { ShareEntry } from "./share-history.js";
 import type { Partition, Completion, Operation } from "./operation.js";
@@ -26,15 +27,18 @@ export interface Identity {
   readonly givenMs: number;
 }
 
-/** Outcomes: `ok`: ended as requested; `fail`: will not be committed; `info`: may be committed. */
+/**
+ * A transaction. The outcome `ok` means that it ended as requested, `fail` that it will not commit, and `info` that it
+ * may commit.
+ */
 export interface Transaction extends Operation {
   readonly number: number;
   readonly client: string;
   readonly identity: Identity;
   readonly writes: Write[];
-  /** The requested end. */
+  /** The outcome that the client requested with EndTxn. */
   asked: "nothing" | "commit" | "abort";
-  /** Time of the first request to end it, and number of requests. */
+  /** The time of the first EndTxn request, and the number of such requests. */
   askedMs: number;
   attempts: number;
 }
@@ -55,7 +59,7 @@ export interface Write extends Operation {
   readonly invokedMs: number;
   /** The writer's previous batch in the same partition. */
   readonly before: Write | null;
-  /** Number of attempts, and of those that may have been appended according to their response. */
+  /** The number of attempts, and the number of attempts with an unknown outcome, which may have been appended. */
   attempts: number;
   unknowns: number;
   /** Leader epoch that the client knew at its last attempt. */
@@ -66,16 +70,18 @@ export interface Write extends Operation {
   offset: number;
   /** Base offsets at which readers saw it; several if it was appended more than once. */
   places: number[];
-  /** When each of these was first seen. */
+  /** When the batch was first seen at each offset in `places`. */
   seenMs: number[];
   readonly transaction?: Transaction;
-  /** Amount transferred by all its records; the amounts of a transaction add up to 0. */
+  /** In the bank workload, the amount of money that the batch transfers. The amounts of a transaction add up to 0. */
   readonly amount?: number;
-  /** Its transaction writes to every partition of the topic, and so marks a consistent point in all of them. */
+  /**
+   * Whether the batch's transaction writes to every partition of the topic, which marks a consistent point across them.
+   */
   readonly closes?: boolean;
-  /** Originals of its records, if they are copies. */
+  /** The source of each record, if the records are copies. */
   readonly sources?: readonly Source[];
-  /** Keys of its records; a tombstone has no value. */
+  /** The key of each record, and whether the record is a tombstone. */
   readonly keys?: readonly { readonly key: string; readonly tombstone: boolean }[];
 }
 
@@ -85,10 +91,10 @@ export interface Poll extends Shown {
   readonly position: number;
   /** Offsets of the records, without those before `position`. */
   readonly offsets: readonly number[];
-  /** FOREIGN for records that are not from the simulator's clients, or corrupt. */
+  /** The records' values. `FOREIGN` marks records that are corrupt or not from the simulator's clients. */
   readonly values: readonly number[];
   readonly times: readonly number[];
-  /** Leader epochs of their batches. */
+  /** The leader epoch of each record's batch. */
   readonly epochs?: readonly number[];
   /** Last offset of the last batch; below `position` if there was none. */
   readonly last: number;
@@ -101,7 +107,7 @@ export interface Poll extends Shown {
   readonly logStart: number;
   /** Description of corrupt data; null if there is none. */
   readonly damage: string | null;
-  /** For read_committed consumers. */
+  /** Set only for read_committed consumers. */
   readonly committed?: {
     /** Offsets of aborted transactions, which the consumer skips. */
     readonly hidden: readonly number[];
@@ -115,7 +121,7 @@ interface Shown {
   readonly partition: Partition;
   readonly epoch: number;
   readonly invokedMs: number;
-  /** The broker that was asked, if the reader took it for a follower (KIP-392). */
+  /** The broker that received the request, if the consumer considered it a follower (KIP-392). */
   readonly follower?: number;
 }
 
@@ -156,13 +162,16 @@ export interface Assigned {
   /** group.instance.id of a static member. */
   readonly instance: string | null;
   readonly generation: number;
-  /** Times of its JoinGroup and SyncGroup requests. */
+  /** The times of the member's JoinGroup and SyncGroup requests. */
   readonly joinedMs: number;
   readonly invokedMs: number;
   readonly partitions: readonly Partition[];
 }
 
-/** Partitions of a member (KIP-848), from the response to a heartbeat sent at `heardMs`; 0 if it has released everything by itself. */
+/**
+ * The partitions that a KIP-848 member owns after the heartbeat that it sent at `heardMs`. `heardMs` is 0 if the member
+ * released all partitions by itself.
+ */
 export interface Held {
   readonly member: Member;
   readonly partitions: readonly Partition[];
@@ -181,13 +190,13 @@ export interface CommittedShown {
   readonly member: Member;
   readonly partition: Partition;
   readonly invokedMs: number;
-  /** -1 if there is none. */
+  /** The committed offset, or -1 if there is none. */
   readonly offset: number;
 }
 
 export type AdminWork =
   | { readonly kind: "create"; readonly topic: string; topicId: string; readonly partitions: number }
-  /** With `byName`, it deletes the topic that has the name when the request is processed. */
+  /** With `byName`, the request deletes whichever topic has that name when it is processed. */
   | { readonly kind: "delete"; readonly topic: string; readonly topicId: string; readonly byName?: boolean }
   | { readonly kind: "grow"; readonly topic: string; readonly topicId: string; readonly partitions: number }
   | {
@@ -220,7 +229,7 @@ export interface MetadataShown {
   }[];
   /** Requested names that the broker does not know. */
   readonly unknown: readonly string[];
-  /** At the end of the run, when every broker must have the current metadata. */
+  /** Whether this is the final check of the run, when every broker must have the current metadata. */
   readonly final: boolean;
 }
 
@@ -230,10 +239,10 @@ export interface FinalLog {
   readonly epoch: number;
   readonly start: number;
   readonly end: number;
-  /** By offset - start. */
+  /** The records' values, indexed by `offset - start`. */
   readonly values: readonly number[];
   readonly times: readonly number[];
-  /** Leader epochs of their batches. */
+  /** The leader epoch of each record's batch. */
   readonly epochs?: readonly number[];
   /** Last stable offset, and offsets of aborted transactions below it. */
   readonly committed?: { readonly lastStable: number; readonly hidden: ReadonlySet<number> };
@@ -246,7 +255,10 @@ export interface FinalPosition {
   readonly position: number;
 }
 
-/** What a broker has said of an id of the schema registry. "deleting" comes before the first request to delete it. */
+/**
+ * A schema registry response about a schema id. The step "deleting" is recorded before the first request to delete the
+ * schema.
+ */
 export interface SchemaShown {
   readonly step: "registered" | "read" | "deleting";
   readonly id: number;
@@ -280,7 +292,7 @@ export type Entry =
   /** The last entry. */
   | { readonly f: "over"; readonly atMs: number };
 
-/** Not a value of the simulator's clients. */
+/** Marks a record value that the simulator's clients did not write. */
 export const FOREIGN = -1;
 export const MARKER = -2;
 

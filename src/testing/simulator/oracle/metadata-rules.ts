@@ -20,7 +20,7 @@ export const topicGone: Rule = {
   says: "A topic and all its partitions exist from creation until deletion, and a deleted topic disappears from the metadata.",
   watch(_, violate) {
     const topics = new Map<string, Topic>();
-    /** Name → number of deletions by name that may still be pending. */
+    /** Topic name → the number of delete-by-name requests that may still be pending. */
     const late = new Map<string, number>();
     const stays = ({ name, leavesMs }: Topic) => leavesMs === Infinity && (late.get(name) ?? 0) === 0;
     const shown = new Map<string, Map<string, { readonly id: string; readonly atMs: number }>>();
@@ -80,7 +80,7 @@ export const topicGone: Rule = {
   },
 };
 
-/** Two names never have the same id, nor do two topics with the same name. */
+/** An id is never shared by two topic names, or by a topic and its recreation. */
 export const topicIdReused: Rule = {
   name: "topic-id-reused",
   source: "KIP-516",
@@ -118,7 +118,7 @@ export const metadataBack: Rule = {
   says: "A broker process never returns metadata that is older than metadata it has already returned.",
   watch(_, violate) {
     const brokers = new Map<string, Map<string, Known>>();
-    const names = new Map<string, string>(); // by id
+    const names = new Map<string, string>(); // topic id → name
     return (entry) => {
       if (entry.f !== "metadata") return;
       const { broker, topics, unknown, invokedMs } = entry.shown;

@@ -1,4 +1,7 @@
-/** What readers have seen of each log: values by offset, the writes that they belong to, and the end. */
+/**
+ * The content of each log as consumers have observed it: values by offset, the corresponding writes, and the end
+ * offset.
+ */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { counterOf, type Entry, FOREIGN, MARKER, type Poll, type Write, type Writer, writerOf } from "./history.js";
 import type { Partition } from "./operation.js";
@@ -7,20 +10,20 @@ import type { Partition } from "./operation.js";
 export interface ObservedRecord {
   readonly offset: number;
   readonly value: number;
-  /** Null if it is not a record of the simulator's clients. */
+  /** The write that produced the record, or null if the record is not from the simulator's clients. */
   readonly write: Write | null;
   /** Base offset of its batch, if the batch is complete. */
   readonly base: number;
   /** The value previously seen at this offset; undefined if there was none. */
   readonly before: number | undefined;
-  /** Its batch is seen at this offset for the first time. */
+  /** Whether the record's batch is seen at this offset for the first time. */
   readonly isNew: boolean;
 }
 
 export class ObservedLogs {
   readonly writers = new Map<number, Writer>();
   readonly #partitions = new Map<string, Partition>();
-  /** By partition number and offset. */
+  /** The observed values, indexed by partition number and offset. */
   readonly #values: number[][] = [];
   readonly #ends: number[] = [];
   /** Records of the current entry, if it is a poll. */
@@ -31,7 +34,8 @@ export class ObservedLogs {
     const key = `${topicId}/${index}`;
     let partition = this.#partitions.get(key);
     if (partition === undefined) {
-      partition = { number: this.#partitions.size, topic, topicId: topicId as Uuid, index, text }; // from a response
+      // The cast is safe, because the id comes from a response.
+      partition = { number: this.#partitions.size, topic, topicId: topicId as Uuid, index, text };
       this.#partitions.set(key, partition);
       this.#values.push([]);
       this.#ends.push(0);
@@ -48,7 +52,7 @@ export class ObservedLogs {
     return this.#values[partition.number] ?? [];
   }
 
-  /** End of what any reader has seen. */
+  /** The highest end offset up to which any consumer has read. */
   end(partition: Partition): number {
     return this.#ends[partition.number] ?? 0;
   }

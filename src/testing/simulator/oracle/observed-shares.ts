@@ -1,11 +1,11 @@
-/** What the members of share groups have seen of each record, and what they have said about it. */
+/** The deliveries and acknowledgements of each record, as share group members have observed them. */
 import { getOrInsert } from "../maps.js";
 import { type Entry, type FinalLog, MARKER } from "./history.js";
 import type { Partition } from "./operation.js";
 import { type Acknowledgement, bySharePartition, type SharePartition, type Verdict } from "./share-history.js";
 
 export interface SharedRecord {
-  /** In the order of their responses. */
+  /** The deliveries, in the order in which their responses arrived. */
   readonly deliveries: {
     readonly member: string;
     readonly count: number;
@@ -16,9 +16,9 @@ export interface SharedRecord {
 }
 
 export interface ObservedShare {
-  /** By offset. */
+  /** The records by offset. */
   readonly records: Map<number, SharedRecord>;
-  /** Requests that may have acquired records unseen. */
+  /** The number of requests that may have acquired records that no member received. */
   unknowns: number;
 }
 
@@ -44,12 +44,15 @@ export class ObservedShares {
   }
 }
 
-/** A member has said so, and was not refused. */
+/** Whether a member sent this type of acknowledgement for the record, and the request did not definitely fail. */
 export function mayBe({ verdicts }: SharedRecord, verdict: Verdict): boolean {
   return verdicts.some((one) => one.verdict === verdict && one.by.outcome !== "fail");
 }
 
-/** The value that the group has to get at this offset; null for a marker, a gap, and what its isolation level hides. */
+/**
+ * The value that the group must receive at this offset. Null for a marker, a gap, or a record that the isolation level
+ * hides.
+ */
 export function dueAt({ group }: SharePartition, log: FinalLog, offset: number): number | null {
   const value = log.values[offset - log.start];
   if (value === undefined || value === MARKER) return null;

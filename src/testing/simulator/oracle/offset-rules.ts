@@ -6,8 +6,8 @@ import { ReportedEnds } from "./reported-ends.js";
 import type { Rule, RuleContext } from "./rule.js";
 
 /**
- * Clients that do not ask the leader again would reset their position. A record counts as deleted once any broker has
- * said so.
+ * A wrong OFFSET_OUT_OF_RANGE would reset the position of clients that do not retry with the leader. A record counts as
+ * deleted once any broker has reported a higher log start offset.
  */
 export const followerInRange: Rule = {
   name: "follower-in-range",
@@ -99,7 +99,7 @@ interface Lookup extends TimeFound {
   readonly answeredMs: number;
 }
 
-/** If a lookup by time returns no record, there was none. */
+/** A lookup by timestamp may return no offset only if no matching record existed. */
 export const foundByTime: Rule = {
   name: "found-by-time",
   source: "KIP-79",
@@ -108,9 +108,9 @@ export const foundByTime: Rule = {
     const lookups = new Map<Partition, Lookup[]>();
 
     /**
-     * Each replica compacts its own log, so the leader that answered may have lacked a record that the next leader
-     * still has. But compaction removes a value only after a later record of its key, and a tombstone after any later
-     * record: such a record must have been sent before the response.
+     * Each replica compacts its own log, so the leader that responded may have lacked a record that the next leader
+     * still has. But compaction removes a value only after a later record with its key, and a tombstone only after any
+     * later record. Such a record must have been sent before the response.
      */
     function mayBeCompacted(log: FinalLog, at: number, answeredMs: number): boolean {
       if (!allowances.isCompacted(log.partition)) return false;

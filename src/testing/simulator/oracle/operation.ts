@@ -1,4 +1,4 @@
-/** What entries of every kind refer to: a partition, and an operation of a client with its result. */
+/** Types that all history entries share: partitions, and client operations with their outcomes. */
 import type { Uuid } from "../../../platform/base/ids.js";
 
 /** One partition of a topic, identified by the topic's id. */
@@ -12,7 +12,7 @@ export interface Partition {
 
 export type Completion = "ok" | "fail" | "info";
 
-/** What became of an operation. */
+/** The outcome of an operation. */
 export interface Operation {
   outcome: "open" | Completion;
   endedMs: number;

@@ -1,6 +1,7 @@
 /**
- * Checks what clients see. Every entry of the history updates `observed`, with what readers have seen of each log, and is then checked by each rule. The
- * first violation is reported with its rule's name. The oracle uses only what clients have sent and received.
+ * The oracle checks the cluster's client-visible behavior, using only what clients have sent and received. Each history
+ * entry updates the observed logs, and is then checked by every rule. The first violation is reported with its rule's
+ * name.
  */
 import type { CoveragePoint } from "../coverage/points.js";
 import {
@@ -79,9 +80,9 @@ export interface OracleOptions {
   readonly allowances: Allowances;
   readonly violate: (rule: string, text: string) => void;
   readonly cover?: (point: CoveragePoint) => void;
-  /** Whether to keep entries for export; true if left out. */
+  /** Whether to keep entries for export. Defaults to true. */
   readonly keep?: boolean;
-  /** If the partitions of the entries were made before the oracle. */
+  /** An existing instance, for callers that create the entries' partitions before the oracle. */
   readonly observed?: ObservedLogs;
 }
 

@@ -1,7 +1,8 @@
 /**
- * What an error code means for the requested operation. `fail`: it did not happen and will not; `info`: it may have happened, or may still happen.
- * From the protocol's error codes and the behaviour of Kafka's brokers (Produce: KIP-98, KIP-679, KIP-966; groups: KIP-345).
- * All other codes leave the outcome unknown, as do connection failures and timeouts after a request was sent.
+ * Maps error codes to outcomes. `fail` means that the operation did not and will not happen, and `info` that it may
+ * have happened or may still happen. The mapping follows the protocol and the behavior of Kafka's brokers (Produce:
+ * KIP-98, KIP-679, KIP-966; groups: KIP-345). Unlisted codes leave the outcome unknown, as do connection failures and
+ * timeouts after a request was sent.
  */
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
 import type { Completion } from "./operation.js";
@@ -9,8 +10,10 @@ import type { Completion } from "./operation.js";
 export type Subject = "produce" | "commit" | "end" | "acknowledge" | "admin";
 
 /**
- * Errors that are returned before anything is appended. NOT_LEADER_OR_FOLLOWER is not one of them: a leader that is replaced while a batch waits for its
- * followers returns it too, and the batch may survive. Nor are UNKNOWN_TOPIC_OR_PARTITION and KAFKA_STORAGE_ERROR: the topic may have been deleted, or the disk have failed, after the append.
+ * Errors that are returned before anything is appended. NOT_LEADER_OR_FOLLOWER is not one of them: a leader that is
+ * replaced while a batch waits for its followers returns it too, and the batch may survive. Nor are
+ * UNKNOWN_TOPIC_OR_PARTITION and KAFKA_STORAGE_ERROR: the topic may have been deleted, or the disk have failed, after
+ * the append.
  */
 const REFUSALS: { readonly [subject in Subject]: ReadonlySet<ErrorName> } = {
   produce: new Set<ErrorName>([
@@ -51,7 +54,8 @@ const REFUSALS: { readonly [subject in Subject]: ReadonlySet<ErrorName> } = {
     "FENCED_INSTANCE_ID",
     "STALE_MEMBER_EPOCH",
   ]),
-  // A replaced coordinator returns NOT_COORDINATOR also for commits that it has appended; one that is loading has appended nothing.
+  // NOT_COORDINATOR is omitted, because a deposed coordinator returns it even for commits that it has appended. A
+  // loading coordinator has appended nothing.
   commit: new Set<ErrorName>([
     "COORDINATOR_LOAD_IN_PROGRESS",
     "ILLEGAL_GENERATION",

@@ -1,6 +1,7 @@
 /**
- * A leader's state of an idle producer expires (producer.id.expiration.ms). Then it accepts any batch: one that it already has, or one that is out of
- * sequence. A batch was appended between its first attempt and its acknowledgement or first read.
+ * Accounts for `producer.id.expiration.ms`. After an idle producer's state has expired, the leader accepts duplicate
+ * and out-of-sequence batches. A batch's append time lies between its first send attempt and its acknowledgement or
+ * first read.
  */
 import type { Write } from "./history.js";
 import type { Allowances } from "./rule.js";
@@ -10,7 +11,10 @@ export function mayHaveExpired(allowances: Allowances, last: Write, next: Write,
   return allowances.producerExpiresMs(last.sentMs) <= appendedByMs(next, place);
 }
 
-/** Whether an idempotent batch may be at all of these offsets: the producer's state has to expire before each repetition. */
+/**
+ * Whether an idempotent batch may be at all of these offsets: the producer's state has to expire before each
+ * repetition.
+ */
 export function mayRepeat(allowances: Allowances, write: Write, places: readonly number[]): boolean {
   let sinceMs = write.sentMs;
   for (const place of [...places].sort((a, b) => a - b).slice(1)) {

@@ -1,4 +1,4 @@
-/** Rules for what readers get. */
+/** Rules for the records that consumers receive. */
 import { getOrInsert } from "../maps.js";
 import { MARKER, valueText, writeText, type Transaction, type Write, type FinalLog, counterOf } from "./history.js";
 import type { Partition } from "./operation.js";
@@ -179,13 +179,13 @@ interface Newest {
   readonly write: Write;
 }
 
-/** A later record replaces it, unless its transaction was aborted. Tombstones may be removed. */
+/** A later record replaces a key's value, unless its transaction was aborted. Compaction may remove tombstones. */
 export const lastValue: Rule = {
   name: "last-value",
   source: "Kafka's log compaction; KAFKA-14055",
   says: "A compacted log retains the latest value of each key at its original offset, and deleted keys do not reappear.",
   watch({ allowances, observed }, violate) {
-    /** The newest of the records that were acknowledged or read. */
+    /** Partition → key → the newest record that was acknowledged or read. */
     const newest = new Map<Partition, Map<string, Newest>>();
 
     /** Writes whose outcome the producer never learned. */

@@ -1,4 +1,4 @@
-/** End offsets that clients have got in responses, as long as they increase. Later requests must not return less. */
+/** The increasing end offsets that brokers have returned to clients. Later requests must not return lower offsets. */
 import { getOrInsert } from "../maps.js";
 import type { Partition } from "./operation.js";
 
@@ -13,7 +13,7 @@ export class ReportedEnds {
   /** Partition → epoch → increasing ends. */
   readonly #reported = new Map<number, Map<number, ReportedEnd[]>>();
 
-  /** @returns a larger end in one of these epochs from a response that arrived before the request; null if there is none */
+  /** @returns a higher end offset that was reported in one of these epochs before the request was sent, or null */
   larger(
     { number }: Partition,
     end: number,

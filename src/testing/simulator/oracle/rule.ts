@@ -5,11 +5,14 @@ import type { Partition } from "./operation.js";
 import type { ObservedLogs } from "./observed-logs.js";
 import type { ObservedShares } from "./observed-shares.js";
 
-/** What a run's settings and faults allow, so that it is no violation. */
+/** Anomalies that are not violations, because the run's settings and faults permit them. */
 export interface Allowances {
-  /** The end of the gap that a copied log was given at this offset, or the offset itself if there is none. */
+  /** The end of the offset gap that starts here in a copied log, or `offset` itself if there is no gap. */
   gapEnd?(partition: Partition, offset: number): number;
-  /** Acknowledged records may be lost: unclean elections are enabled, or the topic does not wait for fsync and too many nodes have lost power. */
+  /**
+   * Acknowledged records may be lost: unclean elections are enabled, or the topic does not wait for fsync and too many
+   * nodes have lost power.
+   */
   mayLose(partition: Partition): boolean;
   hasRetention(partition: Partition): boolean;
   /** The topic is compacted, so that offsets have gaps. */
@@ -18,26 +21,29 @@ export interface Allowances {
   producerExpiresMs(sinceMs: number): number;
   /** Earliest time at which a group's committed offsets may have expired if it last had a member at `sinceMs`. */
   offsetsExpireMs(sinceMs: number): number;
-  /** The state of share groups may have gone back, by an unclean election. */
+  /** Whether an unclean election may have rolled back share group state. */
   mayLoseShareState?(): boolean;
-  /** The highest log start of any leader. Each replica deletes by its own clock, so a later leader may still have older records. */
+  /**
+   * The highest log start offset of any leader. Each replica applies retention by its own clock, so a later leader may
+   * still have older records.
+   */
   highestStart?(partition: Partition): number;
-  /** The longest that an OffsetFetch takes, if that is known beforehand. */
+  /** The maximum duration of an OffsetFetch request, if it is known in advance. */
   readonly offsetFetchMaxMs?: number;
 }
 
 export interface RuleContext {
   readonly allowances: Allowances;
-  /** What readers have seen of each log, including the current entry. */
+  /** The logs as consumers have observed them, including the current entry. */
   readonly observed: ObservedLogs;
-  /** What share groups have seen and said, before the current entry. */
+  /** The deliveries and acknowledgements of share groups before the current entry. */
   readonly shares: ObservedShares;
   readonly cover: (point: CoveragePoint) => void;
 }
 
-/** One property of what clients see. */
+/** A property of client-visible behavior. */
 export interface Rule {
-  /** Its file's name. */
+  /** The name under which violations are reported. */
   readonly name: string;
   /** Origin of the property. */
   readonly source: string;
@@ -47,17 +53,23 @@ export interface Rule {
   watch(context: RuleContext, violate: (text: string) => void): (entry: Entry) => void;
 }
 
-/** Whether the log, or a group's progress in it, may have gone back. */
+/** Whether the log, or a share group's progress in it, may have been rolled back. */
 export function mayForget(allowances: Allowances, partition: Partition): boolean {
   return allowances.mayLose(partition) || allowances.mayLoseShareState?.() === true;
 }
 
-/** How often a batch may be in the log: once if it is idempotent, otherwise once for each attempt that was not refused. */
+/**
+ * How often a batch may appear in the log: once if it is idempotent, and otherwise once for each attempt that was not
+ * rejected.
+ */
 export function copiesMax(write: Write): number {
   return write.writer.idempotent ? 1 : write.unknowns + 1;
 }
 
-/** Offsets that any replica may have lost to compaction, since each compacts by itself: all but the last value of each key. */
+/**
+ * Returns a predicate for the offsets that compaction may have removed on some replica. Replicas compact independently,
+ * so only the last value of each key is certain to exist.
+ */
 export function removableIn(
   log: FinalLog,
   { allowances, observed }: Pick<RuleContext, "allowances" | "observed">,

@@ -1,4 +1,4 @@
-/** Rules for what clients see of the schema registry. */
+/** Rules for the client-visible behavior of the schema registry. */
 import type { Rule } from "./rule.js";
 
 export const schemaIdOnce: Rule = {

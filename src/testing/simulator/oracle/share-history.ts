@@ -13,7 +13,7 @@ export interface ShareGroup {
   readonly name: string;
   readonly readCommitted: boolean;
   readonly deliveryLimit: number;
-  /** "copies": its dead letters have the values of their records. */
+  /** With "copies", dead letters include the values of the original records. */
   readonly deadLetters: "none" | "headers" | "copies";
 }
 
@@ -38,23 +38,23 @@ export interface Delivery extends SharePartition {
   readonly damage: string | null;
 }
 
-/** Of one partition in one request. */
+/** The acknowledgements for one partition in one request. */
 export interface Acknowledgement extends SharePartition, Operation {
   readonly member: string;
   readonly records: readonly { readonly offset: number; readonly verdict: Verdict }[];
 }
 
 export interface DeadLetter {
-  /** Of the original record. */
+  /** The offset of the original record. */
   readonly offset: number;
   readonly count: number;
-  /** Null if it has none. */
+  /** The copied value, or null if the dead letter has none. */
   readonly value: number | null;
 }
 
-/** At the end of the run, after the partition's final log, when the group has nothing left to do. */
+/** A share partition's final state, recorded after the partition's final log, once the group has no lag. */
 export interface FinalShare extends SharePartition {
-  /** The log start offset by then: retention may have taken records that the final log still has. */
+  /** The log start offset at that time. Retention may have deleted records since the final log was read. */
   readonly start: number;
   readonly letters: readonly DeadLetter[];
   /** The partitions of the dead-letter topic. */
@@ -63,7 +63,7 @@ export interface FinalShare extends SharePartition {
 
 export type ShareEntry =
   | { readonly f: "delivery"; readonly atMs: number; readonly delivery: Delivery }
-  /** A ShareFetch without a response in time, or with an error, may have acquired records that no member has seen. */
+  /** A ShareFetch that timed out or failed may have acquired records that no member received. */
   | { readonly f: "delivery-unknown"; readonly atMs: number; readonly of: SharePartition }
   | {
       readonly f: "acknowledge";

@@ -4,7 +4,7 @@ import { dueAt, recordText, mayBe } from "./observed-shares.js";
 import { type Allowances, removableIn, type Rule, mayForget } from "./rule.js";
 import { type Delivery, type SharePartition, shareText, type DeadLetter, type FinalShare } from "./share-history.js";
 
-/** Each delivery is checked as far as it can be at once, and compared with the log at the end. */
+/** Each delivery is checked immediately as far as possible, and compared with the log at the end of the run. */
 export const shareRecords: Rule = {
   name: "share-records",
   source: "KIP-932",
@@ -72,8 +72,8 @@ export const shareAcknowledged: Rule = {
 };
 
 /**
- * No count is given twice, so the limit on counts is one on deliveries. Apache Kafka does not store the count of a
- * record that is held, and may repeat it.
+ * A delivery count is never repeated, so limiting the count also limits the number of deliveries. Apache Kafka does not
+ * persist the count of an acquired record, and may repeat it.
  */
 export const shareDeliveryCount: Rule = {
   name: "share-delivery-count",
@@ -98,14 +98,16 @@ export const shareDeliveryCount: Rule = {
   },
 };
 
-/** A group skips what retention has deleted at the leader of that time. */
+/**
+ * The first offset that the group must process. It skips records that retention had deleted on the leader at the time.
+ */
 function dueFrom(share: FinalShare, allowances: Allowances): number {
   return Math.max(share.start, allowances.highestStart?.(share.partition) ?? 0);
 }
 
 /**
- * Each ShareFetch with an unknown outcome may have used up a delivery. So after many faults this rule sees little; the
- * invariant share-settled does not depend on that.
+ * Each ShareFetch with an unknown outcome may have consumed a delivery attempt, so this rule detects little after many
+ * faults. The share-settled invariant does not have that weakness.
  */
 export const shareLost: Rule = {
   name: "share-lost",
@@ -133,7 +135,7 @@ export const shareLost: Rule = {
   },
 };
 
-/** A record may have several letters. Those of records that are no longer in the log are not judged. */
+/** A record may have several dead letters. Dead letters of records that are no longer in the log are not checked. */
 export const shareDeadLetters: Rule = {
   name: "share-dead-letters",
   source: "KIP-1191",

@@ -82,19 +82,21 @@ export const tornTransaction: Rule = {
 
 /** The state of one reader and topic. */
 class Account {
-  /** Partition → sum of its records. */
+  /** Partition → the sum of the amounts that were read. */
   readonly sums = new Map<number, number>();
-  /** Closing transaction → sum over the partitions that have reached it. */
+  /**
+   * Transaction that closes the books → the sum over the partitions in which the consumer has reached that transaction.
+   */
   readonly closings = new Map<number, { sum: number; partitions: number }>();
   /** Partition → next offset. */
   readonly next = new Map<number, number>();
-  /** It has skipped records or read them twice, as members of groups do. */
+  /** Whether the consumer has skipped or reread records, as group members do. */
   isPartial = false;
 }
 
 /**
- * The producer sometimes closes the books: a transaction with a record in every partition. What a reader has read
- * before it is a consistent state of all accounts.
+ * The producer periodically closes the books with a transaction that writes to every partition. The records before that
+ * transaction form a consistent state of all accounts.
  */
 export const booksBalance: Rule = {
   name: "books-balance",
@@ -130,7 +132,7 @@ export const booksBalance: Rule = {
   },
 };
 
-/** Responses to earlier requests may still arrive. */
+/** Only requests sent after the fencing are checked, because responses to earlier requests may still arrive. */
 export const fencedProducer: Rule = {
   name: "fenced-producer",
   source: "KIP-98; KIP-360; KIP-890",
@@ -167,8 +169,8 @@ function text({ transactionalId, epoch, givenMs }: Identity): string {
 }
 
 /**
- * Records of a transaction are above it until the transaction has ended, so it cannot decrease while the leader stays
- * the same.
+ * A transaction's records are not below the last stable offset until the transaction ends, so that offset cannot
+ * decrease under the same leader.
  */
 export const lastStable: Rule = {
   name: "last-stable",
@@ -190,7 +192,7 @@ export const lastStable: Rule = {
       const what = `${partition.text}: ${reader} got last stable offset ${end} in epoch ${epoch}`;
       if (end > highWatermark) return violate(`${what} with high watermark ${highWatermark}`);
       if (last >= end) return violate(`${what} with records up to ${last}`);
-      if (entry.poll.follower !== undefined) return; // it may lag
+      if (entry.poll.follower !== undefined) return; // a follower may lag
       const before = reported.larger(partition, end, { invokedMs, epochs: (then) => then === epoch && epoch >= 0 });
       if (before !== null && !allowances.mayLose(partition))
         return violate(

@@ -57,7 +57,7 @@ export const reordered: Rule = {
       const { before } = write;
       if (write.places.length === 0 || before === null) return;
       if (before.places.length > 0) return compare(before, write);
-      // It may have been deleted, or lost with a leader that had both if acks=1.
+      // The previous batch may have been deleted or, with acks=1, lost together with a leader that had both batches.
       if (start > 0 || before.acks !== -1) return;
       const place = first(write);
       const last = lastBelow(write, place);
@@ -159,14 +159,14 @@ function firstMissing(write: Write, log: FinalLog): number | null {
 }
 
 /**
- * A leader remembers so many of a producer's latest batches in a partition. A batch that was delayed at a replaced
- * leader may be older.
+ * The number of recent batches that a leader remembers for each producer and partition. A batch that was delayed at a
+ * deposed leader may be older.
  */
 const REMEMBERED = 5;
 
 /**
- * This applies to new batches and to retries. After a producer's state has expired, a leader accepts any batch; this
- * one is out of order only if another one was accepted first.
+ * This applies to new batches and to retries. After a producer's state has expired, a leader accepts any sequence, so a
+ * batch can be out of order only if another batch was accepted first.
  */
 export const sequenceForgotten: Rule = {
   name: "sequence-forgotten",

@@ -1,4 +1,7 @@
-/** Draws what concerns volumes, apart from the rest of a plan: a seed that gets none of it keeps its plan. */
+/**
+ * Generates a plan's disk space and log directory faults. They use a separate random generator, so they do not affect
+ * the plans of seeds without them.
+ */
 import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import { DATA } from "../cluster/node.js";
@@ -7,25 +10,25 @@ import { FOLDER_KINDS, ROOM_KINDS } from "../faults/fault-injectors.js";
 import type { ClientPlan, Plan, TopicPlan } from "./plan.js";
 
 export interface DrawnDisks {
-  /** Of faults. */
+  /** The kinds of faults. */
   readonly kinds: readonly string[];
-  /** There are no other faults, so that the time until writes return can be judged. */
+  /** Whether the plan has no other faults, so that the time until writes resume can be checked. */
   readonly isAlone: boolean;
   readonly settings: Plan["settings"];
   readonly topics: readonly TopicPlan[];
   readonly ballastBytes: number;
-  /** @param topics all of the plan */
+  /** @param topics all topics of the plan */
   clients(topics: readonly TopicPlan[]): readonly ClientPlan[];
 }
 
-/** Shares of the seeds of a swarm. */
+/** The fraction of seeds that get each feature. */
 const FILLED = 0.1;
 const SEVERAL_FOLDERS = 0.15;
 const ALONE = 0.3;
 const BALLAST_BYTES = 32 * 1024;
 const LAYOUTS: readonly string[] = [`${DATA},/disk2`, "/disk1,/disk2", `${DATA},/disk2,/disk3`];
 
-/** @param wanted kinds of faults that were asked for by name */
+/** @param wanted explicitly requested kinds of faults, or "swarm" for a random selection */
 export function drawDisks(
   seeded: SeededRandom,
   plan: { readonly nodes: number; readonly hasQuorum: boolean; readonly topics: readonly TopicPlan[] },
@@ -63,14 +66,19 @@ function drawMover(seeded: SeededRandom, topics: readonly TopicPlan[], folders: 
 }
 
 /**
- * Otherwise a power loss of the other replicas leaves the last complete copy on the lost disk. The broker then rightly refuses to replace it until somebody runs
- * `kontiki topics give-up`, which the simulated operator does not do while the replica is eligible. test/testing/simulator/kept-plans.slow.test.ts plays both cases.
+ * Makes a topic wait for fsync. Otherwise, a power loss on the other replicas could leave the last complete copy on the
+ * lost disk. The broker then correctly rejects the disk replacement until someone runs `kontiki topics give-up`, which
+ * the simulated operator does not do while the replica is eligible. test/testing/simulator/kept-plans.slow.test.ts
+ * covers both cases.
  */
 function durable(topic: TopicPlan): TopicPlan {
   return { ...topic, configs: { ...topic.configs, "kontiki.acks.durable": "true" } };
 }
 
-/** The first topic, and some others, say nothing: by default a cluster has to keep all their records. */
+/**
+ * Enables early deletion under disk pressure for most topics. The first topic and some others keep the default, which
+ * must retain all records.
+ */
 function drawPressure(seeded: SeededRandom, topics: readonly TopicPlan[]): readonly TopicPlan[] {
   return topics.map((topic, i) =>
     i === 0 || seeded.chance(0.25)

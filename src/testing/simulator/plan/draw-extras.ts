@@ -1,9 +1,9 @@
-/** What only some seeds of a swarm get on top of their plan. A seed that gets none of it keeps its plan. */
+/** Optional features that are added to the plans of some seeds. They do not affect the plans of other seeds. */
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import type { Plan, ClientPlan, FaultPlan } from "./plan.js";
 import { withShareGroups } from "./draw-shares.js";
 
-/** The extras in the order in which they are added, each with its share of the seeds. */
+/** The optional features in the order in which they are added, each with the fraction of seeds that get it. */
 const EXTRAS = [
   { name: "racks", share: 0.2, add: withRacks },
   { name: "share-groups", share: 0.12, add: withShareGroups },
@@ -12,7 +12,7 @@ const EXTRAS = [
 
 export type Extra = (typeof EXTRAS)[number]["name"];
 
-/** @param wanted "swarm": a random subset */
+/** @param wanted the features to add, or "swarm" for a random subset */
 export function withExtras(seeded: SeededRandom, plan: Plan, wanted: readonly Extra[] | "swarm"): Plan {
   return EXTRAS.filter(({ name, share }) =>
     wanted === "swarm" ? seeded.fork(`has ${name}`).chance(share) : wanted.includes(name),
@@ -20,7 +20,7 @@ export function withExtras(seeded: SeededRandom, plan: Plan, wanted: readonly Ex
 }
 
 const ZONES: readonly string[] = ["a", "b", "c"];
-/** Share of the consumers that have a rack; it may be one without a broker. */
+/** The fraction of consumers that have a rack. The rack may contain no broker. */
 const PLACED = 0.85;
 
 /** Puts the brokers and consumers of a plan into racks, so that consumers read from followers (KIP-392). */
@@ -39,10 +39,13 @@ function withRacks(seeded: SeededRandom, plan: Plan): Plan {
   };
 }
 
-/** Almost 15 % apart, which is the most that leases allow (src/controller/raft/core/renewal.ts). */
+/** These clock rates differ by almost 15 %, the maximum that leases tolerate (src/controller/raft/core/renewal.ts). */
 const RATES = { slow: 0.95, fast: 1.09 };
 
-/** For as long as there are faults, some nodes' clocks are slow and all the others' fast. Shorter drifts would end that. */
+/**
+ * Makes some nodes' clocks slow and all others fast for the whole fault phase. Other drift faults are removed, because
+ * they would reset the rates.
+ */
 function withSkewedClocks(seeded: SeededRandom, plan: Plan): Plan {
   const ids = seeded.shuffled(Array.from({ length: plan.nodes }, (_, i) => i + 1));
   const slowCount = 1 + seeded.below(Math.max(1, plan.nodes - 1));

@@ -1,4 +1,4 @@
-/** Adds an unequal replica to a full plan, and fits the load to the drawn hardware. */
+/** Gives one node of a plan slow network links, whose bandwidth is scaled to the plan's load. */
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import { logUniform } from "../faults/fault-injector.js";
 import type { Plan } from "./plan.js";
@@ -8,7 +8,7 @@ const FETCH_LIMITS: readonly string[] = ["replica.fetch.max.bytes", "replica.fet
 /** Allowance for metadata, offset commits, transactions and the protocol itself. */
 const OTHER_BYTES_PER_SECOND = 30_000;
 
-/** One node is distant, and its links carry 4 to 20 times what the clients write. */
+/** Gives one node high-latency links, with a bandwidth of 4 to 20 times the clients' write rate. */
 export function withDistantNode(seeded: SeededRandom, plan: Plan): Plan {
   const distant = {
     node: 1 + seeded.below(plan.nodes),

@@ -1,4 +1,4 @@
-/** Draws memory shares so small that eviction, waiting and rejection happen all the time. */
+/** Generates memory limits so small that evictions, waits and rejections happen constantly. */
 import type { ShareName } from "../../../platform/world/memory-shares.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import { logUniform } from "../faults/fault-injector.js";

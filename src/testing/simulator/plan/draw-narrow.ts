@@ -13,7 +13,7 @@ const IDS: readonly number[] = [1, 2, 3];
 const TOPIC = "t1";
 /** The cluster is bootstrapped and the clients are running by then. */
 const READY_MS = 5_000;
-/** Time to recover on fast hardware. */
+/** The time allowed for recovery on fast hardware. */
 const RECOVERY_MS = 15_000;
 const RESTARTS: readonly string[] = ["kill", "power-loss", "controlled-stop"];
 
@@ -25,7 +25,7 @@ type Profile = (
 const PROFILES = {
   crashes: (seeded) => swarm(seeded, ["kill", "power-loss", "kill-at-call"]),
 
-  /** A follower with both a slow link and a slow disk returns, and the producer keeps using 45 % of the link. */
+  /** A follower with a slow link and a slow disk restarts, while the producer keeps using 45 % of the link. */
   "slow-link-and-disk": (seeded) => {
     const bytesPerSecond = logUniform(seeded, 50_000, 120_000);
     const syncDelayMs = logUniform(seeded, 700, 2_000);
@@ -41,7 +41,7 @@ const PROFILES = {
   partitions: (seeded) => swarm(seeded, ["isolate", "one-way", "flapping", "half-open", "late-messages", "kill"]),
   "disk-errors": (seeded) => swarm(seeded, ["one-sync-fails", "bit-flip", "disk-wiped", "disk-slow", "power-loss"]),
 
-  /** A follower returns while commits never pause for as long as its round trip or its fsync. */
+  /** A slow follower restarts, while commits follow each other faster than its round trip or its fsync. */
   "unequal-replica": (seeded) => {
     const delayMs = logUniform(seeded, 60, 300);
     const node = seeded.pick(IDS);
@@ -54,7 +54,10 @@ const PROFILES = {
     };
   },
 
-  /** A follower returns with a backlog of 5 to 20 s of its link, of which the producer keeps using 40 %. */
+  /**
+   * A follower restarts with a backlog that takes 5 to 20 s to transfer, while the producer keeps using 40 % of the
+   * link.
+   */
   "slow-link": (seeded) => {
     const bytesPerSecond = logUniform(seeded, 30_000, 120_000);
     const backlogMs = 5_000 + seeded.below(15_000);
@@ -68,7 +71,7 @@ const PROFILES = {
     };
   },
 
-  /** One disk, or all of them. A disk is observed for 30 s before its replicas return. */
+  /** One disk or all disks become slow. A recovered disk is observed for 30 s before its replicas rejoin the ISR. */
   "degraded-disk": (seeded) => {
     const syncMs = logUniform(seeded, 700, 2_000);
     return {
@@ -78,7 +81,10 @@ const PROFILES = {
     };
   },
 
-  /** One broker, or all of them. With the short lag limit, followers leave the ISR before leadership moves. */
+  /**
+   * The port of one broker or of all brokers is blocked. With the short lag limit, followers leave the ISR before
+   * leadership moves.
+   */
   "blocked-port": (seeded) => {
     const { settings, ...others } = degraded(seeded, { everyMs: 500 });
     return {
@@ -101,7 +107,7 @@ const PROFILES = {
     };
   },
 
-  /** Each broker leads partitions on both of its disks. */
+  /** One log directory stalls. There are enough partitions that each broker leads some on both of its disks. */
   "stalled-directory": (seeded) => ({
     ...load(9, { everyMs: logUniform(seeded, 400, 900) }),
     settings: { "log.dirs": "/disk1,/disk2", "metadata.log.dir": DATA },
@@ -117,13 +123,13 @@ const PROFILES = {
     };
   },
 
-  /** Within the default session timeout. */
+  /** A heartbeat response is delayed by less than the default session timeout. */
   "late-heartbeat": (seeded) => ({
     ...load(3, { everyMs: 500 }),
     faults: [fault("late-heartbeat", READY_MS + seeded.below(1_000), 1_200 + seeded.below(1_000), IDS)],
   }),
 
-  /** A broker that is no voter starts late, and needs 4 to 12 s of its link for the metadata. */
+  /** A broker that is not a voter starts late, and needs 4 to 12 s to download the metadata. */
   "new-broker": (seeded) => {
     const metadataBytes = logUniform(seeded, 500_000, 1_000_000);
     const transferMs = 4_000 + seeded.below(8_000);
@@ -138,7 +144,7 @@ const PROFILES = {
     };
   },
 
-  /** Each node in turn, so that the group coordinator is among them. */
+  /** Each node is suspended in turn, so that the group coordinator is affected too. */
   suspend: (seeded) => {
     const { topics, clients } = load(1, { everyMs: 500 });
     const group = { group: "group-1", topics: [TOPIC] };
@@ -168,7 +174,7 @@ const PROFILES = {
 export type NarrowProfile = keyof typeof PROFILES;
 export const NARROW_PROFILES = Object.keys(PROFILES) as readonly NarrowProfile[];
 
-/** @param profile if left out, seeds that end in consecutive numbers take the profiles in turn */
+/** @param profile by default, seeds that end in consecutive numbers cycle through the profiles */
 export function drawNarrowPlan(seed: string, profile: NarrowProfile = profileOf(seed)): Plan {
   const draw: Profile = PROFILES[profile];
   const { phases, settings, faults, ...others } = draw(SeededRandom.from(seed).fork("narrow plan"));
@@ -211,7 +217,10 @@ function swarm(seeded: SeededRandom, kinds: readonly string[]): ReturnType<Profi
   };
 }
 
-/** Preferred leaders are restored every few seconds, which must not undo a move while its cause lasts. */
+/**
+ * The base plan for degraded brokers. Preferred leader election runs every few seconds, and must not move leadership
+ * back while the fault lasts.
+ */
 function degraded(seeded: SeededRandom, producer: { readonly everyMs: number }) {
   const { topics, clients } = load(seeded.pick([1, 3, 3]), { ...producer, requestTimeoutMs: 10_000 });
   const replicas = seeded.pick([2, 3, 3]);

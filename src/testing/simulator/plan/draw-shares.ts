@@ -27,7 +27,8 @@ export function withShareGroups(seeded: SeededRandom, plan: Plan): Plan {
   const { "kontiki.acks.durable": _, ...configs } = drawTopicConfigs(jobs.fork("topic"), jobs.pick([0, 0, 1]));
   const letterConfigs = {
     "errors.deadletterqueue.group.enable": "true",
-    ...(seeded.fork("letters").chance(0.3) && { "min.insync.replicas": "3" }), // letters wait while any replica is away
+    // With this setting, dead letters have to wait while any replica is down.
+    ...(seeded.fork("letters").chance(0.3) && { "min.insync.replicas": "3" }),
   };
   const bank: ClientPlan = {
     kind: "bank",
@@ -83,7 +84,7 @@ function drawProducer(draws: SeededRandom, partitions: number): ClientPlan {
   };
 }
 
-/** @param others topics that it may read besides the jobs */
+/** @param others topics that the group may consume in addition to the jobs topic */
 function drawGroup(draws: SeededRandom, number: number, others: readonly string[]): ClientPlan<"share-group"> {
   const topics = [JOBS, ...others.filter((name) => draws.chance(name === ACCOUNTS ? 0.8 : 0.3))];
   return {
@@ -120,8 +121,8 @@ function drawSettings(draws: SeededRandom): Plan["settings"] {
     "group.share.min.heartbeat.interval.ms": "1000",
     "group.share.heartbeat.interval.ms": "1000",
     "group.share.assignment.interval.ms": pick(0, 1_000),
-    "share.coordinator.state.topic.num.partitions": pick(1, 2), // the default of 50 only takes time
-    "share.coordinator.state.topic.segment.bytes": pick(4_096, 16_384), // it is pruned at this size, too
+    "share.coordinator.state.topic.num.partitions": pick(1, 2), // the default of 50 only slows the run
+    "share.coordinator.state.topic.segment.bytes": pick(4_096, 16_384), // this size also triggers pruning
     "share.coordinator.snapshot.update.records.per.snapshot": pick(0, 5, 5, 50),
   };
 }

@@ -1,4 +1,4 @@
-/** Draws clients that write in transactions or to compacted topics, with their topics, and groups of the consumer protocol. */
+/** Generates transactional clients, producers for compacted topics, their topics, and KIP-848 consumer groups. */
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import { logUniform } from "../faults/fault-injector.js";
 import type { ClientPlan, Plan, TopicPlan } from "./plan.js";
@@ -18,7 +18,7 @@ const BALANCES = "balances";
 export const TABLE = "table";
 const COPY = "copies";
 
-/** @param topics of the plan's other producers */
+/** @param topics the topics of the plan's other producers */
 export function drawTransactions(
   seeded: SeededRandom,
   {
@@ -61,7 +61,8 @@ export function drawTransactions(
     );
   }
   const copies = seeded.fork("copies");
-  const hasCopy = copies.chance(COPIES) && !("offsets.retention.minutes" in settings); // with expired offsets it would copy everything again
+  // If its offsets expired, the copy job would copy everything again.
+  const hasCopy = copies.chance(COPIES) && !("offsets.retention.minutes" in settings);
   if (hasCopy) {
     const from = hasBank && copies.chance(0.5) ? ACCOUNTS : (first?.name ?? ACCOUNTS);
     topics.push(topic(COPY, 1 + copies.below(3), drawSegments(copies.fork("topic"))));
@@ -124,7 +125,7 @@ export function drawTransactions(
     settings: {
       ...(hasBank || hasCopy
         ? {
-            "transaction.state.log.num.partitions": String(draws.pick([1, 2])), // the default of 50 only takes time
+            "transaction.state.log.num.partitions": String(draws.pick([1, 2])), // the default of 50 only slows the run
             "transaction.abort.timed.out.transaction.cleanup.interval.ms": String(draws.pick([500, 2_000, 10_000])),
           }
         : {}),

@@ -1,4 +1,7 @@
-/** Draws a plan from a seed: kinds and rate of faults, settings, topics and clients. Each seed uses a different subset (swarm testing). */
+/**
+ * Generates ("draws") a random plan from a seed: the kinds and rate of faults, settings, topics and clients. Each seed
+ * uses a different subset of features (swarm testing).
+ */
 import { isReplicated, SHARE_NAMES } from "../../../platform/world/memory-shares.js";
 import type { DiskOptions } from "../../sim-host/machine-disk.js";
 import type { MachineOptions } from "../../sim-host/machine.js";
@@ -16,22 +19,25 @@ import { SeededRandom } from "../../sim-host/seeded-random.js";
 
 export interface DrawOptions {
   readonly nodes?: number;
-  /** "swarm": a random subset; "none"; or exactly these kinds. */
+  /** The kinds of faults: "swarm" for a random subset, "none", or an explicit list. */
   readonly faults?: "swarm" | "none" | readonly string[];
-  /** Length of the first phase; random from 60 to 70 s if left out. */
+  /** The duration of the fault phase. Defaults to a random value from 60 to 70 s. */
   readonly faultsMs?: number;
   /** Default settings instead of random ones. */
   readonly plainSettings?: boolean;
-  /** With ZooKeeper, the plan is the same except that no client changes the quorum's voters, and that the ensemble has faults too. */
+  /**
+   * With ZooKeeper, the plan is the same except that no client changes the quorum's voters, and that the ensemble has
+   * faults too.
+   */
   readonly coordination?: Plan["coordination"];
-  /** Exactly these; if left out, a random subset where the faults are one too. */
+  /** The optional features to add. Defaults to a random subset if the faults are also chosen randomly. */
   readonly extras?: readonly Extra[];
 }
 
-const FIRST_FAULT_MS = 4_000; // usually: after the cluster is founded
+const FIRST_FAULT_MS = 4_000; // faults usually start after the cluster is bootstrapped
 const CORE_MS = 45_000;
 const HEALED_MS = 60_000;
-/** Shares of the seeds of a swarm. */
+/** The fraction of seeds that get each feature. */
 const WITH_DISTANT_NODE = 0.25;
 const WITH_STALLS = 0.25;
 export const RESTART_MS: readonly number[] = [30, 800];
@@ -89,18 +95,23 @@ export function drawPlan(seed: number | string, options: DrawOptions = {}): Plan
   );
 }
 
-/** Limits for all producers of a plan together, per second: more batches take time and find little more, fewer records test little. */
+/**
+ * Per-second limits for all producers of a plan combined. More batches would slow the run without finding many more
+ * bugs, and fewer records would test too little.
+ */
 const BATCHES_MOST: readonly number[] = [8, 12, 20];
 const RECORDS_LEAST = 50;
 const BATCH_MAX_BYTES = 8_000;
 
-/** Defaults that would only take time. */
+/** Overrides for defaults that would only slow the run. */
 export const PLAIN_SETTINGS: Plan["settings"] = {
   "offsets.topic.num.partitions": "4",
   "group.initial.rebalance.delay.ms": "0",
 };
 
-/** The core: all but one node, or with five sometimes a bare majority. */
+/**
+ * Selects the nodes that stay healthy in the second phase: all but one or, with five nodes, sometimes a bare majority.
+ */
 function drawCore(seeded: SeededRandom, ids: readonly number[]): readonly number[] {
   if (ids.length < 3) return ids;
   const outside = ids.length >= 5 && seeded.chance(0.3) ? Math.floor((ids.length - 1) / 2) : 1;
@@ -182,11 +193,14 @@ function drawClients(seeded: SeededRandom, topics: readonly TopicPlan[]): readon
       kind: "admin",
       name: "a1",
       everyMs: seeded.fork("busy admin").chance(0.3) ? 120 : 500 + seeded.below(4_000),
-    }); // its changes are the quorum's load
+    }); // the admin client's changes provide load for the quorum
   return paced(clients, topics, seeded.fork("pace").pick(BATCHES_MOST));
 }
 
-/** Topics that do not wait for fsync keep their number of replicas, on which the run's allowances for losses depend. */
+/**
+ * Topics that do not wait for fsync never get fewer replicas, because the data loss that a run tolerates depends on the
+ * replica count.
+ */
 function drawReassigner(
   seeded: SeededRandom,
   topics: readonly TopicPlan[],
@@ -213,7 +227,10 @@ function drawVoterAdmin(seeded: SeededRandom): readonly ClientPlan[] {
   return seeded.chance(0.25) ? [{ kind: "voter-admin", name: "v1", everyMs: 1_000 + seeded.below(8_000) }] : [];
 }
 
-/** Offsets expire only while a group is empty: all members of the first group leave, and return before the end of the run. */
+/**
+ * Offsets expire only while a group is empty: all members of the first group leave, and return before the end of the
+ * run.
+ */
 function withAbsences(clients: readonly ClientPlan[], seeded: SeededRandom): readonly ClientPlan[] {
   const fromMs = 8_000 + seeded.below(4_000);
   const first = clients.find((client) => client.kind === "group");
@@ -260,7 +277,8 @@ function drawFaults(
   disks: DrawnDisks,
 ): readonly FaultPlan[] {
   const all = coordination === "zookeeper" ? [...SWARM_KINDS, ...ZOOKEEPER_KINDS] : SWARM_KINDS;
-  const isUnnamed = seeded.fork("names").chance(0.15); // a separate fork, so that seeds without it keep their plans
+  // A separate generator keeps this choice from affecting the plans of other seeds.
+  const isUnnamed = seeded.fork("names").chance(0.15);
   const others = all.filter((kind) => kind !== NAMES_SILENT);
   const kinds =
     typeof wanted === "object"
@@ -300,7 +318,7 @@ export function drawTimes(
       atMs,
       ...injector.draw(seeded.fork(`${i} ${kind}`), injector.of === "ensemble" ? MEMBERS : ids),
     });
-    if (draws.chance(0.25)) atMs = Math.max(0, atMs - everyMs / 2); // a burst
+    if (draws.chance(0.25)) atMs = Math.max(0, atMs - everyMs / 2); // creates a burst of faults
   }
   return faults;
 }

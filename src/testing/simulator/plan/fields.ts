@@ -1,6 +1,9 @@
-/** Validators for the fields of a plan. Errors name the path of the field; the types of a plan are derived from the validators. */
+/**
+ * Validators for the fields of a plan. Errors name the path of the field; the types of a plan are derived from the
+ * validators.
+ */
 
-/** An invalid plan. The message names the place: line and column, or the path within the plan. */
+/** An invalid plan. The message gives the location as a line and column, or as a path within the plan. */
 export class PlanFault extends Error {
   override readonly name = "PlanFault";
 }
@@ -79,7 +82,7 @@ export function optional<T>(of: Field<T>): Optional<T> {
   return Object.assign<Field<T>, { isOptional: true }>((...given) => of(...given), { isOptional: true });
 }
 
-/** An object with arbitrary names. */
+/** Validates an object with arbitrary keys. */
 export function record<T>(of: (name: string) => Field<T>): Field<{ readonly [name: string]: T }> {
   return (value, at, around) => {
     const given = asObject(value, at);

@@ -1,6 +1,7 @@
 /**
- * What happens in a run, as data: drawn from a seed (plan/draw.ts), saved as JSON, read (plan/read.ts), replayed and shrunk. Everything else is random with a separate
- * generator for each link, disk, client and node, so that removing one thing does not affect the others.
+ * A plan describes a run as data. It is generated from a seed (plan/draw.ts) or read from JSON (plan/read.ts), and can
+ * be replayed and shrunk. All other randomness comes from a separate generator for each link, disk, client and node, so
+ * that removing one element does not affect the others.
  */
 import { SHARE_NAMES } from "../../../platform/world/memory-shares.js";
 import { topicSetting } from "../../../controller/metadata/topic-settings.js";
@@ -27,7 +28,7 @@ import {
 export const NODES_MAX = 9;
 const share = within(0, 1);
 const members = whole(1, 100);
-/** Number of different keys, and share of tombstones. */
+/** The number of distinct keys, and the fraction of records that are tombstones. */
 const table = { keys: whole(1), deleted: share };
 const isolation = oneOf("read-uncommitted", "read-committed");
 /** client.rack: the consumer reads from a replica in this rack, if the leader names one. */
@@ -41,17 +42,19 @@ const CLIENTS = {
     codec: oneOf("none", "gzip", "snappy", "lz4"),
     recordsPerBatch: whole(1),
     recordBytes: whole(1),
-    /** Between batches of one partition. */
+    /** The interval between batches for one partition. */
     everyMs: ms(1),
-    /** Exactly every `everyMs`, without the random pauses in which a slow follower could catch up. */
+    /** Sends at exact intervals, without the random pauses in which a slow follower could catch up. */
     steady: optional(flag),
     inFlight: whole(1),
     requestTimeoutMs: ms(1),
-    /** Interval of metadata refreshes, like metadata.max.age.ms; left out: only after errors. */
+    /**
+     * The metadata refresh interval, like `metadata.max.age.ms`. By default, metadata is refreshed only after errors.
+     */
     looksEveryMs: optional(ms(1)),
     table: optional(object(table)),
   },
-  /** Reads all partitions of a topic from the beginning, and continues. */
+  /** Reads all partitions of a topic from the beginning, and then follows new records. */
   reader: { topic, maxWaitMs: ms(0), isolation, rack },
   /** Members of one classic group; each may crash, pause and return at random. */
   group: {
@@ -68,7 +71,10 @@ const CLIENTS = {
   },
   /** Members of one group with the consumer protocol (KIP-848). */
   consumers: { group: text, topics: list(topic), members, commitEveryMs: ms(1), churn: share, rack },
-  /** Members of one share group (KIP-932), which begins at the start of each log. The group's settings are set before the topics are created. */
+  /**
+   * Members of one share group (KIP-932), which begins at the start of each log. The group's settings are set before
+   * the topics are created.
+   */
   "share-group": {
     group: text,
     topics: list(topic),
@@ -76,16 +82,19 @@ const CLIENTS = {
     isolation,
     lockMs: whole(1_000, 60_000),
     deliveryLimit: whole(2, 10),
-    /** Of each partition. */
+    /** The maximum number of record locks per partition. */
     locksMax: whole(100, 4_000),
     deadLetters: optional(object({ topic, copies: flag })),
     acquire: oneOf("batch-optimized", "record-limit"),
     maxRecords: whole(1),
-    /** Typical time for the records of one response. */
+    /** The typical time to process the records of one response. */
     workMs: ms(0),
-    /** Shares of the records that are released, rejected, never acknowledged, or released at every delivery. The others are accepted. */
+    /**
+     * The fractions of records that are released, rejected, never acknowledged, or released on every delivery. The rest
+     * are accepted.
+     */
     records: object({ released: share, rejected: share, abandoned: share, poisoned: share }),
-    /** Share of the responses whose records take longer than their lock, with or without a renewal. */
+    /** The fraction of responses whose processing outlasts the record lock, with or without a renewal. */
     slow: share,
     churn: share,
   },
@@ -130,18 +139,18 @@ const CLIENTS = {
       }),
     ),
   },
-  /** Moves replicas of these topics between these folders of their brokers. */
+  /** Moves replicas of these topics between these log directories. */
   "disk-mover": { everyMs: ms(1), topics: list(text), folders: list(text) },
   /** Creates, alters and deletes topics of its own, grows partitions, deletes records, elects preferred leaders. */
   admin: { everyMs: ms(1) },
-  /** Register and read schemas, each at one broker. It needs kontiki.schemas.listener. */
+  /** Each member registers and reads schemas on one broker. Requires `kontiki.schemas.listener`. */
   registrar: { members, everyMs: ms(1) },
   /** Removes voters from the quorum and adds them again, one at a time. */
   "voter-admin": { everyMs: ms(1) },
 } as const;
 
 type Kind = keyof typeof CLIENTS;
-/** Of one kind, or of any. */
+/** The plan for a client of the given kinds, or of any kind by default. */
 export type ClientPlan<Kinds extends Kind = Kind> = {
   [K in Kinds]: { readonly kind: K; readonly name: string } & Of<(typeof CLIENTS)[K]>;
 }[Kinds];
@@ -166,7 +175,7 @@ const WITH: { readonly [name: string]: Field<number | string | boolean> } = {
   call: within(1, MANY),
   callMs: ms(0),
   clients: flag,
-  /** The fault strikes the node of the active controller, where there is one, in place of its own nodes. */
+  /** Targets the node of the active controller, if there is one, instead of the fault's listed nodes. */
   controller: flag,
   downMs: ms(1),
   everyMs: ms(1),
@@ -196,7 +205,7 @@ const WITH: { readonly [name: string]: Field<number | string | boolean> } = {
 };
 
 export const FAULT = object({
-  /** One of faults/fault-injectors.ts, which read.ts checks. */
+  /** A kind that is listed in faults/fault-injectors.ts, as read.ts verifies. */
   kind: text,
   atMs: ms(0),
   /** Duration. */
@@ -234,14 +243,14 @@ const version: Field<1> = (value, at) =>
 
 const node: Field<number> = (value, at, around) => whole(1, around.nodes)(value, at, around);
 
-/** Of one node, from `fromMs` until the cluster has recovered from all faults. */
+/** The slow hardware of one node. It applies from `fromMs` until the cluster has recovered from all faults. */
 const HARDWARE = object({
   node,
   fromMs: ms(0),
-  /** Of its links to the other nodes. */
+  /** The latency and bandwidth of the node's links to the other nodes. */
   roundTripMs: optional(ms(0)),
   bytesPerSecond: optional(whole(1, 2 ** 40)),
-  /** Added to every fsync. */
+  /** Extra latency for every fsync. */
   syncDelayMs: optional(ms(0)),
 });
 
@@ -255,38 +264,44 @@ const shareLimit =
 export const PLAN = {
   version,
   seed: text,
-  /** With ids 1 to n on machines "n1" to "nn": brokers that are controllers too, where a quorum coordinates them. */
+  /**
+   * The number of nodes. They have ids 1 to n and run on machines "n1", "n2" and so on. In Raft mode, they are both
+   * brokers and controllers.
+   */
   nodes: whole(1, NODES_MAX),
-  /** Only the first so many nodes are controllers too; all if left out. */
+  /** The number of nodes, starting with node 1, that are also controllers. Defaults to all nodes. */
   voters: optional(node),
-  /** A Raft quorum of the nodes if left out. With ZooKeeper, its ensemble runs on machines "z1" to "z3". */
+  /** Defaults to Raft. With ZooKeeper, the ensemble runs on machines "z1" to "z3". */
   coordination: optional(oneOf("raft", "zookeeper")),
-  /** Virtual time with any faults; then a healthy core must work without the rest; then all faults end. */
+  /**
+   * The durations of the phases: first faults are injected, then the `core` nodes must work alone, and finally all
+   * faults end.
+   */
   phases: object({
     faultsMs: ms(0),
     coreMs: ms(0),
     healedMs: ms(0),
-    /** Once the cluster is healthy, preferred replicas must lead within this time; not checked if left out. */
+    /** Once the cluster is healthy, preferred replicas must lead within this time. Not checked by default. */
     balancedMs: optional(ms(0)),
   }),
   /** Nodes that must work alone in the second phase: a majority of the voters. */
   core: ids,
   /** Settings of every node, by Kafka's names. */
   settings: record(() => setting),
-  /** broker.rack of the nodes, in the order of their ids; none if left out. */
+  /** The `broker.rack` of each node, in id order. By default, nodes have no rack. */
   racks: optional(list(text)),
   /** Typical delays before a process is restarted; one is picked at random each time. */
   restartMs: optional(list(ms(0))),
-  /** Size of the files that nodes delete when a disk is full; none if left out. */
+  /** The size of the ballast files, which nodes delete to free space on a full disk. By default, there are none. */
   ballastBytes: optional(whole(0, 2 ** 24)),
   hardware: optional(list(HARDWARE)),
-  /** Limits of memory shares in bytes, by name, and the steps in a slice of long work. */
+  /** The byte limits of memory budget shares by name, and the number of steps after which long-running work yields. */
   memory: optional(object({ shares: record(shareLimit), sliceSteps: whole(1) })),
   /** Unused topics with large settings add about this much to the metadata. */
   metadataBytes: optional(whole(0, 2 ** 24)),
   topics: list(TOPIC),
   clients: list(client),
-  /** By time. */
+  /** The faults, ordered by start time. */
   faults: list(FAULT),
 };
 export type Plan = Of<typeof PLAN>;

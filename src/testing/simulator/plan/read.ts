@@ -1,6 +1,6 @@
 /**
- * Reads and validates a saved plan. Errors name the place in the file. An invalid plan is refused before the run,
- * where its failure would look like a bug of the product.
+ * Reads and validates a saved plan. Errors give the location in the file. An invalid plan is rejected up front, because
+ * a failure during the run would look like a bug in Kontiki.
  */
 import { ENSEMBLE_SIZE } from "../cluster/ensemble-member.js";
 import { FAULT_INJECTORS, ZOOKEEPER_KINDS } from "../faults/fault-injectors.js";

@@ -52,8 +52,9 @@ export class AppliedMetadata {
     if (this.#looked.get(who) === position) return;
     this.#looked.set(who, position);
     const sum = this.sumAt(position);
+    // The cast is safe, because `ClusterImage` is the only implementation.
     if (sum !== null && sumOf(image as ClusterImage) !== sum)
-      this.violate(`the metadata of ${who} at ${position} differs from the committed metadata`); // ClusterImage is the only implementation
+      this.violate(`the metadata of ${who} at ${position} differs from the committed metadata`);
   }
 }
 

@@ -1,4 +1,7 @@
-/** State of brokers' replicas according to `inspect()`: roles, epochs, high watermarks. Read after events that may have changed it. */
+/**
+ * State of brokers' replicas according to `inspect()`: roles, epochs, high watermarks. Read after events that may have
+ * changed it.
+ */
 import type { BrokerRole } from "../../../node/broker-role.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import type { ReplicasInspection } from "../../../broker/replication/replicas.js";
@@ -9,7 +12,7 @@ import { Listeners } from "./listeners.js";
 
 export type Row = ReplicasInspection["partitions"][number];
 
-/** A changed row; `before` is null in a new process. */
+/** A change in a replica's state. `before` is null the first time that a process reports the replica. */
 export interface Mark {
   readonly node: number;
   readonly replica: LogReplica;
@@ -19,7 +22,7 @@ export interface Mark {
   readonly image: MetadataImage;
 }
 
-/** The latest rows of a broker, in its own order of partitions, which rarely changes. */
+/** A broker's latest replica states, in the broker's own partition order, which rarely changes. */
 interface Known {
   readonly role: BrokerRole;
   rows: readonly Row[];
@@ -47,7 +50,9 @@ export class BrokerProbe {
     }
   }
 
-  /** The broker has sent a response, and has ended in the same event. */
+  /**
+   * Handles a broker that sent a response and exited in the same event, so that its high watermarks could not be read.
+   */
   missed({ id }: SimNode): void {
     for (const { role, topic, partition } of this.#known.get(id)?.rows ?? []) {
       const replica = role === "leader" ? this.logs.replica(id, topic, partition) : null;
@@ -55,7 +60,7 @@ export class BrokerProbe {
     }
   }
 
-  /** The latest rows read; empty if that process has ended. */
+  /** Returns the node's most recently read replica states, or nothing if that process has exited. */
   rowsOf(node: SimNode): readonly Row[] {
     const known = this.#known.get(node.id);
     return node.isUp && known !== undefined && known.role === node.current?.broker ? known.rows : [];
@@ -66,7 +71,10 @@ export class BrokerProbe {
     return this.ledRow(node, topic, partition) !== null;
   }
 
-  /** It is read now, also from a process that has ended in this event, which `look` passes over. */
+  /**
+   * Reads the current state of a partition that the node leads. Unlike `look`, this also reads a process that exited
+   * during this event.
+   */
   ledRow(node: SimNode, topic: string, partition: number): Row | null {
     const rows = node.current?.broker?.inspectReplicas().partitions ?? [];
     return rows.find((row) => row.topic === topic && row.partition === partition && row.role === "leader") ?? null;
@@ -74,8 +82,9 @@ export class BrokerProbe {
 
   #moved(node: number, row: Row, before: Row | null, image: MetadataImage): void {
     const replica = this.logs.replica(node, row.topic, row.partition);
-    if (replica === null) return; // its folder is being created
-    // A leader may have committed more since the last look and have been replaced: its high watermark still shows that.
+    if (replica === null) return; // the partition directory is still being created
+    // A leader may have committed more records and been deposed since the last check. Its high watermark still reflects
+    // them.
     if (row.role === "leader" || before?.role === "leader") {
       replica.facts.start = Math.max(replica.facts.start, row.start);
       this.logs.marked(replica, row.highWatermark);

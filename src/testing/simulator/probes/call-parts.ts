@@ -15,7 +15,8 @@ export class CallParts {
     if (kind !== "part") return kind === "part-ack" ? null : encoded;
     const { position, bytes, last } = decodeCall<Extract<PartMessage, { kind: "part" }>>(encoded).message;
     const before = position === 0 ? [] : (this.#begun.get(route) ?? []);
-    if (before.reduce((sum, part) => sum + part.length, 0) !== position) return null; // of a stream that was replaced
+    // The part belongs to a stream that was replaced.
+    if (before.reduce((sum, part) => sum + part.length, 0) !== position) return null;
     this.#begun.set(route, last ? [] : [...before, bytes]);
     return last ? concatBytes([...before, bytes]) : null;
   }

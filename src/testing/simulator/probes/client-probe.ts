@@ -1,6 +1,7 @@
 /**
- * Responses of brokers to clients: acknowledgements, fetched batches, committed offsets, deleted records. Requests and responses are matched by
- * correlation id. Connections between brokers are ignored, since followers may read uncommitted records.
+ * Responses of brokers to clients: acknowledgements, fetched batches, committed offsets, deleted records. Requests and
+ * responses are matched by correlation id. Connections between brokers are ignored, since followers may read
+ * uncommitted records.
  */
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
 import { ProduceResponse } from "../../../protocol/wire/messages/00-produce.js";
@@ -19,19 +20,19 @@ import { SHARE_APIS, type ShareProbe, type ShareResponse } from "./share-probe.j
 const WATCHED: ReadonlySet<number> = new Set(
   [ProduceResponse, FetchResponse, OffsetFetchResponse, DeleteRecordsResponse].map(({ key }) => key),
 );
-const UNCLEAN = 1; // as an election type
+const UNCLEAN = 1; // the election type in ElectLeaders
 const FRAME_MAX_BYTES = 256 << 20;
 
 interface Asked {
   readonly api: number;
   readonly version: number;
-  /** Of a Produce. */
+  /** The `acks` value, if this is a Produce request. */
   readonly acks: number;
-  /** Of a request of a share session. */
+  /** Decodes the response, if this is a ShareFetch or ShareAcknowledge request. */
   readonly share?: (response: Uint8Array) => ShareResponse;
 }
 
-/** By name or id, as in the client's request. */
+/** Identifies a partition by topic name or topic id, whichever the client's request used. */
 export interface PartitionName {
   readonly topic: string;
   readonly topicId: string;
@@ -48,7 +49,7 @@ export interface AcknowledgedBatch extends PartitionName {
 export interface RefusedBatch extends PartitionName {
   readonly node: number;
   readonly error: ErrorName;
-  /** That of its request. */
+  /** Identifies the request. `onProduce` emitted the same object. */
   readonly call: object;
 }
 
@@ -84,7 +85,7 @@ class Line {
 export class ClientProbe {
   readonly onUncleanAsked = new Listeners<{ readonly node: number }>();
   readonly onAcknowledged = new Listeners<AcknowledgedBatch>();
-  /** A Produce request that will be answered has arrived. */
+  /** Emitted when a Produce request that expects a response arrives. */
   readonly onProduce = new Listeners<{ readonly call: object }>();
   readonly onRefused = new Listeners<RefusedBatch>();
   readonly onServed = new Listeners<ServedBatch>();
@@ -115,7 +116,7 @@ export class ClientProbe {
       if (api === ElectLeadersRequest.key && electionTypeOf(frame) === UNCLEAN) this.onUncleanAsked.emit({ node });
       if (!WATCHED.has(api)) continue;
       const acks = api === ProduceResponse.key ? acksOf(view, version) : -1;
-      if (acks === 0) continue; // no response
+      if (acks === 0) continue; // acks=0 has no response
       const asked = { api, version, acks };
       line.open.set(view.readInt32BE(4), asked);
       if (api === ProduceResponse.key) this.onProduce.emit({ call: asked });
@@ -171,7 +172,7 @@ export class ClientProbe {
       if (batches !== acquired[i - 1]?.batches) this.#served({ node, topic: "", topicId, partition }, batches);
   }
 
-  /** The oracle reports bytes that are not a batch. */
+  /** Emits each batch in a response. Malformed bytes are ignored here, because the oracle reports them. */
   #served(named: PartitionName & { readonly node: number }, batches: Uint8Array): void {
     for (const { position } of splitBatches(batches).spans) {
       const { baseOffset, lastOffset, leaderEpoch, crc } = readBatchHeader(batches, position);

@@ -1,4 +1,7 @@
-/** Calls between brokers and controllers that invariants need: ISR changes, registrations with lost records, heartbeats, epochs, producer ids. */
+/**
+ * Calls between brokers and controllers that invariants need: ISR changes, registrations with lost records, heartbeats,
+ * epochs, producer ids.
+ */
 import { decodeCall } from "../../../controller/coordination/calls/envelope.js";
 import {
   type BrokerRequest,
@@ -16,7 +19,7 @@ import { Listeners } from "./listeners.js";
 export type IsrRequest = Extract<BrokerRequest, { kind: "alter-isr" }>["changes"][number] & { readonly from: number };
 export type Registered = { readonly to: number; readonly epoch: bigint };
 
-/** Older requests are irrelevant. */
+/** The number of recent ISR change requests to keep. Older requests are irrelevant. */
 const ASKS_MAX = 5_000;
 
 export class ControllerProbe {
@@ -30,24 +33,30 @@ export class ControllerProbe {
   readonly onRegistered = new Listeners<Registered>();
   /** A response that requires everything up to `position` to be committed. */
   readonly onAnswered = new Listeners<{ readonly from: number; readonly to: number; readonly position: number }>();
-  /** A broker asks whether its lease is valid (`stands` is null), and the controller's response. */
+  /** Emitted for a broker's request to confirm its lease (`stands` is null), and for the controller's response. */
   readonly onConfirm = new Listeners<{
     readonly broker: number;
     readonly controller: number;
     readonly call: number;
     readonly stands: boolean | null;
   }>();
-  /** A controller confirmed a broker's registration, in response to a registration, a heartbeat or a question about its lease. */
+  /**
+   * Emitted when a controller confirms that a broker is registered, in response to a registration, a heartbeat or a
+   * lease check.
+   */
   readonly onStands = new Listeners<{ readonly to: number }>();
-  /** How far a broker has applied the metadata, and the ends of its logs of partitions without an eligible leader. */
+  /**
+   * Emitted for each heartbeat, with the broker's applied metadata position and its log end offsets for partitions
+   * without an eligible leader.
+   */
   readonly onHeartbeat = new Listeners<
     Pick<Extract<BrokerRequest, { kind: "heartbeat" }>, "applied" | "ends"> & {
       readonly from: number;
-      /** It gives up leadership, because of a shutdown or a stalled disk. */
+      /** Whether the broker is handing over leadership because of a shutdown or a stalled disk. */
       readonly yields?: boolean;
     }
   >();
-  /** A call of a broker, or one of its ISR changes, was refused. */
+  /** Emitted when a controller rejects a broker's request or one of its ISR changes. */
   readonly onRefused = new Listeners<{ readonly to: number; readonly error: string }>();
   readonly onRegister = new Listeners<{
     readonly from: number;
@@ -62,7 +71,7 @@ export class ControllerProbe {
   readonly #asks: IsrRequest[] = [];
   /** A client has requested an unclean election. */
   uncleanAsked = false;
-  /** Brokers that give up leadership, according to their last heartbeats. */
+  /** The brokers that are handing over leadership, according to their last heartbeats. */
   readonly yielding = new Set<number>();
   /** Brokers that wait for the response to a registration. They send keepalives, but cannot make requests yet. */
   readonly registering = new Set<number>();
@@ -94,7 +103,7 @@ export class ControllerProbe {
     else this.#session(from, to, call);
   }
 
-  /** Newest first. */
+  /** Yields the partition's ISR change requests, newest first. */
   *isrRequestsFor(topicId: string, partition: number): IterableIterator<IsrRequest> {
     for (let i = this.#asks.length - 1; i >= 0; i--) {
       const ask = this.#asks[i];

@@ -1,6 +1,6 @@
 /**
- * The committed metadata of a cluster on ZooKeeper, from its controllers: what each has written, and what it knows to be committed.
- * A write whose response was lost may be committed too: that is determined from what the next controller reads.
+ * Tracks the committed metadata in ZooKeeper mode, from each controller's writes and confirmed commits. A write whose
+ * response was lost may also be committed, which shows in the metadata that the next controller loads.
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { changesBetween } from "../../../controller/metadata/changes.js";
@@ -14,16 +14,16 @@ import { Listeners } from "./listeners.js";
 import type { MetadataProbe } from "./metadata-probe.js";
 import type { Uncommitted } from "./uncommitted.js";
 
-/** News of a controller: it has read the metadata, or a batch is committed. */
+/** A controller event: the controller has loaded the metadata, or a batch was committed. */
 type Said = { readonly read: ClusterImage } | FeedBatch;
 
-/** One controller, from its election until the next one has read all metadata. */
+/** One controller's tenure, from its election until the next controller has loaded all metadata. */
 interface Turn {
   readonly node: number;
   readonly process: SimProcess;
   readonly log: ZnodeLog;
   readonly said: Said[];
-  /** Written, and not known to be committed. */
+  /** The batches that were written but are not known to be committed. */
   open: WrittenBatch[];
   newest: WrittenBatch | null;
   phase: "loading" | "controls" | "replaced";
@@ -51,7 +51,7 @@ export class DecisionProbe implements Uncommitted {
       const log = current?.zookeeper?.membership.decisions ?? null;
       if (current === null || log === null || this.#turns.some((turn) => turn.log === log)) continue;
       const said: Said[] = [];
-      // Called during an event: evaluated after it.
+      // The callback runs during an event, so its messages are queued and processed after the event.
       log.publisher.follow(log.image.position, (message) => {
         if (message.kind === "snapshot" && message.last) said.push({ read: log.image });
         if (message.kind === "batches") said.push(...message.batches);
@@ -72,13 +72,15 @@ export class DecisionProbe implements Uncommitted {
     }
     if (said.length === 0) return;
     for (const one of said.splice(0)) {
+      // In any other phase, the controller was replaced while it was loading.
       if (!("read" in one)) this.#commit(turn, one);
-      else if (turn.phase === "loading") this.#begin(turn, one.read); // otherwise it was replaced while it was reading
+      else if (turn.phase === "loading") this.#begin(turn, one.read);
     }
   }
 
   #commit(turn: Turn, { position, bytes }: FeedBatch): void {
-    const wasOpen = turn.open.some((batch) => batch.position === position); // otherwise nothing was written: liveness of brokers has no znode
+    // A batch that was never pending wrote nothing, because broker liveness changes are not stored in a znode.
+    const wasOpen = turn.open.some((batch) => batch.position === position);
     turn.open = turn.open.filter((batch) => batch.position !== position);
     if (turn.phase === "controls") this.metadata.applied(Number(position), bytes, decodeBatch(bytes));
     else if (wasOpen) this.onStaleCommit.emit({ node: turn.node, text: `its decision at ${position}` });
@@ -141,7 +143,10 @@ function isIn(image: ClusterImage, records: readonly MetadataRecord[], deleted: 
   });
 }
 
-/** Compares topics and partitions; liveness of brokers is not committed. @returns the first difference; null if there is none */
+/**
+ * Compares topics and partitions; liveness of brokers is not committed.
+ * @returns the first difference; null if there is none
+ */
 function difference(known: ClusterImage, read: ClusterImage): string | null {
   const { topicsCreated, topicsDeleted, partitions } = changesBetween(known, read);
   const [created] = topicsCreated;

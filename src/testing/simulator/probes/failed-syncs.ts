@@ -1,6 +1,7 @@
 /**
- * Nodes whose logs may lack records after a failed sync. The process ends or takes that folder offline, and the next one truncates each log to what is known to be on disk and reports that
- * when it registers, which removes the node from the ISR. Until that registration is committed, the ISR may contain a node that lacks records.
+ * Tracks nodes whose logs may lack records after a failed sync. The process exits or takes the log directory offline.
+ * The next process truncates each log to the data known to be on disk, and reports the loss when it registers, which
+ * removes the node from the ISR. Until that registration is committed, the ISR may contain a node that lacks records.
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { ObservedLife } from "../../sim-host/observer.js";
@@ -32,7 +33,7 @@ export class FailedSyncs {
     });
   }
 
-  /** An empty volume has nothing that a sync could have missed. */
+  /** Forgets a node's failed syncs if they all occurred on a volume that has been replaced with an empty one. */
   replaced(node: number, volume: string): void {
     if (this.#nodes.get(node)?.failed.every(({ path }) => `${path}/`.startsWith(`${volume}/`)))
       this.#nodes.delete(node);

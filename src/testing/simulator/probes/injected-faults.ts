@@ -1,6 +1,6 @@
 /**
- * What the fault injector has done to each node, according to the simulated machines. A node's report of lost records
- * or of a bad disk excuses nothing unless a fault recorded here explains it.
+ * The faults that have taken effect on each node, according to the simulated machines. A node's report of lost records
+ * or a bad disk is accepted only if a fault recorded here explains it.
  */
 import type { PartitionImage } from "../../../controller/metadata/image.js";
 import type { Excuse } from "../excuses.js";
@@ -63,7 +63,7 @@ export class InjectedFaults {
     // A power loss can keep a later unsynced batch and drop an earlier one, which looks like corruption.
     if (this.#had(node, ["page-lost"]) && this.#truncated.get(facts)?.has(node) === true)
       return this.#grant("torn-write", node, true);
-    // Recovery cannot tell the offset gaps of compacted batches that it never synced from corruption.
+    // In unsynced compacted batches, recovery cannot distinguish offset gaps from corruption.
     if (facts.compacted && this.#had(node, CRASHES)) return this.#grant("compacted-tail", node, true);
     const lostCache = (facts.nonDurable || this.isNonDurable(topic)) && this.#had(node, ["power-lost"]);
     return this.#grant("lost-records", node, lostCache);
@@ -80,7 +80,10 @@ export class InjectedFaults {
     return this.#grant("slow-disk", node, isSlow || this.#had(node, DELAYS));
   }
 
-  /** At any earlier time: a node keeps the marker of a loss across restarts, and may find corruption much later. */
+  /**
+   * Whether the node has ever had one of these effects. A node remembers a loss across restarts, and may detect
+   * corruption much later.
+   */
   #had(node: number, effects: readonly string[]): boolean {
     const { name } = this.run.cluster.node(node).machine;
     return effects.some((effect) => this.run.sim.effectsAt.has(`${name} ${effect}`));

@@ -1,4 +1,7 @@
-/** The journals on one node's disk: which bytes of which segments a start would write again. Such bytes are as durable as those that were synced in place. */
+/**
+ * Tracks the write-ahead logs (journals) on one node's disk, to determine which segment bytes recovery would restore.
+ * These bytes are as durable as bytes that were synced in the segment itself.
+ */
 import { JOURNAL_HALVES } from "../../../broker/log/files/file-names.js";
 import { decodeJournal, type Redo } from "../../../broker/log/journal/journal-format.js";
 import type { FileContent } from "../../sim-host/file-content.js";
@@ -7,14 +10,14 @@ import { parentFolder } from "../../../platform/world/atomic-file.js";
 import { getOrInsert } from "../maps.js";
 
 interface Known {
-  /** Frames up to here are known. */
+  /** The file position up to which frames have been parsed. */
   end: number | undefined;
   readonly redos: Map<FileContent, Redo[]>;
 }
 
 export interface JournalEvents {
   journaled(segment: FileContent, redo: Redo): void;
-  /** A crash may leave no frame of it from now on. */
+  /** Called when a journal file's frames for this segment may no longer survive a crash. */
   unjournaled(segment: FileContent): void;
 }
 
@@ -23,7 +26,7 @@ export function isJournal(path: string): boolean {
 }
 
 export class JournalProbe {
-  /** By the path of each half. */
+  /** The state of each of the journal's two files, by path. */
   readonly #halves = new Map<string, Known>();
 
   constructor(
@@ -31,13 +34,13 @@ export class JournalProbe {
     private readonly events: JournalEvents,
   ) {}
 
-  /** In the order of their positions. */
+  /** Returns the journaled writes for a segment, ordered by file position. */
   redosOf(segment: FileContent): readonly Redo[] {
     const all = [...this.#halves.values()].flatMap(({ redos }) => redos.get(segment) ?? []);
     return all.sort((one, other) => one.position - other.position);
   }
 
-  /** Takes the frames that have become durable. They count only under a durable name. */
+  /** Parses the frames that have become durable. They count only if the file's directory entry is also durable. */
   read(path: string): void {
     const file = this.disk.tree.durableFile(path);
     if (file === null || file !== this.disk.tree.findFile(path)) return;
@@ -53,7 +56,7 @@ export class JournalProbe {
     }
   }
 
-  /** Its header is overwritten, or its name has changed. */
+  /** Forgets a journal file's frames after its header was overwritten or its directory entry changed. */
   drop(path: string): void {
     const known = this.#halves.get(path);
     this.#halves.delete(path);

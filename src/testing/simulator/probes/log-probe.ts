@@ -1,4 +1,7 @@
-/** All partition logs on all disks, and their committed batches: those below a leader's high watermark, as its log had them. */
+/**
+ * Tracks all partition logs on all disks. A batch counts as committed once it is below the high watermark in a leader's
+ * log.
+ */
 import { JOURNAL_HALVES } from "../../../broker/log/files/file-names.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import { MOVING_IN, MOVING_OUT } from "../../../broker/log/move/move-names.js";
@@ -15,9 +18,9 @@ const PARTITION_METADATA = "/partition.metadata";
 interface NodeLogs {
   readonly disk: MachineDisk;
   readonly roots: readonly string[];
-  /** The roots that its running broker has given up. */
+  /** The log directories that the running broker has taken offline. */
   readonly offline: () => readonly string[];
-  /** By folder. */
+  /** The replicas by partition directory. */
   readonly replicas: Map<string, LogReplica>;
   readonly journals: JournalProbe;
 }
@@ -38,7 +41,7 @@ export class LogProbe extends LogEvents {
 
   /**
    * @param isCompacted whether a topic is compacted; called when its first replica is found
-   * @param topicIdOf   by the committed metadata
+   * @param topicIdOf looks up a topic's id in the committed metadata
    */
   constructor(
     readonly isCompacted: (topic: string) => boolean = () => false,
@@ -67,7 +70,10 @@ export class LogProbe extends LogEvents {
     return (this.#nodes.get(node)?.replicas ?? new Map<string, LogReplica>()).values();
   }
 
-  /** There may be two, during a move between folders or if one was left on a failed disk: this is the one that counts. */
+  /**
+   * Returns the node's authoritative copy of a partition. There may be two copies during a move between log
+   * directories, or if one was left on a failed disk.
+   */
   replica(node: number, topic: string, partition: number): LogReplica | null {
     const of = this.#nodes.get(node);
     let best: LogReplica | null = null;
@@ -78,7 +84,7 @@ export class LogProbe extends LogEvents {
     return best;
   }
 
-  /** Null also if the disk has another topic with the same name. */
+  /** Like `replica`, but also returns null if the replica belongs to a different topic with the same name. */
   replicaOf(node: number, facts: PartitionFacts): LogReplica | null {
     const found = this.replica(node, facts.topic, facts.partition);
     return found !== null && found.facts === facts ? found : null;
@@ -88,11 +94,12 @@ export class LogProbe extends LogEvents {
     return getOrInsert(
       this.partitions,
       `${topicId}/${partition}`,
-      () => new PartitionFacts(topicId as Uuid, topic, partition, this.isCompacted(topic)), // from metadata, or partition.metadata
+      // The cast is safe, because the id comes from the metadata or from partition.metadata.
+      () => new PartitionFacts(topicId as Uuid, topic, partition, this.isCompacted(topic)),
     );
   }
 
-  /** A name below a node's data directories has changed. */
+  /** Handles a changed directory entry in one of the node's log directories. */
   named(node: number, path: string): void {
     const of = this.#nodes.get(node);
     const root = of?.roots.find((one) => path.startsWith(`${one}/`));
@@ -103,7 +110,8 @@ export class LogProbe extends LogEvents {
     const folder = `${root}/${slash < 0 ? rest : rest.slice(0, slash)}`;
     const known = of.replicas.get(folder);
     if (known === undefined) return this.#find(node, folder);
-    if (slash >= 0 && !/\.log(\.|$)/.test(path) && !path.endsWith(PARTITION_METADATA)) return; // other files are not read
+    // Other files are not read.
+    if (slash >= 0 && !/\.log(\.|$)/.test(path) && !path.endsWith(PARTITION_METADATA)) return;
     if (
       of.disk.tree.find(folder)?.kind === "directory" &&
       (slash >= 0 || this.#topicIdIn(of.disk, folder) === known.facts.topicId)
@@ -118,7 +126,7 @@ export class LogProbe extends LogEvents {
     for (const replica of this.replicasOf(node)) replica.namesSynced();
   }
 
-  /** @param volume left out: all */
+  /** Rereads a node's logs from disk. @param volume the mount point to reread; all volumes by default */
   reread(node: number, volume = ""): void {
     const of = this.#nodes.get(node);
     if (of === undefined) return;
@@ -140,7 +148,7 @@ export class LogProbe extends LogEvents {
     }
   }
 
-  /** An empty volume has taken the place of this one. */
+  /** Reports the replicas on a volume as lost, after it was replaced with an empty volume. */
   lose(node: number, volume: string): void {
     for (const replica of this.#on(node, volume)) this.onLost.emit(replica);
   }
@@ -149,7 +157,7 @@ export class LogProbe extends LogEvents {
     return [...this.replicasOf(node)].filter(({ folder }) => folder.startsWith(`${volume}/`));
   }
 
-  /** Notes a leader's high watermark. */
+  /** Records a leader's high watermark, and marks the batches below it as committed. */
   marked(replica: LogReplica, highWatermark: number): void {
     const { facts } = replica;
     if (highWatermark <= facts.committedEnd) return;
@@ -162,13 +170,16 @@ export class LogProbe extends LogEvents {
     }
   }
 
-  /** Of two copies that a broker can use, it keeps the newer one. */
+  /** Whether the broker would prefer the copy `one` to `other`. If both are usable, it keeps the newer copy. */
   #outranks(of: NodeLogs, one: LogReplica, other: LogReplica): boolean {
     const epochOf = ({ lastWritten }: LogReplica) => lastWritten?.epoch ?? -1;
     return (this.#rank(of, other) - this.#rank(of, one) || epochOf(one) - epochOf(other) || one.end - other.end) > 0;
   }
 
-  /** The lowest counts. A folder that was given up stays so until the next start, even if its disk works again. */
+  /**
+   * Ranks a copy of a partition; the lowest rank wins. An offline log directory stays offline until the next start,
+   * even if its disk recovers.
+   */
   #rank({ disk, offline }: NodeLogs, { folder, facts }: LogReplica): number {
     const marker = [MOVING_OUT, MOVING_IN].findIndex((name) => disk.tree.find(`${folder}/${name}`) !== null);
     const isOut = disk.volume(folder).failed || offline().some((root) => folder.startsWith(`${root}/`));

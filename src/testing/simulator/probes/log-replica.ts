@@ -11,11 +11,14 @@ import { Listeners } from "./listeners.js";
 import type { BatchFact, PartitionFacts } from "./partition-facts.js";
 import { type Placed, RecordFile, type RecordFileEvents, recordsOf } from "./record-file.js";
 
-/** Changes on disk of any replica. */
+/** Events for changes to any replica's files. */
 export class LogEvents {
-  /** A new batch, written by the first replica. */
+  /** Emitted when a batch is written that no replica had before. */
   readonly onFirstWritten = new Listeners<{ readonly replica: LogReplica; readonly fact: BatchFact }>();
-  /** The same, once its bytes can be read. A node that fetches or copies its own batch again does not repeat it. */
+  /**
+   * Like `onFirstWritten`, but emitted once the batch's bytes can be read. It is not repeated if a node fetches or
+   * copies its own batch again.
+   */
   readonly onFirstAdded = new Listeners<{ readonly replica: LogReplica; readonly fact: BatchFact }>();
   /** `before` is the previous batch; null for the first one. */
   readonly onAdded = new Listeners<{
@@ -23,7 +26,7 @@ export class LogEvents {
     readonly fact: BatchFact;
     readonly before: BatchFact | null;
   }>();
-  /** The node truncated its log; newest last. */
+  /** Emitted when a node truncates its log, with the removed batches in offset order. */
   readonly onCut = new Listeners<{ readonly replica: LogReplica; readonly facts: readonly BatchFact[] }>();
   /** Compaction replaced segments by a new one. */
   readonly onCompacted = new Listeners<{
@@ -43,7 +46,7 @@ export interface SegmentBytes {
   readonly bytes: Buffer;
 }
 
-/** More than any run reaches: a larger epoch is corrupt. */
+/** No run reaches this leader epoch, so a larger value indicates corruption. */
 const EPOCHS_MAX = 65_536;
 
 export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEvents<BatchFact> {
@@ -55,10 +58,13 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
     readonly written: DirectoryView<readonly RecordFile<BatchFact>[]>;
     readonly durable: DirectoryView<readonly RecordFile<BatchFact>[]>;
   };
-  /** Batches from here on outlived a power loss without a sync. Infinity once the log has grown again. */
+  /**
+   * The first offset of the batches that survived a power loss without having been synced. Reset to Infinity by the
+   * next append.
+   */
   unsyncedFrom = Infinity;
   #quiet = true;
-  /** Some changes of names are not durable yet. */
+  /** Whether some directory changes are not durable yet. */
   #unsettled = true;
   #tail: BatchFact | null = null;
 
@@ -80,7 +86,7 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
     };
     this.named();
     this.namesSynced();
-    this.#tail = this.lastWritten; // not of a removed segment whose removal is not durable
+    this.#tail = this.lastWritten; // ignores deleted segments whose deletion is not durable yet
     this.#quiet = false;
   }
 
@@ -88,7 +94,7 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
     return this.facts.name;
   }
 
-  // ------------------------------------------------------------------------------------------------------------ what the disk does
+  // ---- disk events
 
   named(): void {
     this.#unsettled = true;
@@ -114,13 +120,13 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
     if (gone.length > 0) this.#tail = this.lastWritten;
   }
 
-  /** What only the process had of this file is gone. */
+  /** Forgets the file's batches that were only buffered in a process that has exited. */
   dropped(file: FileContent): void {
     this.fileOf(file)?.dropped();
     this.#tail = this.lastWritten;
   }
 
-  /** Changes of names may have become durable. */
+  /** Called when directory changes may have become durable. */
   namesSynced(): void {
     if (!this.#unsettled) return;
     const files = this.#names.durable.read();
@@ -131,19 +137,19 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
     for (const content of [...this.files.keys()]) if (!kept.has(content)) this.files.delete(content);
   }
 
-  // ------------------------------------------------------------------------------------------------------------ what it holds
+  // ---- queries
 
   /** End offset of the written log. */
   get end(): number {
     return endOf(this.written, "written", this.facts.start);
   }
 
-  /** The same for the durable log. */
+  /** End offset of the durable log. */
   get durableEnd(): number {
     return endOf(this.durable, "durable", this.facts.start);
   }
 
-  /** The same without what only the process has. */
+  /** End offset of the log, excluding batches that are only buffered in the process's memory. */
   get keptEnd(): number {
     const newest = this.written.at(-1);
     const first = newest?.written[newest.written.findLastIndex(({ end }) => end <= newest.content.size) + 1];
@@ -155,18 +161,18 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
     return this.written[0]?.base ?? 0;
   }
 
-  /** The same for the durable log. */
+  /** First offset of the durable log. */
   get durableStart(): number {
     return this.durable[0]?.base ?? 0;
   }
 
-  /** Whether it has that batch, or had it before compaction. */
+  /** Whether the replica has this batch, or had it before compaction. */
   holds(fact: BatchFact, view: View = "written"): boolean {
     const found = this.batchAt(fact.base, view);
     return found === fact || (found === null && this.facts.compacted && this.#hasPassed(fact, view));
   }
 
-  /** The log continues after it, and has no other batch at its offsets. */
+  /** Whether the log extends past this batch, and has no other batch at its offsets. */
   #hasPassed(fact: BatchFact, view: View): boolean {
     if (fact.last >= (view === "written" ? this.end : this.durableEnd)) return false;
     const list = this.#segmentFor(fact.base, view)?.[view] ?? [];
@@ -211,7 +217,7 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
     return this[view].findLast((file) => file.base <= base);
   }
 
-  // ------------------------------------------------------------------------------------------------------------ from the files
+  // ---- segment file events
 
   added(_file: RecordFile<BatchFact>, fact: BatchFact): void {
     const before = this.#tail;
@@ -229,21 +235,24 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
   }
 
   becameDurable(): void {
-    // not needed
+    // Only the Raft log needs this event.
   }
 
   readonly #read = (bytes: Buffer, at: number, before: BatchFact | null): Placed<BatchFact> | null => {
     if (bytes.length - at < HEADER_BYTES) return null;
     const header = readBatchHeader(bytes, at);
-    const { bytes: size, baseOffset: base, leaderEpoch: stated, crc, control } = header; // the checksum does not cover offset and epoch
+    // The checksum does not cover offset and epoch.
+    const { bytes: size, baseOffset: base, leaderEpoch: stated, crc, control } = header;
     const end = at + size;
     if (size < HEADER_BYTES || end > bytes.length || header.magic !== MAGIC) return null;
     if (!isIntact(bytes, at, size)) return null; // torn or incomplete
     if (before !== null && base <= before.last && lacksFirstPage(bytes, at)) return null;
-    const epoch = stated >>> 0 < EPOCHS_MAX ? stated : (this.facts.at(base).at(-1)?.epoch ?? stated); // compaction copies flipped bits
+    // The epoch may have a flipped bit, which compaction copies unchanged.
+    const epoch = stated >>> 0 < EPOCHS_MAX ? stated : (this.facts.at(base).at(-1)?.epoch ?? stated);
     const known = this.facts.of(base, epoch);
     if (known !== null && known.crc === crc && known.bytes === size) return { record: known, at, end };
-    // A batch with flipped bits in its offset is recognized by its position and checksum. The damage tracker knows of the damage.
+    // A batch with a corrupt offset is recognized by its position and checksum. `DamageTracker` already tracks the
+    // corruption.
     const meant = before === null || base === before.last + 1 ? null : this.facts.of(before.last + 1, epoch);
     if (meant !== null && meant.crc === crc && meant.bytes === size) return { record: meant, at, end };
     const fact: BatchFact = {
@@ -281,7 +290,9 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
     this.events.onConflict.emit({ replica: this, known, text });
   }
 
-  /** A compacted segment counts as soon as it has its .swap name, while the segments that it replaces may still exist. */
+  /**
+   * A compacted segment counts as soon as it has its .swap name, while the segments that it replaces may still exist.
+   */
   #segments(names: ReadonlyMap<string, TreeNode>): readonly RecordFile<BatchFact>[] {
     const fresh = (this.facts.compacted ? numbered(names, ".log.swap") : []).map(({ number, content }) => {
       this.#swapped.add(content);
@@ -300,7 +311,8 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
       file = new RecordFile(content, base, 0, this.#read, this, () => this.journals.redosOf(content));
       this.files.set(content, file);
       const wasQuiet = this.#quiet;
-      this.#quiet ||= this.#swapped.has(content); // its batches are known, and were written under another name
+      // A compacted segment contains only known batches, so it emits no events.
+      this.#quiet ||= this.#swapped.has(content);
       const tail = this.#tail;
       file.reread();
       if (this.#swapped.has(content)) this.#tail = tail;
@@ -311,7 +323,10 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
   }
 }
 
-/** The same batch after compaction: with fewer records or none, and then perhaps without its producer id. */
+/**
+ * Whether `fact` is the batch `known` after compaction. It may have fewer records, and an empty batch may lack its
+ * producer id.
+ */
 function isLeftOf(fact: BatchFact, known: BatchFact): boolean {
   return (
     fact.last === known.last &&
@@ -339,8 +354,8 @@ function bytesOf({ base, content }: RecordFile<BatchFact>): SegmentBytes {
 }
 
 /**
- * End of the newest segment that continues the one before it. A log that was reset at its leader's start offset begins there, even while the removal of older
- * segments is not durable.
+ * Returns the end offset of the newest segment that is contiguous with its predecessor. A log that was reset to its
+ * leader's start offset begins there, even if the deletion of older segments is not durable yet.
  */
 function endOf(files: readonly RecordFile<BatchFact>[], view: View, leaderStart: number): number {
   const end = (file: RecordFile<BatchFact>) => (file[view].at(-1)?.record.last ?? file.base - 1) + 1;
@@ -362,7 +377,9 @@ function lowerBound(list: readonly Placed<BatchFact>[], offset: number): number 
   return low;
 }
 
-/** A power loss may drop the page that has only the offset of a batch. The checksum of that torn batch is right. */
+/**
+ * A power loss may drop a page that holds only the offset field of a batch. The torn batch still has a valid checksum.
+ */
 function lacksFirstPage(bytes: Buffer, at: number): boolean {
   const inPage = PAGE_BYTES - (at % PAGE_BYTES);
   return inPage < HEADER_BYTES && bytes.subarray(at, at + inPage).every((byte) => byte === 0);

@@ -6,12 +6,12 @@ import { eachRecord } from "../../../protocol/records/record.js";
 
 export interface LoggedRecord {
   readonly offset: number;
-  /** Null if it has none. */
+  /** Null if the record has no key. */
   readonly key: string | null;
   readonly deletes: boolean;
-  /** Of key and value. */
+  /** The checksum of the key and value. */
   readonly checksum: number;
-  /** Of its transaction; null without one. */
+  /** The producer id if the record is transactional, or else null. */
   readonly producerId: bigint | null;
   readonly end: "commit" | "abort" | null;
 }

@@ -13,7 +13,7 @@ export interface RowChanged {
   readonly topic: string;
   readonly before: PartitionImage;
   readonly change: PartitionChange;
-  /** Its replicas after the change. */
+  /** The partition's replicas after the change. */
   readonly members: Pick<PartitionImage, "replicas" | "adding" | "removing">;
   /** The metadata before this record. */
   readonly image: ClusterImage;

@@ -30,11 +30,14 @@ export class PartitionFacts {
   /** Committed batches, by offset. They end at `committedEnd`, the highest high watermark of any leader. */
   readonly committed: BatchFact[] = [];
   committedEnd = 0;
-  /** A leader was killed as it responded, before its high watermark was read: followers may know one up to here. */
+  /**
+   * An upper bound for the high watermark of a leader that was killed before the probe could read it. Followers may
+   * have received that high watermark.
+   */
   unreadEnd = 0;
   /** Highest log start offset of any leader. */
   start = 0;
-  /** It had an unclean election: committed records may be lost, and are no longer checked. */
+  /** Whether the partition had an unclean election. Committed records may then be lost, and are no longer checked. */
   unclean = false;
   /** The topic does not wait for fsync: a power loss may remove acknowledged records. */
   nonDurable = false;

@@ -1,9 +1,11 @@
 /**
- * Decodes what reaches disks and wires during a run. One observer passes it on to the probes:
+ * Decodes the disk and network I/O of a run. One observer passes it on to the probes:
  *
- *     disks ──▶ raft (entries, votes, snapshots) ──▶ committed ──▶ metadata (records, images)
- *           └─▶ logs (batches of each replica) ◀── high watermarks ── brokers (inspect)
- *     wires ──▶ raft (votes, leaders, commit), controllers (ISR changes, feed), clients (acknowledgements, fetched batches)
+ *     disks ────▶ raft (entries, votes, snapshots) ──▶ committed ──▶ metadata (records, images)
+ *             └─▶ logs (batches of each replica) ◀── high watermarks ── brokers (inspect)
+ *     network ──▶ raft (votes, leaders, commit)
+ *             ├─▶ controllers (ISR changes, feed)
+ *             └─▶ clients (acknowledgements, fetched batches)
  *
  * With ZooKeeper, the committed metadata comes from the controllers (decision-probe.ts).
  */
@@ -73,7 +75,7 @@ export function bareProbes(coordination: "raft" | "zookeeper" = "raft") {
     onTailCut: new Listeners<"quorum" | "partition">(),
     /** Any message between roles, after the other probes have seen it. */
     onSent: new Listeners<{ readonly node: number; readonly life: ObservedLife }>(),
-    /** Node → how often it lost power, or its disk was damaged or replaced. */
+    /** Node → how often it lost power, or its disk was corrupted or replaced. */
     invalidations: new Map<number, number>(),
     /** Whether a topic does not wait for fsync. */
     isNonDurable: (topic: string) => metadata.image.config("topic", topic).get("kontiki.acks.durable") === "false",
@@ -116,19 +118,21 @@ export class ProbeObserver implements Observer {
     });
     this.probes.clients.onUncleanAsked.on(() => void (controllers.uncleanAsked = true));
     this.probes.onSyncFailed.on(({ node }) => run.excuse?.("failed-fsync", node));
-    /** By partition: its ISR and ELR when they last had a member. */
+    /** Partition → its last non-empty set of ISR and ELR members. */
     const lastEligible = new Map<string, readonly number[]>();
     metadata.onRow.on(({ topic, before, change, members, image }) => {
       const key = `${before.topicId}/${before.index}`;
       if (before.isr.length + before.elr.length > 0) lastEligible.set(key, [...before.isr, ...before.elr]);
-      // The controller's flag alone excuses nothing: the election was allowed, or faults hit every eligible replica.
+      // The controller's `unclean` flag alone justifies no data loss. The election must have been allowed, or faults
+      // must have hit every eligible replica.
       const hasLost = (id: number) => this.probes.injected.explainsLoss(id, topic, before);
       const isExplained =
         change.unclean &&
         (controllers.uncleanAsked ||
           isUncleanEnabled(run.plan, image, topic) ||
           (lastEligible.get(key) ?? before.replicas).every(hasLost));
-      // A reassignment removed the only undamaged replicas, because the disks of the others were damaged after their last fetch: the controller cannot know that.
+      // A reassignment may remove the only intact replicas, if the other replicas were corrupted after their last
+      // fetch. The controller cannot know that.
       const isLeft = (id: number) => run.isDamaged(id);
       const leftToDamage =
         members.replicas.length < before.replicas.length &&
@@ -165,7 +169,7 @@ export class ProbeObserver implements Observer {
     for (const node of this.run.cluster.nodes) this.probes.brokers.look(node);
   }
 
-  // ------------------------------------------------------------------------------------------------------------ disks
+  // ---- disks
 
   written(disk: DiskIdentity, path: string, file: FileContent, position: number): void {
     this.#at(disk, ({ raft, node }) => {
@@ -232,7 +236,7 @@ export class ProbeObserver implements Observer {
     });
   }
 
-  // ------------------------------------------------------------------------------------------------------------ wires
+  // ---- network
 
   sent(life: ObservedLife, from: string, to: string, method: string, message: Uint8Array): void {
     this.#guarded(() => {

@@ -1,4 +1,4 @@
-/** From when on a node may have expired the state of an idempotent producer, by its own clock. */
+/** Computes the earliest time at which a node, by its own clock, may have expired an idempotent producer's state. */
 import { ERA_MS } from "../../sim-host/clock.js";
 import type { Run } from "../run.js";
 import { earliestPassedMs } from "../wall-span.js";
@@ -8,7 +8,10 @@ import type { BatchFact } from "./partition-facts.js";
 
 export class ProducerExpiry {
   readonly #expiryMs: number;
-  /** When a batch was first written to disk, and the earliest time at which its leader can have accepted it: batches wait while a sync is pending. */
+  /**
+   * The earliest time at which the leader can have accepted a batch (`takenMs`), and when it was first written
+   * (`bornMs`). They differ because batches wait while a sync is pending.
+   */
   readonly #times = new WeakMap<BatchFact, { readonly takenMs: number; readonly bornMs: number }>();
 
   constructor(
@@ -18,7 +21,8 @@ export class ProducerExpiry {
     this.#expiryMs = producerExpiryMs(run.plan);
     logs.onFirstWritten.on(({ fact }) => {
       const { nowMs } = run.sim;
-      const wallMs = fact.stamped ? run.cluster.node(fact.node).machine.clock.wallMs(nowMs) : ERA_MS + nowMs; // clients' clocks are correct
+      // clients' clocks are correct.
+      const wallMs = fact.stamped ? run.cluster.node(fact.node).machine.clock.wallMs(nowMs) : ERA_MS + nowMs;
       this.#times.set(fact, { takenMs: Math.max(0, nowMs - Math.max(0, wallMs - fact.timestampMs)), bornMs: nowMs });
     });
   }

@@ -1,6 +1,6 @@
 /**
- * Decodes messages of the quorum (proto/raft.proto) independently of the tested code. Most are heartbeats, so decoding creates
- * only one flat object.
+ * Decodes messages of the quorum (proto/raft.proto) independently of the tested code. Most are heartbeats, so decoding
+ * creates only one flat object.
  */
 export interface RaftMessage {
   readonly kind: (typeof KINDS)[number];
@@ -10,7 +10,7 @@ export interface RaftMessage {
   readonly three: number;
   readonly four: number;
   readonly five: number;
-  /** Of an append. */
+  /** The log entries, if this is an append message. */
   readonly entries: readonly {
     readonly index: number;
     readonly term: number;
@@ -80,7 +80,7 @@ function readEntry(bytes: Uint8Array, from: number, end: number): RaftMessage["e
   return { index, term, kind, payload };
 }
 
-/** Exact up to 2^53. */
+/** Reads a varint. The result is exact up to 2^53. */
 function varint(reading: { readonly bytes: Uint8Array; at: number }): number {
   const { bytes } = reading;
   let value = 0;

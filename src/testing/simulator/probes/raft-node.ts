@@ -18,13 +18,13 @@ export interface EntryFact {
   readonly term: number;
   /** Term of the entry before it. */
   readonly previousTerm: number;
-  /** 0 no-op, 1 data, 2 members. */
+  /** 0 for a no-op, 1 for data, and 2 for a membership change. */
   readonly kind: number;
   readonly payload: Buffer;
   readonly members: Membership | null;
   /** The entry with the membership that applies at this point of the log: this one, or an earlier one. */
   inForce: EntryFact | null;
-  /** Voters on whose disks it was ever durable. */
+  /** The voters on whose disks the entry has ever been durable. */
   readonly durableOn: Set<VoterKey>;
 }
 
@@ -101,7 +101,7 @@ export class RaftNode extends RecordFolder<EntryFact> implements RecordFileEvent
     };
   }
 
-  // ------------------------------------------------------------------------------------------------------------ what the disk does
+  // ---- disk events
 
   reread(): void {
     this.#quiet = true;
@@ -115,7 +115,7 @@ export class RaftNode extends RecordFolder<EntryFact> implements RecordFileEvent
     this.#quiet = false;
   }
 
-  /** Names have changed. */
+  /** Called after directory entries have changed. */
   named(): void {
     this.#readIdentity();
     const files = this.#names.written.read();
@@ -134,7 +134,7 @@ export class RaftNode extends RecordFolder<EntryFact> implements RecordFileEvent
     this.#readSnapshots();
   }
 
-  // ------------------------------------------------------------------------------------------------------------ what the log holds
+  // ---- queries
 
   entry(index: number, view: View): EntryFact | null {
     const list = this[view].findLast((file) => (file[view][0]?.record.index ?? Infinity) <= index)?.[view] ?? [];
@@ -173,7 +173,7 @@ export class RaftNode extends RecordFolder<EntryFact> implements RecordFileEvent
     return file?.kind === "file" && decodeVote(file.peek()) !== null;
   }
 
-  // ------------------------------------------------------------------------------------------------------------ from the files
+  // ---- segment file events
 
   added(_file: RecordFile<EntryFact>, fact: EntryFact): void {
     if (!this.#quiet) this.events.onEntry.emit({ node: this, fact });
@@ -183,7 +183,7 @@ export class RaftNode extends RecordFolder<EntryFact> implements RecordFileEvent
     if (!this.#quiet) this.events.onCut.emit({ node: this, facts });
   }
 
-  /** Counts only if the file's name is durable too. */
+  /** An entry counts as durable only if the file's directory entry is also durable. */
   becameDurable(file: RecordFile<EntryFact>, fact: EntryFact): void {
     if (this.durable.includes(file)) this.#noteDurable(fact);
   }
@@ -212,7 +212,7 @@ export class RaftNode extends RecordFolder<EntryFact> implements RecordFileEvent
       known !== null && known.kind === kind && known.previousTerm === previousTerm && known.payload.equals(payload);
     if (same) return { record: known, at, end };
     if (crc32c(bytes.subarray(at + 8, end), crc32c(bytes.subarray(at, at + 4))) !== bytes.readUInt32BE(at + 4))
-      return null; // torn or damaged
+      return null; // torn or corrupt
     if (known !== null) {
       const text = `kind ${known.kind}, ${known.payload.length} bytes after term ${known.previousTerm}, and kind ${kind}, ${length} bytes after term ${previousTerm}`;
       this.events.onConflict.emit({ node: this, known, text });
@@ -270,7 +270,8 @@ export class RaftNode extends RecordFolder<EntryFact> implements RecordFileEvent
 
 function decodeVote(bytes: Buffer | undefined): Vote | null {
   if (bytes === undefined || bytes.length < 4 || crc32c(bytes.subarray(4)) !== bytes.readUInt32BE(0)) return null;
-  const read = JSON.parse(bytes.toString("utf8", 4)) as { readonly term: number; readonly votedFor: string | null }; // verified by its checksum
+  // The cast is safe, because the checksum was verified.
+  const read = JSON.parse(bytes.toString("utf8", 4)) as { readonly term: number; readonly votedFor: string | null };
   return { term: read.term, votedFor: read.votedFor };
 }
 

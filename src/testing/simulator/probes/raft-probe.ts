@@ -1,6 +1,6 @@
 /**
- * State of the quorum, from the disks and messages of its nodes: votes, leaders and committed entries. An entry counts as committed once any node has announced
- * it; invariants check whether that was correct.
+ * State of the quorum, from the disks and messages of its nodes: votes, leaders and committed entries. An entry counts
+ * as committed once any node has announced it; invariants check whether that was correct.
  */
 import { memberKey, type Membership } from "../../../controller/raft/types.js";
 import { type EntryFact, EntryFacts, type RaftNode, RaftNodeEvents, type VoterKey } from "./raft-node.js";
@@ -27,7 +27,7 @@ export interface AnnouncedCommit {
 export class RaftProbe extends RaftNodeEvents implements Uncommitted {
   readonly facts = new EntryFacts();
   readonly nodes = new Map<number, RaftNode>();
-  /** By index; there is no entry 0. */
+  /** The committed entries by index. There is no entry 0. */
   readonly committed: (EntryFact | null)[] = [null];
 
   /** A pre-vote request or its response. */
@@ -40,12 +40,15 @@ export class RaftProbe extends RaftNodeEvents implements Uncommitted {
   readonly onLeads = new Listeners<SentRaftMessage>();
   /** Any append or snapshot message of a leader. */
   readonly onLeading = new Listeners<SentRaftMessage>();
-  /** A message arrived, by node ids; a hello, which only opens a connection, does not count. */
+  /**
+   * Emitted when a message arrives, with the sender's and receiver's node ids. Hello messages, which only open a
+   * connection, are excluded.
+   */
   readonly onArrived = new Listeners<{ readonly from: number; readonly to: number; readonly isPreVote: boolean }>();
   /** A new highest commit index. */
   readonly onCommitAnnounced = new Listeners<AnnouncedCommit>();
   readonly onCommitted = new Listeners<EntryFact>();
-  /** A node lost power, or its disk was wiped or damaged. */
+  /** Emitted when a node loses power, or its disk is wiped or corrupted. */
   readonly onDiskInvalidated = new Listeners<RaftNode>();
 
   /** Term → its first leader. */
@@ -63,7 +66,7 @@ export class RaftProbe extends RaftNodeEvents implements Uncommitted {
 
   newestTerm = 0;
 
-  /** A node sent a message of the quorum. */
+  /** Handles a Raft message that a node has sent. */
   sent(node: RaftNode, to: number, bytes: Uint8Array): void {
     const message = readRaftMessage(bytes);
     if (message === null || node.key === null) return;
@@ -88,7 +91,7 @@ export class RaftProbe extends RaftNodeEvents implements Uncommitted {
     }
   }
 
-  /** A node announced on the metadata feed that everything up to there is committed. */
+  /** Handles a node's announcement on the metadata feed that all entries up to `index` are committed. */
   fedUpTo(node: RaftNode, index: number): void {
     if (index > this.committedEnd) this.#announced(node, 0, index);
   }
@@ -116,11 +119,12 @@ export class RaftProbe extends RaftNodeEvents implements Uncommitted {
     if (fact !== null) this.#commit(fact);
   }
 
-  /** The entry that a leader means by an index: the one of its own term, or else the one in its log. */
+  /** Resolves an index that a leader refers to: the entry of the leader's own term, or else the entry in its log. */
   entryMeant(by: RaftNode, term: number, index: number): EntryFact | null {
     const own = this.facts.of(index, term) ?? by.entry(index, "written");
     if (own !== null) return own;
-    // Its own write is pending, or this is the feed: the entry that most disks have.
+    // The leader's own write is pending, or the index came from the metadata feed. Assume the entry that most disks
+    // have.
     return [...this.facts.at(index)].sort((a, b) => b.durableOn.size - a.durableOn.size || b.term - a.term)[0] ?? null;
   }
 
@@ -132,7 +136,7 @@ export class RaftProbe extends RaftNodeEvents implements Uncommitted {
       fact = this.facts.of(fact.index - 1, fact.previousTerm)
     )
       chain.push(fact);
-    if (chain.at(-1)?.index !== this.committedEnd + 1) return; // a gap: reported by the invariants
+    if (chain.at(-1)?.index !== this.committedEnd + 1) return; // the invariants report such a gap
     for (const fact of chain.reverse()) {
       this.committed.push(fact);
       if (fact.members !== null) this.membersCommitted = fact;
@@ -153,21 +157,23 @@ export class RaftProbe extends RaftNodeEvents implements Uncommitted {
 
   membersCommitted: EntryFact | null = null;
 
-  /** The previous membership in the log of this entry. */
+  /** Returns the membership entry that was in effect before this entry. */
   membersBefore(fact: EntryFact): EntryFact | null {
     return this.facts.of(fact.index - 1, fact.previousTerm)?.inForce ?? null;
   }
 
   /**
-   * Memberships by which a leader of that term may have counted a majority: the one at this entry, and any later one, since a membership applies as soon as it is appended, and may
-   * be on other disks before the leader's own.
+   * Returns the memberships with which a leader of this term may have counted a majority: the membership at this entry,
+   * and all later ones. A membership applies as soon as it is appended, and may reach other disks before the leader's
+   * own.
    */
   countedBy(fact: EntryFact, term: number): readonly Membership[] {
     const found = new Set([fact.inForce]);
     for (let at = fact.index + 1; this.facts.at(at).length > 0; at++)
       found.add(this.facts.of(at, term)?.inForce ?? null);
     const written = [...found].flatMap((one) => one?.members ?? []);
-    // The newest membership may not be on any disk yet: it may add or remove one voter. Removing one of an odd number does not reduce the majority.
+    // The newest membership may not be on any disk yet: it may add or remove one voter. Removing one of an odd number
+    // does not reduce the majority.
     const next = written.flatMap(({ voters, learners }) => [
       ...learners.map((one): Membership => ({
         voters: [...voters, one],
@@ -197,7 +203,7 @@ export class RaftProbe extends RaftNodeEvents implements Uncommitted {
   }
 }
 
-/** Whether that holds for more than half of the voters. */
+/** Whether the predicate is true for more than half of the voters. */
 export function isMajority({ voters }: Membership, holds: (key: VoterKey, id: number) => boolean): boolean {
   return voters.filter((voter) => holds(memberKey(voter), voter.id)).length * 2 > voters.length;
 }

@@ -1,10 +1,11 @@
 /**
- * A file of consecutive records, parsed as it is written: those in the page cache, and those that are durable.
+ * A file of consecutive records, which is parsed as it is written. It tracks the records in the page cache and the
+ * durable records.
  *
  *     written   ▒▒▒|▒▒▒▒|▒▒|▒▒▒▒▒|▒▒▒|        shortened when the file is truncated or overwritten
  *     durable   ▒▒▒|▒▒▒▒|▒▒|                  updated at the end of each sync
  *
- * Both include what a start would restore from a journal.
+ * Both lists include records that recovery would restore from the journal.
  */
 import type { Redo } from "../../../broker/log/journal/journal-format.js";
 import { type FileContent, PAGE_BYTES, type SyncSnapshot } from "../../sim-host/file-content.js";
@@ -20,7 +21,7 @@ export type ReadRecord<R> = (bytes: Buffer, at: number, before: R | null, file: 
 
 export interface RecordFileEvents<R> {
   added(file: RecordFile<R>, record: R): void;
-  /** Newest last. */
+  /** Called with the truncated records, oldest first. */
   cut(file: RecordFile<R>, records: readonly R[]): void;
   becameDurable(file: RecordFile<R>, record: R): void;
 }
@@ -70,7 +71,7 @@ export class RecordFile<R> {
     for (const { record } of written.slice(first + same)) this.events.added(this, record);
   }
 
-  /** Announced bytes are gone. Emits no `cut`. */
+  /** Forgets records that a process had buffered but never wrote. Emits no `cut` event. */
   dropped(): void {
     const end = Math.max(this.content.size, this.#endOf(this.durable));
     while (this.#endOf(this.written) > end) this.written.pop();
@@ -89,7 +90,7 @@ export class RecordFile<R> {
   synced(snapshot: SyncSnapshot): void {
     const { durable, written } = this;
     if (snapshot.version >= this.#cutVersion && !this.content.hasHoles) {
-      // Only appends since: the durable records are a prefix of the written ones.
+      // There were only appends since the sync began, so the durable records are a prefix of the written records.
       while (durable.length > 0 && durable.at(-1)?.record !== written[durable.length - 1]?.record) durable.pop();
       for (const next of written.slice(durable.length)) {
         if (next.end > this.content.durableSize) return;
@@ -105,14 +106,17 @@ export class RecordFile<R> {
     );
   }
 
-  /** A durable copy counts if it continues what is durable, with the bytes that the file has there. */
+  /** Marks journaled records as durable, if they are contiguous with the durable records and match the file's bytes. */
   journaled({ position, bytes }: Redo): void {
     const end = position + bytes.length;
     if (position > this.#endOf(this.durable) || !bytes.equals(this.content.peek().subarray(position, end))) return;
     for (const next of this.written.slice(this.durable.length)) if (next.end <= end) this.durable.push(next);
   }
 
-  /** One half of the journal counts no more. The other one counts as far as it continues what is durable in place. */
+  /**
+   * Called when one of the two journal files is discarded. Records in the other file remain durable only if they are
+   * contiguous with the segment's synced data.
+   */
   unjournaled(): void {
     let end = this.content.durableSize;
     for (const { position, bytes } of this.redos()) if (position <= end) end = Math.max(end, position + bytes.length);

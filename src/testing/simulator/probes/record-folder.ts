@@ -1,13 +1,13 @@
-/** Follows the files of a folder on a simulated disk. */
+/** Tracks the log files in a directory of a simulated disk. */
 import type { FileContent, SyncSnapshot } from "../../sim-host/file-content.js";
 import type { TreeNode } from "../../sim-host/file-tree.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
 import type { RecordFile } from "./record-file.js";
 
-/** What a process finds now, or after a power loss. */
+/** Selects the content that a process would read now, or the content that would survive a power loss. */
 export type View = "written" | "durable";
 
-/** The record files of one folder: those of the quorum's log, or the segments of a partition. */
+/** The segment files in one directory, which holds either the Raft log or a partition. */
 export class RecordFolder<R> {
   protected readonly files = new Map<FileContent, RecordFile<R>>();
   /** The files by their first index or offset. */
@@ -18,7 +18,7 @@ export class RecordFolder<R> {
     this.files.get(file)?.wrote(position);
   }
 
-  /** @returns whether a torn tail was cut */
+  /** @returns whether the truncation removed only a torn tail */
   truncated(file: FileContent): boolean {
     return this.files.get(file)?.truncated() ?? false;
   }
@@ -38,7 +38,7 @@ export class RecordFolder<R> {
 
 const NO_NAMES: ReadonlyMap<string, TreeNode> = new Map();
 
-/** A value computed from the names in a folder, cached until they change. */
+/** A value that is computed from a directory's entries, and cached until they change. */
 export class DirectoryView<T> {
   #made: { readonly folder: TreeNode | null; readonly version: number; readonly value: T } | null = null;
 
@@ -49,7 +49,7 @@ export class DirectoryView<T> {
     private readonly make: (names: ReadonlyMap<string, TreeNode>) => T,
   ) {}
 
-  /** Returns the same value while the names are unchanged. */
+  /** Returns the same value as long as the directory's entries are unchanged. */
   read(): T {
     const folder = this.disk.tree.find(this.path);
     const isFolder = folder?.kind === "directory";

@@ -1,4 +1,7 @@
-/** Since when the volumes of each node have room or lack it, measured on the simulated disks, and since when nothing else has disturbed the nodes. */
+/**
+ * Tracks when each simulated volume last ran out of space or regained it, and how long the nodes have been free of
+ * other faults.
+ */
 import { nearBytesOf, reserveBytesOf } from "../../../broker/log/directory/room.js";
 import type { SimNode } from "../cluster/node.js";
 import { controllerAmong } from "../controllers.js";
@@ -6,29 +9,32 @@ import { VOLUME_KINDS } from "../faults/fault-injectors.js";
 import type { Run } from "../run.js";
 import type { RaftProbe } from "./raft-probe.js";
 
-/** A volume that lacked room has it again with this multiple of the reserve. */
+/** A full volume counts as recovered once its free space exceeds this multiple of the reserve. */
 const ROOM_AGAIN = 9 / 8;
 /**
- * A node may count itself below its reserve while the disk has so much more: it counts batches before they are written, and learns of freed bytes only when it
- * measures again, which is after this many bytes of appends (log/directory/room-watch.ts).
+ * A node may underestimate its free space by this much. It counts batches before they are written, and notices freed
+ * space only at its next measurement, which follows this many appended bytes (log/directory/room-watch.ts).
  */
 const IN_FLIGHT_BYTES = 64 * 1024;
-/** Enough for the metadata log, and to write a ballast file again. */
+/** The free space needed for the metadata log, and for recreating a ballast file. */
 const METADATA_BYTES = 64 * 1024;
 /** How long the nodes may take to recover from another fault, and from a start. */
 const AFTERMATH_MS = 10_000;
 const STARTED_MS = 5_000;
 
 export interface VolumeRoom {
-  /** It works, and has more free than its reserve. */
+  /** Whether the volume works and its free space exceeds the reserve. */
   hasRoom: boolean;
-  /** The node may have counted itself below its reserve, and the disk has not had enough since for it to take records again. */
+  /**
+   * Whether the node may have considered itself below the reserve, and has not since had enough free space to accept
+   * writes again.
+   */
   mayRefuse: boolean;
-  /** When `hasRoom` last changed, or the node may have seen it the other way. */
+  /** When `hasRoom` last changed, or when the node's own estimate may last have disagreed with it. */
   sinceMs: number;
-  /** When it was last near its reserve, or below it. */
+  /** When free space was last near or below the reserve. */
   nearMs: number;
-  /** When not even the metadata log had room. */
+  /** When there was last too little space even for the metadata log. */
   exhaustedMs: number;
 }
 
@@ -41,11 +47,11 @@ interface NodeRoom {
 }
 
 export class RoomProbe {
-  /** Whether the plan has faults of volumes; otherwise all have room at all times. */
+  /** Whether the plan has volume faults. Otherwise, all volumes always have enough space. */
   readonly isActive: boolean;
   readonly #nodes: readonly NodeRoom[];
 
-  /** Terms that had a leader, and when the last one got it. */
+  /** The number of terms that had a leader, and the time of the latest election. */
   #elected = { count: 0, atMs: 0 };
 
   constructor(
@@ -92,26 +98,29 @@ export class RoomProbe {
     }
   }
 
-  /** Of each volume of a node; the first holds the metadata log. */
+  /** Returns the state of each of the node's volumes. The first volume holds the metadata log. */
   of(id: number): readonly Readonly<VolumeRoom>[] {
     return this.#nodes[id - 1]?.volumes ?? [];
   }
 
-  /** Of the volume that holds a path. */
+  /** Returns the state of the volume that holds this path. */
   at(id: number, path: string): Readonly<VolumeRoom> | undefined {
     const { machine, volumes } = this.run.cluster.node(id);
     return this.of(id)[volumes.findIndex((one) => machine.disk.volume(one) === machine.disk.volume(path))];
   }
 
-  /** When the room of one of these nodes last changed. */
+  /** When a volume of any of these nodes last ran out of space or regained it. */
   changedMs(ids: readonly number[]): number {
     return Math.max(0, ...ids.flatMap((id) => this.of(id).map(({ sinceMs }) => sinceMs)));
   }
 
-  /** Since when this node, or each one, has had faults of its volumes only; in the future while it has others. */
+  /**
+   * Since when this node, or by default every node, has had only volume faults. The result is in the future while other
+   * faults are active.
+   */
   calmSinceMs(id?: number): number {
     const { plan, sim } = this.run;
-    if (sim.nowMs >= plan.phases.faultsMs) return Infinity; // from here on faults do not follow the plan
+    if (sim.nowMs >= plan.phases.faultsMs) return Infinity; // later phases have faults that the plan does not list
     const others = plan.faults.filter(
       ({ kind, atMs, nodes }) =>
         atMs <= sim.nowMs && !VOLUME_KINDS.has(kind) && (id === undefined || nodes.includes(id)),
@@ -119,7 +128,10 @@ export class RoomProbe {
     return Math.max(0, ...others.map(({ atMs, forMs }) => atMs + forMs + AFTERMATH_MS));
   }
 
-  /** Since when all nodes have run undisturbed under one controller, and a majority of the voters has had room for the metadata log. */
+  /**
+   * Since when all nodes have run undisturbed under one controller, with enough disk space for the metadata log on a
+   * majority of voters.
+   */
   steadySinceMs(): number {
     const { plan, cluster } = this.run;
     if (controllerAmong(cluster) === null) return Infinity;

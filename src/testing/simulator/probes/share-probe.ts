@@ -1,4 +1,4 @@
-/** Share groups: the requests of members as brokers receive and answer them, and the state that share coordinators write. */
+/** Observes share group requests and responses on the brokers, and the state that share coordinators write. */
 import { decodeRequestHeader, decodeResponse } from "../../../protocol/wire/frame.js";
 import { decodeKey, decodeVersioned, prefixOf, SHARE_STATE_KEYS } from "../../../protocol/wire/internal/prefix.js";
 import { ShareSnapshotKey, ShareSnapshotValue, ShareUpdateValue } from "../../../protocol/wire/internal/share-state.js";
@@ -25,7 +25,7 @@ export interface ShareRequest {
   readonly connection: { readonly isReceiving: boolean };
   readonly group: string;
   readonly member: string;
-  /** It opens or closes the member's session. */
+  /** Whether the request opens or closes a session, either of which ends the member's current session. */
   readonly endsSession: boolean;
   readonly acknowledged: readonly (TopicPartition & {
     /** `type` is one of VERDICTS. */
@@ -46,12 +46,12 @@ interface OffsetRange {
   readonly count: number;
 }
 
-/** A snapshot or an update, when its coordinator writes it. */
+/** A snapshot or update record that a share coordinator has written. */
 export interface StoredState extends TopicPartition {
   readonly group: string;
-  /** -1: not known yet. */
+  /** The share partition's start offset, or -1 if it is not known yet. */
   readonly start: number;
-  /** `state` is one of Kafka's numbers. */
+  /** `state` is Kafka's numeric delivery state. */
   readonly ranges: readonly (OffsetRange & { readonly state: number })[];
 }
 
@@ -68,7 +68,7 @@ export class ShareProbe {
     });
   }
 
-  /** @returns what takes the response */
+  /** Decodes and emits a request. @returns a function that decodes and emits the response */
   asked(
     node: number,
     connection: ShareRequest["connection"],
@@ -116,7 +116,7 @@ export class ShareProbe {
   }
 }
 
-/** For maps by share partition. */
+/** Returns the map key for a share partition. */
 export function shareKey(group: string, { topicId, partition }: TopicPartition): string {
   return `${topicId}/${partition} ${group}`;
 }

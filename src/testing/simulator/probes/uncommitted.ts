@@ -1,6 +1,6 @@
-/** Whether the coordinator may have committed metadata that it has not announced yet. */
+/** Indicates whether the controller may have committed metadata that it has not announced yet. */
 export interface Uncommitted {
   readonly mayBeBehind: boolean;
-  /** Committed position while more is written but not committed; null otherwise. */
+  /** The committed position while there are uncommitted entries, or else null. */
   readonly waitsAt: number | null;
 }

@@ -1,11 +1,17 @@
-/** The run that `kontiki simulate --watch` plays if none is chosen: short, and with the two failovers that explain most. */
+/**
+ * The default run of `kontiki simulate --watch`: a short demonstration of the two most instructive controller
+ * failovers.
+ */
 import { controllerAmong } from "../controllers.js";
 import type { Plan } from "../plan/plan.js";
 import type { Run } from "../run.js";
 
 const KILL_MS = 2_500;
 const PAUSE_MS = 3_000;
-/** The request of a controller that is cut off fails before the cut ends, and is not repeated. */
+/**
+ * This timeout makes the request to the isolated controller fail before the network partition ends, so it is not
+ * retried.
+ */
 const REQUEST_MS = 500;
 
 export const LESSON_TITLE = "The active controller's node is killed, and later its successor is cut off.";
@@ -32,8 +38,8 @@ export function lessonPlan(coordination: Plan["coordination"], nodes = 3): Plan 
 }
 
 /**
- * Has the active controller create a topic before the faults, during each of them, and just after it was cut off: that one cannot be committed. Clients of a plan choose their
- * times and brokers at random, and would seldom meet that moment.
+ * Makes the active controller create a topic before the faults, during each fault, and just after it is isolated, when
+ * the change cannot commit. A plan's clients choose times and brokers randomly, and would rarely hit that moment.
  */
 export function requestTopics({ sim, cluster, plan }: Run): void {
   const [kill, cut] = plan.faults;

@@ -1,4 +1,7 @@
-/** The coordinator of a simulated cluster as it is now. Only looks: no call that a World counts, no draw, no event. */
+/**
+ * Captures the current state of a simulated cluster's Raft quorum or ZooKeeper ensemble. This must not affect the run,
+ * so it makes no counted World calls, draws no random numbers and schedules no events.
+ */
 import { joinReports } from "../../../controller/quorum/member-reports.js";
 import type { MemberReport } from "../../../controller/raft/quorum.js";
 import type { Absence, Broker, Moment, RaftMoment, Znodes, ZooKeeperMoment } from "../../../protocol/reports/quorum.js";
@@ -50,7 +53,7 @@ function ofZooKeeper(cluster: SimCluster): ZooKeeperMoment {
   return { kind: "zookeeper", brokers, servers, znodes: znodesIn(cluster) };
 }
 
-/** Of the serving member that has applied most. */
+/** Returns the znodes of the most up-to-date server that is serving clients. */
 function znodesIn({ ensemble }: SimCluster): Znodes | null {
   const [newest] = ensemble
     .flatMap(({ server, mode }) => (server === null || mode === null ? [] : server.inspect()))
@@ -61,7 +64,7 @@ function znodesIn({ ensemble }: SimCluster): Znodes | null {
   return znodesOf(data, tree.children(BROKERS));
 }
 
-/** Fenced or not by the newest metadata that any of them has. */
+/** Returns the brokers' states. The fenced flag comes from the newest metadata that any broker has. */
 function brokersOf<State>(
   { nodes }: SimCluster,
   stateOf: (process: Incarnation) => State | null,

@@ -1,4 +1,7 @@
-/** Records a run for the player of `kontiki simulate --watch`: a frame whenever the coordinator has changed, and the faults. The run is the same without it. */
+/**
+ * Records a run for the player of `kontiki simulate --watch`: the faults, and a frame for each change of the Raft or
+ * ZooKeeper state. Recording does not affect the run.
+ */
 import type { Moment } from "../../../protocol/reports/quorum.js";
 import type { Frame, RecordedFault, Recording } from "../../../protocol/reports/recording.js";
 import type { SimCluster } from "../cluster/cluster.js";
@@ -7,15 +10,15 @@ import type { RunResult } from "../run.js";
 import type { Watcher } from "../run-plan.js";
 import { momentOf } from "./moment.js";
 
-/** A frame of nine nodes has 3 kB as JSON. */
+/** A frame with nine nodes takes 3 kB as JSON. */
 const FRAMES_MAX = 4_000;
 const FAULTS_MAX = 1_000;
 const TEXT_MAX = 600;
-/** The recording ends so long after the last change, however long the run goes on. */
+/** The recording ends this long after the last change, even if the run continues. */
 const TAIL_MS = 1_000;
 
 interface Kept extends Frame {
-  /** Nothing but positions has changed. */
+  /** Whether only log positions changed in this frame. */
   readonly isRoutine: boolean;
 }
 
@@ -71,7 +74,10 @@ export class Recorder implements Watcher {
     };
   }
 
-  /** Drops every second routine frame, and the oldest frames if that is not enough: a violation is at the end. */
+  /**
+   * Drops every second routine frame, and then the oldest frames if necessary. The newest frames are kept, because a
+   * violation ends the run.
+   */
   #makeRoom(): void {
     const frames = this.#frames;
     this.#frames = frames.filter(({ isRoutine }, i) => !isRoutine || i % 2 === 0 || i === frames.length - 1);

@@ -1,6 +1,6 @@
 /**
- * Creates, changes and deletes topics, repeatedly under the same few names, writes a few records to them and reads them back; deletes records
- * of one topic that it keeps; has preferred leaders elected.
+ * An admin client that repeatedly creates, alters and deletes topics under the same few names, and writes and reads a
+ * few records in them. It also deletes records from one permanent topic, and triggers preferred leader elections.
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { errorName } from "../../../protocol/wire/errors.js";
@@ -40,7 +40,7 @@ const NAMES = 3;
 const PARTITIONS_MAX = 6;
 const BATCH = 5;
 const RECORD_BYTES = 60;
-const TOPIC = 2; // as a resource type
+const TOPIC = 2; // Kafka's config resource type
 
 /** The names that an admin gives its topics; the last one is never deleted. */
 export function adminTopics(name: string): readonly string[] {
@@ -51,14 +51,17 @@ export class Admin implements Actor {
   readonly #view: ClusterView;
   readonly #writer: Writer;
   readonly #own = new Map<string, Own>();
-  /** Ids of topics that it has deleted. A broker that is behind may still show one, which is not the topic that has its name now. */
+  /**
+   * The ids of the topics that this client has deleted. A broker with stale metadata may still return such an id for a
+   * name that has been reused.
+   */
   readonly #deleted = new Set<string>();
   readonly #names: readonly string[];
   readonly #last = new Map<Partition, number>();
-  /** Brokers and the numbers of partitions in which they have acknowledged a write. */
+  /** The pairs of broker id and partition number for which the broker has acknowledged a write. */
   readonly #acknowledged = new Set<string>();
   #open: AdminOp | null = null;
-  /** What it is doing; null between two operations. */
+  /** A description of the current operation, or null between operations. */
   pending: string | null = null;
 
   constructor(
@@ -110,9 +113,12 @@ export class Admin implements Actor {
     return this.#elect(name);
   }
 
-  // ------------------------------------------------------------------------------------------------------------ topics
+  // ---- topics
 
-  /** One operation by any broker, or a certain one. @param codeOf its error code in the response, if there is one */
+  /**
+   * Sends an admin request to `node`, or to any broker.
+   * @param codeOf extracts the operation's error code from the response
+   */
   async #ask<Q, QIn, R, RIn>(
     work: AdminWork,
     request: Message<Q, QIn>,
@@ -165,7 +171,7 @@ export class Admin implements Actor {
     const { id: topicId } = own;
     const byId = this.body.draws.chance(0.5);
     this.#own.delete(name);
-    // By name it may hit another incarnation than the one we know of: then we made none of it.
+    // A deletion by name may hit a topic with a different id than the known one, so the history records `byName`.
     const work: AdminWork = { kind: "delete", topic: name, topicId, byName: !byId };
     const error = await this.#ask(
       work,
@@ -191,7 +197,7 @@ export class Admin implements Actor {
       (body) => body.results[0]?.errorCode,
     );
     if (error === "NONE") own.partitions = count;
-    else if (error !== "not connected") this.#own.delete(name); // to be looked up again
+    else if (error !== "not connected") this.#own.delete(name); // the topic has to be looked up again
   }
 
   async #alter(name: string, own: Own): Promise<void> {
@@ -224,7 +230,7 @@ export class Admin implements Actor {
     );
   }
 
-  // ------------------------------------------------------------------------------------------------------------ data
+  // ---- records
 
   #pick(name: string): { readonly partition: Partition; readonly node: number; readonly epoch: number } | null {
     const partitions = this.#view.partitions(name);
@@ -244,7 +250,8 @@ export class Admin implements Actor {
     const write = context.invokeWrite(this.#writer, partition, { count, acks: -1, before: null });
     const records = buildBatch(recordsOf(write, RECORD_BYTES, world.clock.wallMs()));
     const request = nextAttempt(this.body, write, epoch, { records, timeoutMs: ASK_MS });
-    const { outcome, why, offset } = await produce(link, NEWEST.produce, request, ASK_MS); // by id: another topic may have the name by now
+    // The newest Produce version uses the topic id, because another topic may have this name by now.
+    const { outcome, why, offset } = await produce(link, NEWEST.produce, request, ASK_MS);
     context.tally(outcome);
     if (outcome === "info") write.unknowns++;
     context.endWrite(write, outcome, why, offset);
@@ -253,7 +260,7 @@ export class Admin implements Actor {
     this.#acknowledged.add(`${to.node} ${partition.number}`);
   }
 
-  /** From the log's beginning, by name: an old topic's records would show. */
+  /** Reads from the start of the log, which would expose records of a deleted topic with the same name. */
   async #read(name: string): Promise<void> {
     const { context, client } = this.body;
     const from = this.#pick(name);
@@ -289,7 +296,8 @@ export class Admin implements Actor {
     );
     const found = answer.ok ? answer.body.responses[0]?.partitions[0] : undefined;
     if (found?.errorCode !== 0) return;
-    // By name, the response may be from a topic that was recreated meanwhile. Its leader epochs start again too, so only its records show that.
+    // A fetch by name may be served from a topic that was recreated meanwhile. Its leader epochs restart too, so only
+    // its records reveal that.
     const read = readAll(found.records ?? new Uint8Array(0), 0);
     if (read.offsets.length > 0 && (!byName || this.#isOf(partition, read.values, { isKnown })))
       context.add({
@@ -308,9 +316,11 @@ export class Admin implements Actor {
   }
 
   /**
-   * Values of a newer topic of that name prove nothing: the broker may be ahead of this client. Those of an older one must not be, once the broker has heard of this one.
-   * Until then it may serve the deleted topic to a fetch by name, as Kafka does: only a fetch by id tells them apart (KIP-516), and that is always judged.
-   * @param isKnown it has acknowledged a write to this partition
+   * Whether the result of a fetch by name should be checked. Records of a newer topic with this name prove nothing,
+   * because the broker may be ahead of this client. Records of an older topic are an error once the broker knows the
+   * current topic. Until then, it may serve the deleted topic, as Kafka does. Only a fetch by id distinguishes the
+   * topics (KIP-516), and such fetches are always checked.
+   * @param isKnown whether the broker has acknowledged a write to this partition
    */
   #isOf(partition: Partition, values: readonly number[], { isKnown }: { readonly isKnown: boolean }): boolean {
     const { observed } = this.body.context.oracle;

@@ -1,4 +1,7 @@
-/** What may be gone without blame in a run: by its settings, and by faults that are more than a topic's settings promise to outlive. */
+/**
+ * Determines which data a run may legitimately lose, because of its settings or because its faults exceed a topic's
+ * durability guarantees.
+ */
 import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
 import { VOLUME_KINDS } from "../faults/fault-injectors.js";
 import type { Partition } from "../oracle/operation.js";
@@ -14,7 +17,7 @@ const DAY_MS = 86_400_000;
 const MINUTE_MS = 60_000;
 const DEFAULT_OFFSETS_MINUTES = 7 * 24 * 60;
 
-/** producer.id.expiration.ms */
+/** Returns the plan's `producer.id.expiration.ms`. */
 export function producerExpiryMs({ settings }: Plan): number {
   return Number(settings["producer.id.expiration.ms"] ?? DAY_MS);
 }
@@ -26,14 +29,14 @@ export function isShareStateUnclean(uncleanlyLed: ReadonlySet<string>): boolean 
 export class RunAllowances implements Allowances {
   readonly #producerExpiryMs: number;
   readonly #offsetsExpiryMs: number;
-  /** Nodes that lost what they had not synced. */
+  /** The nodes that may have lost unsynced data. */
   readonly #lost = new Set<string>();
   readonly #topics: ReadonlyMap<
     string,
     { readonly retains: boolean; readonly compacted: boolean; readonly unclean: boolean; readonly lossesMax: number }
   >;
 
-  /** @param clocks of the brokers */
+  /** @param clocks the brokers' clocks */
   constructor(
     private readonly run: Pick<Run, "plan" | "uncleanlyLed" | "highestStarts">,
     readonly clocks: readonly MachineClock[],
@@ -55,7 +58,8 @@ export class RunAllowances implements Allowances {
           replicas,
           Number(configs["min.insync.replicas"] ?? settings["min.insync.replicas"] ?? (plan.nodes >= 3 ? 2 : 1)),
         );
-        const deletesEarly = mayFill && (configs[UNDER_PRESSURE] ?? settings[UNDER_PRESSURE]) === "delete"; // pressure-spares checks when
+        // The pressure-spares invariant checks when early deletion is allowed.
+        const deletesEarly = mayFill && (configs[UNDER_PRESSURE] ?? settings[UNDER_PRESSURE]) === "delete";
         return [
           name,
           {
@@ -74,7 +78,10 @@ export class RunAllowances implements Allowances {
     if (halt.reason === "power lost" || halt.cause !== undefined) this.#lost.add(halt.machine);
   }
 
-  /** Also where each member of the ISR has lost something, as by syncs that failed: then the replica with the longest log is elected. */
+  /**
+   * Loss is also allowed if every ISR member has lost data, for example by failed syncs. The replica with the longest
+   * log is then elected.
+   */
   mayLose({ topic, index }: Partition): boolean {
     if (this.run.uncleanlyLed.has(`${topic}-${index}`)) return true;
     const terms = this.#topics.get(topic);
@@ -89,12 +96,14 @@ export class RunAllowances implements Allowances {
     return this.hasRetention({ topic }) ? (this.run.highestStarts.get(`${topic}-${index}`) ?? 0) : 0;
   }
 
-  /** Each broker remembers for itself when it heard of a producer. */
+  /** Each broker tracks a producer's last activity with its own clock. */
   producerExpiresMs(sinceMs: number): number {
     return Math.min(...this.clocks.map((clock) => earliestPassedMs([clock], sinceMs, this.#producerExpiryMs)));
   }
 
-  /** Since when a group is empty is in the log, by the clock of its coordinator at that time. */
+  /**
+   * The time at which a group became empty is stored in the log, so it may come from a previous coordinator's clock.
+   */
   offsetsExpireMs(sinceMs: number): number {
     return earliestPassedMs(this.clocks, sinceMs, this.#offsetsExpiryMs);
   }

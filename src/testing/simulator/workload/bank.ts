@@ -1,7 +1,8 @@
 /**
- * Transfers money between accounts, each transfer a transaction over several partitions: all amounts together make 0 at any time. Now and then it closes the
- * books with a record in every partition, so that a reader knows when it has all that came before. A plan may give its transactional id to several of them:
- * they take it from each other. By its own draws one dies in the middle, or leaves a transaction open until its time is over.
+ * A client that transfers money between accounts. Each transfer is a transaction across several partitions, so all
+ * amounts always add up to 0. Occasionally it closes the books by writing to every partition, which gives consumers a
+ * consistent point. Several clients may share the transactional id and fence each other. A client randomly crashes in a
+ * transaction, or leaves a transaction open until it times out.
  */
 import type { ClientPlan } from "../plan/plan.js";
 import type { Partition } from "../oracle/operation.js";
@@ -44,7 +45,7 @@ export class Bank implements Actor {
       this.#begun = false;
       await world.clock.sleep(isReady ? draws.around(this.plan.everyMs, this.plan.everyMs * 10) : RETRY_MS);
     }
-    // It never returns for its last one, which its coordinator has to end.
+    // The last transaction is left open, so that the coordinator has to abort it.
     this.#begun = true;
     if (this.#producer.isReady) await this.#producer.perform({ ...this.#draw(), end: "never" });
     this.#begun = false;
@@ -88,7 +89,7 @@ export class Bank implements Actor {
     return { ...ends, rounds, end: forgets ? "never" : draws.chance(ABORTED) ? "abort" : "commit" };
   }
 
-  /** What a reader of a table would want to know of it. */
+  /** Returns the keyed records that a transfer also writes to the compacted topic, if the plan has one. */
   #balances(): readonly Draft[] {
     const { draws } = this.body;
     const { table } = this.plan;

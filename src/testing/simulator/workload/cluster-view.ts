@@ -1,4 +1,7 @@
-/** The cluster as one client knows it: brokers, leaders with their epochs, and one connection to each broker for each purpose. */
+/**
+ * The cluster as one client knows it: brokers, leaders with their epochs, and one connection to each broker for each
+ * purpose.
+ */
 import { NO_UUID } from "../../../platform/base/ids.js";
 import { ClusterMetadata, type PartitionLeader } from "../../../client/connection/cluster-metadata.js";
 import { MetadataRequest, MetadataResponse } from "../../../protocol/wire/messages/03-metadata.js";
@@ -19,7 +22,7 @@ export class ClusterView {
   /** Called when leaders may have changed. */
   onChange: () => void = () => undefined;
 
-  /** @param wanted topics whose leaders it keeps up with */
+  /** @param wanted the topics whose leaders are tracked */
   constructor(
     readonly body: ClientProcess,
     readonly wanted: readonly string[] = [],
@@ -31,7 +34,7 @@ export class ClusterView {
     return known?.partitions.map(({ index }) => observed.partition(topic, known.id, index)) ?? [];
   }
 
-  /** Null: none is known. */
+  /** Returns the partition's leader, or null if it is unknown. */
   leader({ topic, topicId, index }: Partition): PartitionLeader | null {
     return this.metadata.topic(topic)?.id === topicId ? this.metadata.leader(topic, index) : null;
   }
@@ -40,7 +43,7 @@ export class ClusterView {
     return this.wanted.every((topic) => this.metadata.topic(topic) !== null);
   }
 
-  /** Until all of them are known. */
+  /** Refreshes the metadata until all wanted topics are known. */
   async learn(): Promise<void> {
     while (!this.knows) {
       await this.body.world.clock.sleep(this.body.draws.between(100, 400));
@@ -48,7 +51,7 @@ export class ClusterView {
     }
   }
 
-  /** Not more often than it does any good; callers meanwhile share the answer. */
+  /** Refreshes the metadata. Refreshes are rate-limited, and concurrent callers share one request. */
   refresh(): Promise<void> {
     this.#refreshing ??= this.#refresh().finally(() => {
       this.#refreshing = null;
@@ -56,7 +59,7 @@ export class ClusterView {
     return this.#refreshing;
   }
 
-  /** Any broker that can be reached, by a draw. */
+  /** Returns a connection to a random broker, or null if that broker is unreachable. */
   async any(purpose = "main"): Promise<Link | null> {
     const { draws, context } = this.body;
     const { brokers } = this.metadata;
@@ -115,7 +118,7 @@ export class ClusterView {
     if (link !== null && this.wanted.length > 0) await this.ask(link, this.wanted);
   }
 
-  /** @returns whether it was answered */
+  /** Sends a Metadata request. @returns whether a response arrived */
   async ask(link: Link, names: readonly string[], final = false): Promise<boolean> {
     const { context, client, versions } = this.body;
     const invokedMs = context.nowMs();
@@ -145,7 +148,7 @@ export class ClusterView {
           epoch: one.leaderEpoch,
         })),
       });
-      this.partitions(name); // observed from now on
+      this.partitions(name); // registers the partitions with the oracle
     }
     context.add({ f: "metadata", shown: { client, broker: link.broker, invokedMs, topics: shown, unknown, final } });
     this.onChange();

@@ -1,6 +1,7 @@
 /**
- * A member of a group of the consumer protocol (KIP-848): responses to its heartbeats have its assignment. It commits what it has to release, and then reports that;
- * what is new it reads from what is committed. By its own draws it dies, leaves, or falls silent for longer than its session and goes on as if nothing had happened.
+ * A member of a KIP-848 consumer group, which receives its assignment in heartbeat responses. It commits the offsets of
+ * revoked partitions before it reports their release, and reads new partitions from their committed offsets. It
+ * randomly crashes, leaves, or pauses beyond its session timeout and then continues as if nothing had happened.
  */
 import {
   ConsumerGroupHeartbeatRequest,
@@ -27,7 +28,7 @@ export class ConsumerMember implements Actor {
   #life = 0;
   #epoch = 0;
   #held: readonly Partition[] = [];
-  /** The next heartbeat has to list what it holds: that has changed, or a response was lost. */
+  /** Whether the next heartbeat must list the owned partitions, because they changed or a response was lost. */
   #hasNews = true;
 
   constructor(
@@ -75,9 +76,9 @@ export class ConsumerMember implements Actor {
     return `${this.body.name}.${this.#life}`;
   }
 
-  // ------------------------------------------------------------------------------------------------------------ membership
+  // ---- membership
 
-  /** @returns whether it succeeded */
+  /** Sends a heartbeat. @returns whether it succeeded */
   async #beat(epoch = this.#epoch): Promise<boolean> {
     const { context } = this.body;
     const joins = epoch === 0;
@@ -101,7 +102,7 @@ export class ConsumerMember implements Actor {
     }
     const error = await this.#coordinator.judge(answer.body.errorCode);
     if (error === "FENCED_MEMBER_EPOCH" || error === "UNKNOWN_MEMBER_ID") this.#fall();
-    this.#hasNews = error !== "NONE"; // the coordinator may have changed its assignment all the same
+    this.#hasNews = error !== "NONE"; // the coordinator may have changed the assignment despite the error
     if (error !== "NONE" || epoch === LEAVES) return error === "NONE";
     this.#epoch = answer.body.memberEpoch;
     const { assignment } = answer.body;
@@ -127,7 +128,7 @@ export class ConsumerMember implements Actor {
     this.#hold(wanted, invokedMs);
   }
 
-  /** Other members may have all of it by now. */
+  /** Drops all partitions, which other members may already own, and prepares to rejoin as a new member. */
   #fall(): void {
     for (const one of this.#held) this.#fetcher.positions.delete(one);
     this.#read.clear();
@@ -166,7 +167,8 @@ export class ConsumerMember implements Actor {
     }
     if (offsets.size === 0) return;
     const { failed } = await this.#coordinator.commit(offsets, { memberId: this.#memberId, generation: this.#epoch });
+    // The next commit retries this offset.
     for (const { partition, offset } of failed)
-      if (this.#held.includes(partition) && !this.#read.has(partition)) this.#read.set(partition, offset); // retried next time
+      if (this.#held.includes(partition) && !this.#read.has(partition)) this.#read.set(partition, offset);
   }
 }

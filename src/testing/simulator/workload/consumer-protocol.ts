@@ -1,4 +1,7 @@
-/** What members of a classic group send each other through the coordinator, and how their leader assigns partitions: by ranges, as Kafka's range assignor. */
+/**
+ * Encodes the subscriptions and assignments of classic consumer groups, and assigns partitions in ranges, like Kafka's
+ * range assignor.
+ */
 import {
   ConsumerProtocolAssignment,
   ConsumerProtocolSubscription,
@@ -19,14 +22,17 @@ export function assignment(share: Share): Uint8Array {
   return encodeVersioned(ConsumerProtocolAssignment, 0, { assignedPartitions });
 }
 
-/** No bytes: nothing is assigned. */
+/** Decodes an assignment. Empty bytes mean that nothing is assigned. */
 export function assigned(bytes: Uint8Array): Share {
   if (bytes.length === 0) return [];
   const { assignedPartitions } = decodeVersioned(ConsumerProtocolAssignment, bytes, "refuse");
   return assignedPartitions.flatMap(({ topic, partitions }) => partitions.map((index) => ({ topic, index })));
 }
 
-/** Each topic's partitions in contiguous shares, the first ones one larger. @param members in the order in which they are served */
+/**
+ * Divides each topic's partitions into contiguous ranges whose sizes differ by at most one.
+ * @param members the member ids, in assignment order
+ */
 export function deal(
   members: readonly string[],
   topics: readonly { readonly topic: string; readonly partitions: number }[],

@@ -1,4 +1,4 @@
-/** What all clients of a run share. */
+/** The state that all clients of a run share. */
 import type { AdminOp, Commit, Entry, Identity, Transaction, Write, Writer } from "../oracle/history.js";
 import type { Operation, Completion, Partition } from "../oracle/operation.js";
 import type { Oracle } from "../oracle/oracle.js";
@@ -9,14 +9,14 @@ import type { Counts } from "../run.js";
 import type { World } from "../../../platform/world/world.js";
 import type { Versions } from "./requests.js";
 
-/** Where clients are: a simulated cluster, or one of real processes (test/harness/chaos). */
+/** The clients' environment: a simulated cluster, or a cluster of real processes (test/harness/chaos). */
 export interface Site {
-  /** Bootstrap servers: every node, by id - 1. */
+  /** The addresses of all nodes, indexed by node id - 1. */
   readonly bootstrap: readonly { readonly host: string; readonly port: number }[];
-  /** One clock for the whole history. */
+  /** The single clock that timestamps the whole history. */
   nowMs(): number;
   readonly inFaults: boolean;
-  /** Something that should happen sometimes did. */
+  /** Records that a coverage point was reached. */
   cover(point: CoveragePoint): void;
   /** How often the node at this address was started, so that histories distinguish its incarnations. */
   starts(host: string): number;
@@ -29,9 +29,9 @@ export class Context {
     requests: { ok: 0, failed: 0, unknown: 0 },
     acknowledged: { none: 0, leader: 0, all: 0 },
   };
-  /** Nothing new is begun. */
+  /** When set, clients start no new operations. */
   stopping = false;
-  /** Of the registrations that were acknowledged to any client, in that order. */
+  /** The schema ids of all clients' acknowledged registrations, in the order of acknowledgement. */
   readonly schemaIds: number[] = [];
   #writers = 0;
   #transactions = 0;
@@ -49,12 +49,12 @@ export class Context {
     return this.site.bootstrap.map((_, i) => i + 1);
   }
 
-  /** Clients do by themselves what upsets others only while faults are injected. */
+  /** Whether clients may act disruptively, for example by crashing. This is allowed only in the fault phase. */
   get mayDisrupt(): boolean {
     return !this.stopping && this.site.inFaults;
   }
 
-  /** Something that happens now. */
+  /** Adds an entry to the history, with the current time. */
   add(entry: Undated): void {
     this.oracle.add({ ...entry, atMs: this.nowMs() } as Entry);
   }
@@ -69,7 +69,7 @@ export class Context {
     return { number: ++this.#writers, client, ...options, writes: [] };
   }
 
-  // ------------------------------------------------------------------------------------------------------------ operations
+  // ---- operations
 
   invokeWrite(
     writer: Writer,
@@ -113,7 +113,7 @@ export class Context {
     this.add({ f: "write", type: outcome, write });
   }
 
-  /** @returns false if it has ended before */
+  /** Records an operation's outcome. @returns false if the operation had already ended */
   #end(operation: Operation, outcome: Completion, why: string): boolean {
     if (operation.outcome !== "open") return false;
     operation.outcome = outcome;
@@ -182,24 +182,27 @@ export class Context {
   }
 }
 
-/** One incarnation of one client: what it runs on. */
+/** The environment of one client process. A restarted client gets a new instance. */
 export interface ClientProcess {
   readonly context: Context;
   readonly world: World;
-  /** Client and incarnation, for histories. */
+  /** The client's name and incarnation number, as used in histories. */
   readonly name: string;
-  /** The client's own name. */
+  /** The client's name without the incarnation number. */
   readonly client: string;
   readonly draws: SeededRandom;
   readonly versions: Versions;
-  /** Ends the process as by kill -9; a new one follows. */
+  /** Kills the process, as with kill -9. The client is restarted later. */
   crash(): void;
 }
 
 export interface Actor {
   run(): Promise<void>;
-  /** The process is gone; what was under way stays unknown. */
+  /** Called after the process has died. The outcomes of its in-flight operations remain unknown. */
   died?(): void;
-  /** What it has begun and the oracle waits for; null if there is nothing, left out if there never is. */
+  /**
+   * Describes an unfinished operation that the run must wait for, or is null. Clients that never have such operations
+   * omit it.
+   */
   readonly pending?: string | null;
 }

@@ -1,4 +1,4 @@
-/** Where the coordinator of a group or of a transactional id is, and the requests that go there. */
+/** Finds the coordinator of a group or transactional id, and sends requests to it. */
 import { remedyFor } from "../../../client/connection/retriable.js";
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../../protocol/wire/messages/08-offset-commit.js";
@@ -22,23 +22,23 @@ const RETRY_MS = 150;
 /** Requests about transactions have a connection of their own. */
 const PURPOSE = { group: "coordinator", transaction: "transactions" } as const;
 
-/** What a commit says of the group's member. */
+/** The member identity in an OffsetCommit request. */
 interface CommitsAs {
   readonly memberId: string;
   readonly groupInstanceId?: string | null;
-  /** Its generation, or its epoch. */
+  /** The group generation, or the member epoch with KIP-848. */
   readonly generation: number;
 }
 
 export class Coordinator {
-  /** This client, where it is the coordinator of a group. */
+  /** This client's identity in the history. Used only with group coordinators. */
   readonly member: Member;
   #node: number | null = null;
-  /** Commits under way. */
+  /** The offset commits in flight. */
   #commits: readonly Commit[] = [];
-  /** The broker that sent the last response, also if it was an error. */
+  /** The broker that sent the last response, even if it was an error. */
   answeredBy: number | null = null;
-  /** Requests that were sent and never answered: they may still arrive. */
+  /** The number of sent requests that got no response. They may still reach the broker. */
   unanswered = 0;
 
   constructor(
@@ -50,7 +50,7 @@ export class Coordinator {
     this.member = { group: key, name: body.name };
   }
 
-  /** Null: it cannot be reached now. */
+  /** Sends a request to the coordinator. The result has `sent: false` if the coordinator is unknown or unreachable. */
   async ask<Q, QIn, R, RIn>(
     request: Message<Q, QIn>,
     response: Message<R, RIn>,
@@ -72,7 +72,10 @@ export class Coordinator {
     return answer;
   }
 
-  /** Handles the error code of a response: after some errors it looks for the coordinator again. Waits before a retry. */
+  /**
+   * Handles a response's error code. Forgets the coordinator if it has moved, and backs off if it has moved or is
+   * loading.
+   */
   async judge(code: number): Promise<ErrorName> {
     const error = errorName(code);
     const hasMoved = remedyFor(error) === "find-coordinator";
@@ -82,9 +85,9 @@ export class Coordinator {
     return error;
   }
 
-  // ------------------------------------------------------------------------------------------------------------ offsets of a group
+  // ---- offsets of a group
 
-  /** The committed offset of each partition; null if not all of them could be learned. */
+  /** Fetches the committed offset of each partition. Returns null unless all offsets were returned. */
   async committed(partitions: readonly Partition[]): Promise<ReadonlyMap<Partition, number> | null> {
     const { context, versions } = this.body;
     const { member } = this;
@@ -124,7 +127,10 @@ export class Coordinator {
     return offsets.size === partitions.length ? offsets : null;
   }
 
-  /** Has partitions read from what is committed, or from where their logs begin. @returns false if that is not known of each */
+  /**
+   * Starts fetching the partitions from their committed offsets, or else from their log start offsets.
+   * @returns false if any position could not be determined
+   */
   async resume(fetcher: Fetcher, partitions: readonly Partition[]): Promise<boolean> {
     const committed = await this.committed(partitions);
     if (committed === null) return false;
@@ -139,7 +145,7 @@ export class Coordinator {
     return areKnown;
   }
 
-  /** @returns the commits that were refused or may have been, and the last error code; 0 if there is none */
+  /** @returns the commits that failed or have an unknown outcome, and the last error code, or 0 if there was none */
   async commit(
     offsets: ReadonlyMap<Partition, number>,
     { generation, ...as }: CommitsAs,
@@ -175,14 +181,16 @@ export class Coordinator {
     return { failed, lastError };
   }
 
-  /** The client's process is gone. */
+  /** Marks the outcomes of in-flight commits as unknown after the client's process has died. */
   died(): void {
     for (const commit of this.#commits) this.body.context.endCommit(commit, "info", "the member died");
   }
 
-  // ------------------------------------------------------------------------------------------------------------ transactions
+  // ---- transactions
 
-  /** Which protocol of transactions the cluster has agreed on, as its coordinator greeted; 0 if that is not known. */
+  /**
+   * Returns the `transaction.version` feature level from the coordinator's ApiVersions response, or 0 if it is unknown.
+   */
   async transactionVersion(): Promise<number> {
     const node = this.#node ?? (await this.#find());
     const link = node === null ? null : await this.view.live(node, PURPOSE[this.of]);

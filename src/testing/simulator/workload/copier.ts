@@ -1,6 +1,7 @@
 /**
- * Consumes, copies and produces, as a stream processor does: the copies and how far it has read are committed in one transaction. Each member has partitions of
- * its own and a transactional id; after anything that went wrong it goes on from what is committed. It also goes on while the run ends, until all is copied.
+ * A consume-transform-produce client, which commits copied records and consumed offsets in one transaction. Each member
+ * has its own partitions and transactional id. After any failure, it resumes from the committed offsets. It keeps
+ * running at the end of the run, until all records are copied.
  */
 import { getOrInsert } from "../maps.js";
 import type { Poll, Source } from "../oracle/history.js";
@@ -17,7 +18,7 @@ const RETRY_MS = 200;
 const ABORTED = 0.1;
 const CRASHES = 0.01;
 const FORGETS = 0.01;
-const RECORDS_MAX = 200; // of one transaction
+const RECORDS_MAX = 200; // per transaction
 const BACKLOG_MAX = 20 * RECORDS_MAX;
 
 export class Copier implements Actor {
@@ -25,7 +26,7 @@ export class Copier implements Actor {
   readonly #producer: TransactionalProducer;
   readonly #group: Coordinator;
   #fetcher: Fetcher | null = null;
-  /** What was read and is not copied yet, in order. */
+  /** The fetched records that are not copied yet, in order. */
   #polls: Poll[] = [];
 
   constructor(
@@ -47,7 +48,10 @@ export class Copier implements Actor {
     }
   }
 
-  /** The final read has a time limit, which is for the cluster: the copier's own pauses must not use it up. */
+  /**
+   * Whether to skip pauses. The time limit of the final read tests the cluster, so the copier's own pauses must not
+   * consume it.
+   */
   get #isInHaste(): boolean {
     const backlog = this.#polls.reduce((records, { offsets }) => records + offsets.length, 0);
     return this.body.context.stopping && backlog > BACKLOG_MAX;
@@ -58,7 +62,7 @@ export class Copier implements Actor {
     return this.#view.partitions(this.plan.from).filter(({ index }) => index % this.plan.members === number - 1);
   }
 
-  /** First the epoch, which ends what was open, and then what is committed. */
+  /** Obtains a new producer epoch, which ends any open transaction, and only then fetches the committed offsets. */
   async #begin(): Promise<boolean> {
     this.#fetcher?.stop();
     this.#fetcher = null;

@@ -1,4 +1,7 @@
-/** Moves replicas between the folders of their brokers while faults are injected. Clients must see nothing of it, so the history has nothing of it either. */
+/**
+ * Moves replicas between log directories while faults are injected. Moves must be invisible to clients, so the history
+ * does not record them.
+ */
 import {
   AlterReplicaLogDirsRequest,
   AlterReplicaLogDirsResponse,

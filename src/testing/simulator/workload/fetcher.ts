@@ -1,6 +1,7 @@
 /**
- * Reads partitions, one loop a broker, from where each position is; with fetch sessions or without. For readers and group members. A consumer with a rack reads from the
- * follower that the leader names, and goes back to the leader after an error or when its time with the follower is over, as Kafka's Java client does.
+ * Fetches partitions for readers and group members, with one loop per broker and optional fetch sessions. Like Kafka's
+ * Java client, a consumer with a rack reads from the preferred read replica, and returns to the leader after an error
+ * or when that preference expires.
  */
 import { errorName } from "../../../protocol/wire/errors.js";
 import { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
@@ -17,22 +18,22 @@ import { readAll } from "./read-all.js";
 export interface FetcherOptions {
   readonly maxWaitMs: number;
   readonly maxBytes: number;
-  /** Between a response and the next request to the same broker, as a consumer needs for processing. */
+  /** The pause between a response and the next request to the same broker, which simulates processing time. */
   readonly pauseMs: number;
   /** Uses fetch sessions. */
   readonly sessions?: boolean;
   readonly readCommitted?: boolean;
   readonly rack?: string | undefined;
-  /** Records were shown, or the end moved. */
+  /** Called when a response contains records, a new high watermark or a new leader epoch. */
   readonly onPoll?: (poll: Poll) => void;
 }
 
 interface Position {
   readonly partition: Partition;
   at: number;
-  /** Of the last batch that was read. */
+  /** The leader epoch of the last batch that was read. */
   epoch: number;
-  /** Not asked for before then: something was wrong. */
+  /** After an error, the partition is not fetched again before this time. */
   restUntilMs: number;
   /** The last high watermark that a response had, and its leader epoch. */
   end: number;
@@ -47,13 +48,13 @@ interface Session {
   link: Link;
   id: number;
   epoch: number;
-  /** What the broker thinks it is asked for. */
+  /** The partitions and positions that the broker has cached in the fetch session. */
   readonly known: Map<Position, Question>;
 }
 
-/** From which offset a partition was requested, in which leader epoch. */
+/** The offset and leader epoch with which a partition was requested. */
 interface Question {
-  /** The broker that was asked, unless it is the leader of that epoch. */
+  /** The follower that received the request, or null if it was sent to the leader. */
   readonly follower: number | null;
   readonly at: number;
   readonly epoch: number;
@@ -63,13 +64,13 @@ interface Question {
 const REST_MS = 120;
 const LEADERLESS_MS = 400;
 const IDLE_MS = 10_000; // a loop without partitions is woken when it gets some
-const SLACK_MS = 4_000; // for a response, beyond its maxWaitMs
+const SLACK_MS = 4_000; // the request timeout is maxWaitMs plus this
 const PREFERRED_MS = 8_000; // typical time with a follower, like metadata.max.age.ms
 
 export class Fetcher {
   readonly positions = new Map<Partition, Position>();
   #stopped = false;
-  /** Of loops that have nothing to ask. */
+  /** Interruptible sleeps for loops that have nothing to fetch. */
   readonly #naps: Naps;
 
   constructor(
@@ -103,7 +104,7 @@ export class Fetcher {
     this.wake();
   }
 
-  /** One loop a broker, until `stop`. */
+  /** Runs one fetch loop per broker until `stop` is called. */
   async run(): Promise<void> {
     await Promise.all(this.body.context.nodes.map((id) => this.#loop(id)));
   }
@@ -112,7 +113,7 @@ export class Fetcher {
     const { world, draws } = this.body;
     let session: Session | null = null;
     while (!this.#stopped) {
-      // One of them looks for leaders that are not known, whatever it has to do itself.
+      // The loop for broker 1 also refreshes the metadata while any partition's leader is unknown.
       const looks = node === 1 && this.#hasLeaderless();
       if (looks) await this.view.refresh();
       const nowMs = world.clock.nowMs();
@@ -147,14 +148,14 @@ export class Fetcher {
     return false;
   }
 
-  /** @param node null: the leader */
+  /** @param node the preferred read replica, or null to read from the leader */
   #prefer(one: Position, node: number | null): void {
     const { world, draws } = this.body;
     one.preferred = node === null ? null : { node, untilMs: world.clock.nowMs() + draws.around(PREFERRED_MS) };
     this.wake();
   }
 
-  /** After an error. */
+  /** Switches these partitions back to their leaders after an error. */
   #fallBack(positions: readonly Position[]): void {
     for (const one of positions) {
       if (one.preferred === null) continue;
@@ -163,7 +164,7 @@ export class Fetcher {
     }
   }
 
-  /** @returns false if the session is of no use any more */
+  /** Sends one Fetch request. @returns false if the fetch session must be discarded */
   async #ask(node: number, session: Session, mine: readonly Position[]): Promise<boolean> {
     const { context, versions, world } = this.body;
     const { maxWaitMs, maxBytes, readCommitted = false, sessions = false, rack = "" } = this.options;
@@ -273,7 +274,7 @@ export class Fetcher {
         : {}),
     };
     if (follower !== null && read.offsets.length > 0) context.site.cover("records read from a follower");
-    const isLate = at !== one.at; // from an old leader; meanwhile a new one has returned the same
+    const isLate = at !== one.at; // an old leader responded after a new leader had returned the same records
     if (read.last >= one.at) {
       one.at = read.last + 1;
       one.epoch = read.batchEpoch;
@@ -282,7 +283,7 @@ export class Fetcher {
     if (!isLate) this.options.onPoll?.(poll);
   }
 
-  /** The position that it read up to is not there. */
+  /** Handles a fetch position that is out of range or has diverged from the broker's log. */
   async #refused(one: Position, { at, epoch, follower, invokedMs }: Question, diverged: boolean): Promise<void> {
     const { context, name: reader, world } = this.body;
     const { partition } = one;

@@ -1,6 +1,7 @@
 /**
- * When all has healed and nothing new is written: reads every partition from its start to its end with a client that knows nothing, asks each broker for
- * its metadata, and waits for the readers and the groups of the run to come to the same ends.
+ * The final check, which runs after the cluster has recovered and writes have stopped. A new client reads every
+ * partition from start to end and requests metadata from each broker. It then waits for the run's consumers and groups
+ * to reach the same end offsets.
  */
 import type { FinalPosition } from "../oracle/history.js";
 import type { Partition } from "../oracle/operation.js";
@@ -13,31 +14,32 @@ import { readDeadLetters, shareLags } from "./share-outcome.js";
 import { shareGroupOf, type ShareGroupPlan } from "./share-terms.js";
 
 export interface FinalTask {
-  /** Topics that exist for good. */
+  /** The topics that are never deleted. */
   readonly topics: readonly string[];
-  /** Those of them that are written in transactions. */
+  /** The subset of `topics` that is written in transactions. */
   readonly transactional?: ReadonlySet<string>;
-  /** Jobs that go on until all is copied. */
+  /** The copy jobs, which keep running until all records are copied. */
   readonly copies?: readonly { readonly group: string; readonly from: string; readonly to: string }[];
   readonly shareGroups?: readonly ShareGroupPlan[];
-  /** Those that may or may not exist. */
+  /** Topics that may or may not exist. */
   readonly others: readonly string[];
   readonly groups: readonly { readonly group: string; readonly topics: readonly string[] }[];
-  /** Where the readers of the run are by now. */
+  /** Returns the current positions of the run's standalone consumers. */
   readonly positions: () => readonly FinalPosition[];
 }
 
 const RETRY_MS = 250;
 const LOOK_MS = 50;
 const TRIES = 80;
-const STUCK_MS = 10_000; // a reader that gets no further for so long never will
-const GROUP_STUCK_MS = 35_000; // the session of a member that is gone has to end, and then a rebalance
-const SHARE_STUCK_MS = 15_000; // beyond a lock: the session of a member that is gone has to end, or a request has to time out
-const UNSTABLE_MS = 45_000; // the longest timeout of a transaction, and until its coordinator looks for it
-const SETTLE_MS = 3_000; // until every broker has the newest metadata
+const STUCK_MS = 10_000; // a consumer that makes no progress for this long is considered stuck
+const GROUP_STUCK_MS = 35_000; // allows for a dead member's session timeout and a rebalance
+// Added to the lock duration, to allow for a dead member's session timeout or a request timeout.
+const SHARE_STUCK_MS = 15_000;
+const UNSTABLE_MS = 45_000; // covers the longest transaction timeout plus the coordinator's check interval
+const SETTLE_MS = 3_000; // the time for every broker to receive the newest metadata
 
 export class FinalReader implements Actor {
-  /** What it waits for; null once all is read. */
+  /** A description of what the reader is waiting for, or null when it has finished. */
   pending: string | null = "the first response";
   readonly #view: ClusterView;
 
@@ -86,7 +88,7 @@ export class FinalReader implements Actor {
     if (count >= TRIES) throw new Error(`the final read cannot get ${what}`);
   }
 
-  /** Repeats an attempt until it finds something. */
+  /** Retries `attempt` until it returns a non-null result. */
   async #insist<T>(what: string, attempt: () => Promise<T | null>): Promise<T> {
     for (let i = 0; ; i++) {
       this.#try(i, what);
@@ -111,12 +113,14 @@ export class FinalReader implements Actor {
     );
   }
 
-  /** Until every transaction is over, which its coordinator ends when its time is. */
+  /**
+   * Waits until the partition has no open transactions. Coordinators abort abandoned transactions when they time out.
+   */
   async #stable(partition: Partition): Promise<{ readonly end: number; readonly lastStable: number }> {
     const { world } = this.body;
     for (const sinceMs = world.clock.nowMs(); ;) {
       const lastStable = await this.#offset(partition, "stable");
-      const end = await this.#offset(partition, "latest"); // markers are written meanwhile
+      const end = await this.#offset(partition, "latest"); // reread each time, because markers extend the log
       if (lastStable >= end || world.clock.nowMs() - sinceMs > UNSTABLE_MS) return { end, lastStable };
       await world.clock.sleep(RETRY_MS);
     }
@@ -131,7 +135,7 @@ export class FinalReader implements Actor {
         : { end: await this.#offset(partition, "latest"), lastStable: null };
     const readCommitted = lastStable !== null && lastStable >= end;
     const hidden = new Set<number>();
-    // By offset.
+    // These arrays are indexed by offset.
     const values: number[] = [];
     const times: number[] = [];
     const epochs: number[] = [];
@@ -180,7 +184,7 @@ export class FinalReader implements Actor {
     return end;
   }
 
-  /** Where a group is: at what it has committed, or at the log's beginning if that is later. */
+  /** Waits for a group to catch up. Its position is the committed offset, or the log start offset if that is higher. */
   #group(
     group: string,
     topics: readonly string[],
@@ -204,7 +208,7 @@ export class FinalReader implements Actor {
     });
   }
 
-  /** Waits until it has no lag, and reads its dead letters. */
+  /** Waits until the share group has no lag, and then reads its dead letters. */
   async #shareGroup(plan: ShareGroupPlan, ends: ReadonlyMap<Partition, number>): Promise<void> {
     const { context } = this.body;
     const coordinator = new Coordinator(this.body, this.#view, plan.group);
@@ -229,7 +233,9 @@ export class FinalReader implements Actor {
     }
   }
 
-  /** Asks how far a group or the readers are until that is the end everywhere, or gets no further for too long. */
+  /**
+   * Polls consumer positions until all have reached the end offsets, or until they make no progress for `patienceMs`.
+   */
   async #catchUp(
     who: string,
     patienceMs: number,

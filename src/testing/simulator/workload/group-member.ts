@@ -1,6 +1,7 @@
 /**
- * A member of a classic group: joins, gets its share, reads from what is committed, commits what it has read, and joins again when the coordinator asks for it. By its own
- * draws it dies, leaves, or falls silent for longer than its session and then goes on as if nothing had happened. A plan may send all members away for a while.
+ * A member of a classic consumer group. It joins, reads its assigned partitions from their committed offsets, commits
+ * its progress, and rejoins on a rebalance. It randomly crashes, leaves, or pauses beyond its session timeout and then
+ * continues as if nothing had happened. A plan may also make all members leave temporarily.
  */
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
 import { JoinGroupRequest, JoinGroupResponse } from "../../../protocol/wire/messages/11-join-group.js";
@@ -24,9 +25,9 @@ const RETRY_MS = 200;
 const JOIN_SLACK_MS = 6_000;
 const UPSET_EVERY_MS = 1_000;
 const REBALANCE_MS = 6_000;
-const LATE = 0.3; // of rebalances: a partition that it had is committed afterwards, as of the generation that is over
-const LOOKS = 0.4; // of heartbeats: it asks what is committed, of the coordinator that it knows
-/** Errors after which it joins again; after the first two as a new member. */
+const LATE = 0.3; // The probability that, after a rebalance, the member commits an offset with the previous generation.
+const LOOKS = 0.4; // The probability that a heartbeat is followed by an OffsetFetch to the cached coordinator.
+/** Errors after which the member rejoins. After the first two, it rejoins with a new member id. */
 const REJOINS: readonly ErrorName[] = [
   "UNKNOWN_MEMBER_ID",
   "FENCED_INSTANCE_ID",
@@ -40,9 +41,9 @@ export class GroupMember implements Actor {
   readonly #instance: string | null;
   #memberId = "";
   #generation = -1;
-  /** The one before it. */
+  /** The previous generation. */
   #before = -1;
-  /** The coordinator that gave it its share. */
+  /** The coordinator from which the member received its assignment. */
   #sharedBy: number | null = null;
   #fetcher: Fetcher | null = null;
   #read = new Map<Partition, number>();
@@ -79,7 +80,7 @@ export class GroupMember implements Actor {
     return away !== undefined && nowMs >= away.fromMs && nowMs < away.untilMs;
   }
 
-  // ------------------------------------------------------------------------------------------------------------ membership
+  // ---- membership
 
   async #join(): Promise<Joined | null> {
     const { context, versions } = this.body;
@@ -161,9 +162,9 @@ export class GroupMember implements Actor {
     return partitions;
   }
 
-  // ------------------------------------------------------------------------------------------------------------ reading
+  // ---- reading
 
-  /** Until it has to join again. */
+  /** Consumes the partitions until the member has to rejoin. */
   async #consume(partitions: readonly Partition[]): Promise<void> {
     const { context, world, draws } = this.body;
     const late = draws.chance(LATE) ? new Map([...this.#read].slice(0, 1)) : new Map<Partition, number>();
@@ -191,7 +192,8 @@ export class GroupMember implements Actor {
         if (begun) world.own(fetcher.run(), "reading for a group");
       }
       const nowMs = world.clock.nowMs();
-      if (context.stopping) commitMs = Math.min(commitMs, nowMs + this.plan.commitEveryMs); // some are drawn for much later than the final read waits
+      // A random commit interval can be much longer than the final read waits.
+      if (context.stopping) commitMs = Math.min(commitMs, nowMs + this.plan.commitEveryMs);
       const next = Math.min(beatMs, commitMs, upsetMs, begun ? Infinity : nowMs + RETRY_MS);
       if (next > nowMs) await world.clock.sleep(next - nowMs);
       const atMs = world.clock.nowMs();
@@ -211,12 +213,12 @@ export class GroupMember implements Actor {
       }
       if (!stays) break;
     }
-    if (draws.chance(0.5)) await this.#commit(); // before what it had goes to others, if the coordinator still takes it
+    if (draws.chance(0.5)) await this.#commit(); // tries to commit before the partitions are reassigned
     fetcher.stop();
     this.#fetcher = null;
   }
 
-  /** @returns whether it is still of this generation, as far as it knows */
+  /** @returns false if the member has to rejoin */
   async #heartbeat(): Promise<boolean> {
     const { versions } = this.body;
     const answer = await this.#coordinator.ask(HeartbeatRequest, HeartbeatResponse, versions.heartbeat, {
@@ -231,7 +233,10 @@ export class GroupMember implements Actor {
     return !REJOINS.includes(await this.#judge(answer.body.errorCode));
   }
 
-  /** The same. @param what as far as it has read, to be committed as a member of a generation; taken out, unless it fails */
+  /**
+   * @param what the offsets to commit. They are removed from the map unless their commit fails.
+   * @returns false if the member has to rejoin
+   */
   async #commit(what = this.#read, generation = this.#generation): Promise<boolean> {
     if (what.size === 0) return true;
     const offsets = new Map(what);
@@ -241,7 +246,8 @@ export class GroupMember implements Actor {
       memberId: this.#memberId,
       groupInstanceId: this.#instance,
     });
-    for (const { partition, offset } of failed) if (!what.has(partition)) what.set(partition, offset); // retried next time
+    // Failed offsets are retried with the next commit.
+    for (const { partition, offset } of failed) if (!what.has(partition)) what.set(partition, offset);
     return !REJOINS.includes(await this.#judge(lastError));
   }
 
@@ -275,7 +281,7 @@ export class GroupMember implements Actor {
     return true;
   }
 
-  /** A static member sends no LeaveGroup: its session has to end. */
+  /** A static member sends no LeaveGroup, so its session has to time out. */
   async #leave(): Promise<void> {
     this.#read.clear();
     if (this.#instance !== null) return;

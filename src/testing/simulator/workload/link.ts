@@ -1,4 +1,4 @@
-/** A simulated client's connection to one broker, which counts answers out of order as a bug of the broker. */
+/** A simulated client's connection to one broker. Out-of-order responses are treated as a broker bug. */
 import { BrokerConnection, ConnectionLost } from "../../../client/connection/connection.js";
 import { handshake } from "../../../client/connection/handshake.js";
 import { errorName } from "../../../protocol/wire/errors.js";
@@ -11,14 +11,14 @@ import { outcomeOf, type Subject } from "../oracle/outcomes.js";
 const RESPONSE_MAX_BYTES = 64 * 1024 * 1024;
 const SOFTWARE = { name: "kontiki-simulated", version: "1.0.0" };
 
-/** `sent`: some of the request may have reached the broker. */
+/** The result of a request. After a failure, `sent` indicates that part of the request may have reached the broker. */
 export type Answer<R> =
   { readonly ok: true; readonly body: R } | { readonly ok: false; readonly sent: boolean; readonly why: string };
 
 export interface LinkOptions extends Remote {
   readonly clientId: string;
   readonly timeoutMs: number;
-  /** Who is at the other end, incarnation and all. */
+  /** Returns the broker's name, including its incarnation number. */
   readonly broker: () => string;
 }
 
@@ -26,11 +26,11 @@ export class Link {
   private constructor(
     readonly connection: BrokerConnection,
     readonly broker: string,
-    /** What the cluster has agreed on, as the broker reported it in the handshake. */
+    /** The cluster's feature levels, from the broker's ApiVersions response. */
     readonly features: ReadonlyMap<string, number>,
   ) {}
 
-  /** @returns why not, if not */
+  /** @returns the connection, or the reason for the failure */
   static async open(world: World, { host, port, clientId, timeoutMs, broker }: LinkOptions): Promise<Link | string> {
     const onMalformed = (error: Error) => {
       throw error;
@@ -57,7 +57,7 @@ export class Link {
     return this.connection.isOpen;
   }
 
-  /** Writes the request at once. @throws ProtocolError for a response that cannot be decoded */
+  /** Sends the request immediately. @throws ProtocolError if the response cannot be decoded */
   ask<Q, QIn, R, RIn>(
     request: Message<Q, QIn>,
     response: Message<R, RIn>,
@@ -86,7 +86,10 @@ export class Link {
   }
 }
 
-/** What became of an operation, and why. @param code its error code in the response; undefined if the response has none */
+/**
+ * Returns an operation's outcome and the reason for it.
+ * @param code the operation's error code, or undefined if no response contained one
+ */
 export function outcomeIn(
   answer: Answer<unknown>,
   subject: Subject,

@@ -1,4 +1,4 @@
-/** Asks a leader where a log begins, ends, or was at a time. */
+/** Sends ListOffsets to a leader, for the log start offset, the end offset, or the offset of a timestamp. */
 import { ListOffsetsRequest, ListOffsetsResponse } from "../../../protocol/wire/messages/02-list-offsets.js";
 import type { Partition } from "../oracle/operation.js";
 import type { ClusterView } from "./cluster-view.js";
@@ -6,7 +6,10 @@ import type { ClientProcess } from "./context.js";
 
 const LIST_MS = 5_000;
 
-/** "stable" is the end for read_committed consumers. @returns null if it could not be learned; -1 if no record is so late */
+/**
+ * "stable" requests the last stable offset.
+ * @returns the offset, null if the request failed, or -1 if no record has that timestamp or a later one
+ */
 export async function listOffset(
   body: ClientProcess,
   view: ClusterView,

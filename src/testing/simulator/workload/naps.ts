@@ -1,4 +1,4 @@
-/** Sleeps of a client's loops, which end early when there is something to do. */
+/** Interruptible sleeps for a client's loops, which are woken when there is work. */
 import type { Clock } from "../../../platform/world/clock.js";
 
 export class Naps {

@@ -1,4 +1,7 @@
-/** Repeatedly asks what a group has committed, as tools that watch its lag do: no member, and no reason of its own to look for another coordinator. */
+/**
+ * Polls a group's committed offsets, as a lag monitor does. It is not a member, so no heartbeat prompts it to look for
+ * a new coordinator.
+ */
 import type { ClientPlan } from "../plan/plan.js";
 import { ClusterView } from "./cluster-view.js";
 import type { Actor, ClientProcess } from "./context.js";

@@ -1,4 +1,7 @@
-/** The payload of a record: its writer, its number, and a checksum over all of it, so that a reader recognizes incomplete and foreign ones. */
+/**
+ * Record payloads, which contain a writer number, a counter and a checksum, so that consumers can detect incomplete or
+ * foreign records.
+ */
 import { asBuffer } from "../../../platform/base/bytes.js";
 import { crc32c } from "../../../platform/base/crc32c.js";
 import type { NewRecord } from "../../../protocol/records/builder.js";
@@ -7,10 +10,10 @@ import { counterOf, FOREIGN, valueOf, type Write, writerOf } from "../oracle/his
 
 const MARK = 0x4b746b69;
 const HEAD_BYTES = 16;
-/** The header of a tombstone that holds what its value would. */
+/** The key of the header that carries a tombstone's payload, because a tombstone has no value. */
 export const identityHeader = "is";
 
-/** mark u32 | writer u32 | counter u32 | checksum u32 of what is before and after it | filling */
+/** Layout: magic u32 | writer u32 | counter u32 | checksum u32 of all other bytes | padding */
 export function payload(value: number, bytes: number): Uint8Array {
   const counter = counterOf(value);
   const buffer = Buffer.allocUnsafe(Math.max(HEAD_BYTES, bytes)).fill((counter % 251) + 1);
@@ -21,7 +24,10 @@ export function payload(value: number, bytes: number): Uint8Array {
   return buffer;
 }
 
-/** The records of a batch. Those of a compacted topic have keys, and a tombstone has what its value would be in a header. */
+/**
+ * Builds the records of a batch. Records for compacted topics have keys, and tombstones carry their payload in a
+ * header.
+ */
 export function recordsOf(
   { writer, index, count, keys }: Write,
   bytes: number,
@@ -37,7 +43,7 @@ export function recordsOf(
   });
 }
 
-/** Which keys a batch writes, and which of them it deletes. */
+/** Randomly selects the keys of a batch, and which records are tombstones. */
 export function drawKeys(
   draws: SeededRandom,
   count: number,

@@ -1,4 +1,4 @@
-/** One attempt to write a batch, for all clients that write. */
+/** A single Produce attempt, shared by all clients that write. */
 import { isRetriable } from "../../../client/connection/retriable.js";
 import { errorName } from "../../../protocol/wire/errors.js";
 import { ProduceRequest, ProduceResponse } from "../../../protocol/wire/messages/00-produce.js";
@@ -10,15 +10,19 @@ import { type Link, outcomeIn } from "./link.js";
 
 export interface Produced {
   readonly outcome: Completion;
-  /** The error's name, or in small letters why no response came. */
+  /** The error name, or a lowercase description of why there was no response. */
   readonly why: string;
-  /** The broker has refused it for good. */
+  /** Whether the broker's error is non-retriable. */
   readonly isFinal: boolean;
   /** Base offset; -1 if it was not acknowledged. */
   readonly offset: number;
 }
 
-/** Notes an attempt. @param epoch of the leader that it goes to. @returns its request */
+/**
+ * Records a send attempt.
+ * @param epoch the epoch of the target leader
+ * @returns the Produce request
+ */
 export function nextAttempt(
   { context }: ClientProcess,
   write: Write,

@@ -1,7 +1,8 @@
 /**
- * Writes to every partition of a topic as librdkafka and the Java producer do: batches of a partition go to its leader in order, at most `inFlight`
- * unanswered; what fails for a reason that may pass is sent again, byte for byte. An idempotent producer numbers its batches, sends none past one that it
- * has to repeat, and never leaves a gap: a batch that it must give up ends its identity, and it goes on as a new producer with a new id.
+ * Writes to every partition of a topic, as librdkafka and the Java producer do. A partition's batches are sent to its
+ * leader in order, with at most `inFlight` outstanding, and are resent unchanged after retriable errors. An idempotent
+ * producer holds back later batches while it retries a batch, and never leaves a sequence gap: if it abandons a batch,
+ * it continues with a new producer id.
  */
 import type { PartitionLeader } from "../../../client/connection/cluster-metadata.js";
 import { ProduceRequest } from "../../../protocol/wire/messages/00-produce.js";
@@ -17,7 +18,7 @@ import type { Link } from "./link.js";
 import { drawKeys, recordsOf } from "./payload.js";
 import { nextAttempt, produce, type Produced } from "./produce.js";
 
-/** One batch on its way. */
+/** A batch that is queued or in flight. */
 interface Flight {
   readonly write: Write;
   readonly bytes: Uint8Array;
@@ -30,10 +31,13 @@ interface Lane {
   readonly queue: Flight[];
   last: Write | null;
   sequence: number;
-  /** Something of this identity was acknowledged here: the leader knows the producer. */
+  /**
+   * Whether this partition has acknowledged a batch with the current producer id, so that the leader knows the
+   * producer.
+   */
   known: boolean;
   pumping: boolean;
-  /** True time of the latest acknowledgement. */
+  /** The simulation time of the latest acknowledgement. */
   acknowledgedMs: number;
 }
 
@@ -52,7 +56,7 @@ export class Producer implements Actor {
   readonly #lanes: Lane[] = [];
   readonly #giveUpAfterMs: number;
   readonly #retries: number;
-  /** Brokers answer with their own timeout before we give up on the connection, or at the same time. */
+  /** The timeout in Produce requests. It does not exceed the client's own request timeout. */
   readonly #brokerTimeoutMs: number;
   #identity: Identity | null = null;
   #renewing = false;
@@ -86,7 +90,10 @@ export class Producer implements Actor {
     if (this.plan.looksEveryMs !== undefined) await this.#look(this.plan.looksEveryMs);
   }
 
-  /** So it may send to a new leader while a request to the previous one is pending. */
+  /**
+   * Refreshes metadata periodically, so the producer may send to a new leader while a request to the old leader is
+   * pending.
+   */
   async #look(everyMs: number): Promise<void> {
     const draws = this.body.draws.fork("looks");
     for (;;) {
@@ -107,7 +114,10 @@ export class Producer implements Actor {
         );
   }
 
-  /** Writes to idle partitions until each has an acknowledgement since then: a random pause can last minutes. */
+  /**
+   * Writes to idle partitions until each has acknowledged a batch after `sinceMs`, because a random pause can last
+   * minutes.
+   */
   probeWrites(sinceMs: number): void {
     this.body.world.clock.after(PROBE_EVERY_MS, () => {
       if (this.unwrittenSince(sinceMs) === null) return;
@@ -116,7 +126,7 @@ export class Producer implements Actor {
     });
   }
 
-  /** @returns a partition in which it has had no acknowledgement since then; null if there is none */
+  /** @returns a partition that has acknowledged no batch since `sinceMs`, or null */
   unwrittenSince(sinceMs: number): string | null {
     if (this.#lanes.length === 0) return this.plan.topic;
     return this.#lanes.find(({ acknowledgedMs }) => acknowledgedMs < sinceMs)?.partition.text ?? null;
@@ -127,9 +137,9 @@ export class Producer implements Actor {
     return lane === undefined ? null : `${lane.queue.length} batches of ${lane.partition.text}`;
   }
 
-  // ------------------------------------------------------------------------------------------------------------ identity
+  // ---- identity
 
-  /** A new numbering of values and, if it is idempotent, a new producer id. */
+  /** Starts a new series of record values and, for an idempotent producer, obtains a new producer id. */
   async #renew(): Promise<void> {
     if (this.#renewing) return;
     this.#renewing = true;
@@ -163,12 +173,12 @@ export class Producer implements Actor {
         if (answer.ok && answer.body.errorCode === 0)
           return { id: answer.body.producerId, epoch: answer.body.producerEpoch };
       }
-      await this.#view.refresh(); // the brokers that it knows may all be out of reach
+      await this.#view.refresh(); // all known brokers may be unreachable
       await world.clock.sleep(draws.between(RETRY_MS, RETRY_MS * 3));
     }
   }
 
-  /** Gives up all pending batches, and starts again with a new identity. */
+  /** Abandons all pending batches, and restarts with a new producer id. */
   #fall(why: string): void {
     if (this.#renewing) return;
     for (const lane of this.#lanes) {
@@ -180,7 +190,7 @@ export class Producer implements Actor {
     this.body.world.own(this.#renew(), "a new producer id");
   }
 
-  // ------------------------------------------------------------------------------------------------------------ batches
+  // ---- batches
 
   #tick(lane: Lane): void {
     const { world, context, draws } = this.body;
@@ -223,21 +233,22 @@ export class Producer implements Actor {
     this.body.world.own(this.#send(lane), "sending batches");
   }
 
-  /** Sends what may go now, in order. */
+  /** Sends the partition's queued batches in order, up to the in-flight limit. */
   async #send(lane: Lane): Promise<void> {
     const { world, draws } = this.body;
     for (;;) {
       if (this.#next(lane) === null) break;
       const leader = this.#view.leader(lane.partition);
       const link = leader === null ? null : await this.#view.live(leader.id);
-      const flight = this.#next(lane); // time has passed
+      const flight = this.#next(lane); // the queue may have changed during the await
       if (flight === null) break;
       if (leader === null || link === null) {
         await this.#view.refresh();
         await world.clock.sleep(draws.between(RETRY_MS / 2, RETRY_MS));
       } else this.#write(lane, flight, leader, link);
     }
-    lane.pumping = false; // This may not wait for a promise: the next answer may be handled before it settles.
+    // The flag must be cleared synchronously, because the next response may be handled before this promise settles.
+    lane.pumping = false;
   }
 
   #next(lane: Lane): Flight | null {
@@ -290,9 +301,9 @@ export class Producer implements Actor {
       context.add({ f: "sequence-broken", write });
       return this.#giveUp(lane, flight, why);
     }
-    const refreshed = this.#view.refresh(); // also when it is not retried: the next one has to find its leader
+    const refreshed = this.#view.refresh(); // even without a retry, the next batch needs the current leader
     world.own(refreshed, "looking for the leader");
-    // One that is out of order behind others may be in order once they are written.
+    // An out-of-order batch may succeed once the batches ahead of it are written.
     const isRefused = isFinal && why !== "OUT_OF_ORDER_SEQUENCE_NUMBER";
     if (isRefused || write.attempts > this.#retries || (context.stopping && !this.plan.idempotent))
       return this.#giveUp(lane, flight, why);
@@ -311,7 +322,7 @@ export class Producer implements Actor {
   }
 
   #end(lane: Lane, flight: Flight, outcome: Completion, why: string, offset = -1): void {
-    lane.queue.splice(lane.queue.indexOf(flight), 1); // a flight is in its lane until it is over
+    lane.queue.splice(lane.queue.indexOf(flight), 1); // an unfinished batch is always in the queue
     flight.state = "over";
     this.body.context.endWrite(flight.write, outcome, why, offset);
   }

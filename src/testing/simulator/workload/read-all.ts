@@ -1,4 +1,6 @@
-/** Reads the records of a Fetch response as a consumer does: without transaction markers, and with read_committed without aborted transactions. */
+/**
+ * Decodes the records of a Fetch response, and identifies transaction markers and aborted records as a consumer does.
+ */
 import { isIntact, readBatchHeader, splitBatches, type BatchHeader } from "../../../protocol/records/batch.js";
 import { readControlRecord } from "../../../protocol/records/control.js";
 import { eachRecord, type RecordView } from "../../../protocol/records/record.js";
@@ -9,11 +11,14 @@ export interface Read extends Pick<
   Poll,
   "offsets" | "values" | "times" | "epochs" | "last" | "early" | "batchEpoch" | "damage"
 > {
-  /** Those of `offsets` whose transaction was aborted. */
+  /** The subset of `offsets` that belongs to aborted transactions. */
   readonly hidden: readonly number[];
 }
 
-/** @param aborted as the answer names them, by their first offset: what their producers wrote from there to their markers was aborted */
+/**
+ * @param aborted the response's aborted transactions. Each covers its producer's records from `firstOffset` to the next
+ *   abort marker.
+ */
 export function readAll(
   bytes: Uint8Array,
   from: number,
@@ -64,7 +69,7 @@ export function readAll(
   return { offsets, values, times, epochs, hidden, last, early, batchEpoch, damage };
 }
 
-/** A tombstone says in a header what it is. */
+/** A tombstone carries its payload in a header. */
 function valueOfRecord(header: BatchHeader, { value, headers }: RecordView): number {
   if (header.control) return MARKER;
   return valueIn(value ?? headers.find(({ key }) => key === identityHeader)?.value ?? null);

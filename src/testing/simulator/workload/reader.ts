@@ -1,4 +1,7 @@
-/** Reads all partitions of a topic from their beginning and stays at their end; asks now and then where they begin, end, or were at a time. */
+/**
+ * A standalone consumer that reads all partitions of a topic from the beginning and follows new records. It also sends
+ * periodic ListOffsets requests.
+ */
 import type { FinalPosition } from "../oracle/history.js";
 import type { ClientPlan } from "../plan/plan.js";
 import { ClusterView } from "./cluster-view.js";
@@ -13,7 +16,7 @@ export class Reader implements Actor {
   readonly fetcher: Fetcher;
   readonly view: ClusterView;
 
-  /** @param habits instead of drawn ones */
+  /** @param habits overrides the randomly chosen fetch options */
   constructor(
     readonly body: ClientProcess,
     readonly plan: ClientPlan<"reader">,

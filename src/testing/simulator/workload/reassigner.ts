@@ -1,4 +1,4 @@
-/** Gives partitions other replicas while faults are injected, and sometimes takes that back before it is done. */
+/** Reassigns partitions while faults are injected, and sometimes cancels a reassignment in progress. */
 import { type NodeId, nodeId } from "../../../platform/base/ids.js";
 import {
   AlterPartitionReassignmentsRequest,

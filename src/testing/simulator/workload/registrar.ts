@@ -1,4 +1,7 @@
-/** Registers schemas and reads them by id. It stays with one broker, so that a broker that is cut off is still asked for what the others have acknowledged. */
+/**
+ * Registers schemas and reads them by id. Each client sticks to one broker, so that an isolated broker is still queried
+ * for schemas that other brokers have acknowledged.
+ */
 import { asBuffer } from "../../../protocol/records/batch.js";
 import { CallRegistryRequest, CallRegistryResponse } from "../../../protocol/wire/internal/call-registry.js";
 import type { ClientPlan } from "../plan/plan.js";
@@ -61,7 +64,7 @@ export class Registrar implements Actor {
     await this.#call(node, "DELETE", `${subject}?permanent=true`);
   }
 
-  /** @returns whether the registry has answered */
+  /** @returns whether the registry returned the schema or "not found" */
   async #read(id: number, node: number): Promise<boolean> {
     const answer = await this.#call(node, "GET", `/schemas/ids/${id}`);
     if (answer?.status !== 200 && answer?.status !== 404) return false;

@@ -1,10 +1,10 @@
-/** What clients share to build requests: the versions that they speak, and partitions listed by topic. */
+/** Helpers for building requests: each client's API versions, and grouping partitions by topic. */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import { getOrInsert } from "../maps.js";
 import type { Partition } from "../oracle/operation.js";
 
-// A client speaks versions that are all of one age, so that old and new clients meet in a run.
+// Each client uses API versions from a single era, so that a run mixes old and new clients.
 
 /** The versions of an old client, a recent one and a new one. */
 const VERSIONS = {
@@ -22,15 +22,15 @@ const VERSIONS = {
   initProducerId: [1, 4, 5],
   addPartitionsToTxn: [0, 3, 3],
   addOffsetsToTxn: [0, 3, 4],
-  endTxn: [1, 3, 5], // from 5 on it speaks the second protocol of transactions, where the cluster does
+  endTxn: [1, 3, 5], // version 5 and later use transaction protocol v2 if the cluster enables it
   txnOffsetCommit: [1, 3, 5],
-  share: [1, 2, 2], // ShareFetch and ShareAcknowledge; from 2 on with acquire modes and renewals
+  share: [1, 2, 2], // ShareFetch and ShareAcknowledge; version 2 adds acquire modes and lock renewal
 } as const;
 
 export type Versions = { readonly [api in keyof typeof VERSIONS]: number };
 
 function ofAge(age: 0 | 1 | 2): Versions {
-  // The keys stay the same.
+  // The cast is safe, because the keys are unchanged.
   return Object.fromEntries(Object.entries(VERSIONS).map(([api, ages]) => [api, ages[age]])) as Versions;
 }
 
@@ -44,7 +44,7 @@ export function drawVersions(draws: SeededRandom): Versions {
 
 export interface ByTopic<T> {
   readonly name: string;
-  /** The name again, as Fetch calls it. */
+  /** The same as `name`, under the field name that Fetch uses. */
   readonly topic: string;
   readonly topicId: Uuid;
   readonly partitions: readonly T[];

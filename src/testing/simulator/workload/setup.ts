@@ -1,4 +1,7 @@
-/** Makes the plan's topics; tries until each is there. The settings of share groups come first, so that a broker that knows a topic knows them too. */
+/**
+ * Creates the plan's topics, and retries until they all exist. Share group settings are written first, so that any
+ * broker that knows a topic also knows those settings.
+ */
 import { errorName } from "../../../protocol/wire/errors.js";
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../../protocol/wire/messages/19-create-topics.js";
 import {
@@ -13,9 +16,12 @@ import { type ShareGroupPlan, shareSettingsOf } from "./share-terms.js";
 
 const ASK_MS = 5_000;
 const RETRY_MS = 300;
-const GROUP = 32; // as a resource type
+const GROUP = 32; // Kafka's config resource type
 
-/** Topics whose settings take about so many bytes of metadata. No throttle rate is set, so the list has no effect. */
+/**
+ * Returns topics whose settings add about `bytes` of metadata. No throttle rate is set, so the throttled replica list
+ * has no effect.
+ */
 export function fillerTopics(bytes: number): readonly TopicPlan[] {
   const replicas = Array.from({ length: 1_500 }, (_, i) => `${100_000_000 + i}:100000000`).join();
   return Array.from({ length: Math.round(bytes / replicas.length) }, (_, i) => ({

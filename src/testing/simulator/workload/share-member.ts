@@ -1,6 +1,7 @@
 /**
- * A member of a share group (KIP-932): responses to its heartbeats have its assignment, and a worker for each broker takes the records. By its own draws it dies, leaves
- * and joins under a new id, or sends no heartbeat for longer than its session while its workers go on.
+ * A member of a share group (KIP-932). It receives its assignment in heartbeat responses, and runs one worker per
+ * broker to consume records. It randomly crashes, rejoins with a new id, or stops heartbeating beyond its session
+ * timeout while its workers continue.
  */
 import { uuidFromBytes } from "../../../platform/base/ids.js";
 import {
@@ -24,7 +25,7 @@ export class ShareMember implements Actor {
   readonly #naps: Naps;
   #workers: readonly ShareWorker[] = [];
   #epoch = 0;
-  /** After a failed heartbeat the next one has all fields. */
+  /** Whether the last heartbeat succeeded. After a failure, the next heartbeat includes all fields. */
   #isHeard = false;
 
   constructor(

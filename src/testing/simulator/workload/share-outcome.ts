@@ -1,4 +1,4 @@
-/** What an operator can see of a share group: its lag, and its dead letters. */
+/** Reads a share group's lag and dead letters, as an operator would. */
 import { asBuffer } from "../../../platform/base/bytes.js";
 import { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
 import {
@@ -17,14 +17,14 @@ import { identityHeader, valueIn } from "./payload.js";
 
 export interface AddressedLetter extends DeadLetter {
   readonly group: string;
-  /** As `topic-index`. */
+  /** The original record's partition, as `topic-index`. */
   readonly source: string;
 }
 
 const ASK_MS = 5_000;
 const FETCH_MAX_BYTES = 4_000_000;
 
-/** @returns null without a response; a partition whose lag is not known is left out */
+/** @returns the lag of each partition for which it is known, or null if the request failed */
 export async function shareLags(
   coordinator: Coordinator,
   partitions: readonly Partition[],
@@ -45,7 +45,7 @@ export async function shareLags(
   return lags;
 }
 
-/** All of one partition of a dead-letter topic. @returns null after an error */
+/** Reads a whole partition of a dead-letter topic. @returns null after an error */
 export async function readDeadLetters(
   view: ClusterView,
   partition: Partition,

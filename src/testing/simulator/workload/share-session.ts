@@ -1,4 +1,7 @@
-/** A share session with one broker: its requests, and what the history gets of them. It ends with the first request that fails as a whole. */
+/**
+ * A share session with one broker, which sends requests and records them in the history. The session ends at the first
+ * top-level error or lost response.
+ */
 import { errorName } from "../../../protocol/wire/errors.js";
 import { ShareFetchRequest, ShareFetchResponse } from "../../../protocol/wire/messages/78-share-fetch.js";
 import {
@@ -18,7 +21,7 @@ import type { ClientProcess } from "./context.js";
 import { type Answer, type Link, outcomeIn } from "./link.js";
 import { readAll } from "./read-all.js";
 
-/** Ascending in each partition. */
+/** The acknowledgements for each partition, in ascending offset order. */
 export type Verdicts = ReadonlyMap<Partition, Acknowledgement["records"]>;
 
 export interface FetchLimits {
@@ -40,8 +43,10 @@ interface Responses<P> {
   readonly responses: readonly { readonly topicId: string; readonly partitions: readonly P[] }[];
 }
 
-const SLACK_MS = 4_000; // for a response, beyond its maxWaitMs
-const STUCK_MS = 1_000; // a broker that cannot store the counts in time responds without the records
+const SLACK_MS = 4_000; // the request timeout is maxWaitMs plus this
+// A response this late may have used up deliveries: a broker that cannot persist delivery counts in time responds
+// without the records.
+const STUCK_MS = 1_000;
 const CLOSES = -1;
 /** A ShareFetch that renews locks acquires nothing. */
 const NOTHING: FetchLimits = { maxWaitMs: 0, maxBytes: 0, maxRecords: 0, batchSize: 0, shareAcquireMode: 0 };
@@ -49,9 +54,9 @@ const NOTHING: FetchLimits = { maxWaitMs: 0, maxBytes: 0, maxRecords: 0, batchSi
 export class ShareSession {
   #epoch = 0;
   #isOver = false;
-  /** The partitions that the broker has in it. */
+  /** The partitions that the broker has in this session. */
   #known: readonly Partition[] = [];
-  /** Without an outcome yet. */
+  /** The acknowledgements in flight. */
   #open: readonly Acknowledgement[] = [];
   #fetching: readonly Partition[] = [];
 
@@ -66,7 +71,7 @@ export class ShareSession {
     return !this.#isOver && this.link.isOpen;
   }
 
-  /** @param verdicts only of `partitions` */
+  /** @param verdicts the acknowledgements to include, which must all belong to `partitions` */
   async fetch(partitions: readonly Partition[], verdicts: Verdicts, limits: FetchLimits): Promise<Fetched> {
     const { context, name: member, versions } = this.body;
     const { group } = this;
@@ -104,7 +109,7 @@ export class ShareSession {
     return { deliveries, isStale };
   }
 
-  /** With a ShareFetch that acquires nothing. */
+  /** Renews locks with a ShareFetch that acquires no records. */
   async renew(verdicts: Verdicts): Promise<void> {
     await this.fetch(this.#known, verdicts, NOTHING);
   }
@@ -113,13 +118,13 @@ export class ShareSession {
     return this.#acknowledge(this.#epoch, verdicts);
   }
 
-  /** The broker releases what the member still holds. */
+  /** Closes the session, which makes the broker release the records that the member still holds. */
   async close(verdicts: Verdicts): Promise<void> {
     if (this.isOpen && this.#epoch > 0) await this.#acknowledge(CLOSES, verdicts);
     this.#isOver = true;
   }
 
-  /** The client's process is gone. */
+  /** Marks the outcomes of in-flight requests as unknown after the client's process has died. */
   died(): void {
     this.#missed();
     for (const one of this.#open) this.body.context.endAcknowledgement(one, "info", "the member died");
@@ -132,7 +137,7 @@ export class ShareSession {
     this.#end(answer, (found) => found.errorCode);
   }
 
-  /** @returns what both requests have in common */
+  /** @returns the fields that ShareFetch and ShareAcknowledge requests have in common */
   #begin(shareSessionEpoch: number, listed: readonly Partition[], verdicts: Verdicts) {
     const { context, name: member } = this.body;
     const { group, memberId } = this;

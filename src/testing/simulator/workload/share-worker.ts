@@ -1,6 +1,7 @@
 /**
- * What a member of a share group does with one broker: acquires records of the assigned partitions that it leads, works on them, and says what became of each. By its own draws it
- * takes longer than the lock, with or without a renewal, or closes its session. Once the run's clients stop, it accepts all that it gets.
+ * A share group member's consume loop for one broker. It acquires records from the assigned partitions that the broker
+ * leads, processes them, and acknowledges each record. It randomly exceeds the lock duration, with or without a
+ * renewal, or closes its session. At the end of the run, it accepts every record.
  */
 import { getOrInsert } from "../maps.js";
 import { MARKER } from "../oracle/history.js";
@@ -12,7 +13,7 @@ import type { Naps } from "./naps.js";
 import { type FetchLimits, ShareSession, type Verdicts } from "./share-session.js";
 import { shareGroupOf, type ShareGroupPlan } from "./share-terms.js";
 
-/** One membership of a client. */
+/** A client's state from joining the group until leaving it. */
 export interface Membership {
   readonly memberId: string;
   assigned: readonly Partition[];
@@ -20,16 +21,16 @@ export interface Membership {
 }
 
 const REST_MS = 120;
-const IDLE_MS = 10_000; // it is woken when it gets partitions
+const IDLE_MS = 10_000; // an idle worker is woken early when it gets partitions
 const MAX_WAIT_MS = 500;
 const DRAIN_RECORDS = 500;
-const ALONE = 0.25; // share of acknowledgements that do not wait for the next fetch
-const GOLDEN = 0.618_033_988_75; // spreads poisoned offsets evenly, the same for all members
+const ALONE = 0.25; // the probability of a separate ShareAcknowledge instead of acknowledging in the next fetch
+const GOLDEN = 0.618_033_988_75; // spreads poison records evenly over the offsets, identically for all members
 const NONE: ReadonlyMap<Partition, never> = new Map<Partition, never>();
 
 export class ShareWorker {
   #session: ShareSession | null = null;
-  /** Not sent yet. */
+  /** The acknowledgements that have not been sent yet. */
   #verdicts: Verdicts = NONE;
 
   constructor(
@@ -39,7 +40,7 @@ export class ShareWorker {
     readonly membership: Membership,
   ) {}
 
-  /** Until the member leaves. */
+  /** Consumes records until the member leaves the group. */
   async run(): Promise<void> {
     const { world, draws } = this.body;
     const { node, view, naps } = this.on;
@@ -72,7 +73,9 @@ export class ShareWorker {
     return !isStale && (session.isOpen || this.#session === null);
   }
 
-  /** The records of a session that has ended cannot be acknowledged. */
+  /**
+   * Returns an open session. Unsent acknowledgements of an ended session are dropped, because they are no longer valid.
+   */
   async #open(): Promise<ShareSession | null> {
     if (this.#session?.isOpen === true) return this.#session;
     this.#verdicts = NONE;
@@ -122,7 +125,7 @@ export class ShareWorker {
     }
   }
 
-  /** Renews some locks, and acknowledges the other records. @returns those that are renewed */
+  /** Renews some locks, and acknowledges the other records. @returns the records whose locks were renewed */
   async #renew(session: ShareSession, deliveries: readonly Delivery[]): Promise<readonly Delivery[]> {
     const { draws } = this.body;
     const share = draws.pick([0.3, 1]);
@@ -133,7 +136,7 @@ export class ShareWorker {
     return deliveries.map((one) => ({ ...one, records: one.records.filter((record) => renewed.has(record)) }));
   }
 
-  /** Null: it is abandoned. */
+  /** Chooses the acknowledgement type for a record, or null to leave the record unacknowledged. */
   #judge({ offset, value }: AcquiredRecord): Verdict | null {
     const { context, draws } = this.body;
     const { released, rejected, abandoned, poisoned } = this.plan.records;

@@ -1,4 +1,7 @@
-/** Writes a transactional producer's batches to one partition, one at a time, and numbers them for as long as its epoch lasts. */
+/**
+ * Writes a transactional producer's batches to one partition, one at a time, and assigns their sequence numbers within
+ * one producer epoch.
+ */
 import { buildBatch } from "../../../protocol/records/builder.js";
 import type { Transaction, Write, Writer } from "../oracle/history.js";
 import type { Partition } from "../oracle/operation.js";
@@ -16,7 +19,7 @@ export interface Draft extends Pick<Write, "partition" | "count" | "amount" | "c
 interface Addressed extends Draft {
   readonly transaction: Transaction;
   readonly writer: Writer;
-  /** The leader adds the partition to the transaction. */
+  /** Whether transaction protocol v2 (KIP-890) is used, in which the leader adds the partition to the transaction. */
   readonly second: boolean;
 }
 
@@ -35,7 +38,7 @@ export class TransactionalLane {
     readonly options: { readonly requestTimeoutMs: number; readonly giveUpMs: number },
   ) {}
 
-  /** @returns whether it was acknowledged; if not, the producer has to take a new epoch */
+  /** @returns whether the batch was acknowledged. If not, the producer needs a new epoch. */
   async write({ transaction, writer, second, count, bytes, partition, ...more }: Addressed): Promise<boolean> {
     const { context, world, draws } = this.body;
     const write = context.invokeWrite(writer, partition, { count, acks: -1, before: this.#last, transaction, ...more });
@@ -53,7 +56,7 @@ export class TransactionalLane {
         context.endWrite(write, "ok", "", offset);
         return true;
       }
-      if (write.outcome !== "open") return false; // its process has ended
+      if (write.outcome !== "open") return false; // the client's process has died
       if (outcome === "info") write.unknowns++;
       write.why = why;
       if (why === "OUT_OF_ORDER_SEQUENCE_NUMBER") context.add({ f: "sequence-broken", write });

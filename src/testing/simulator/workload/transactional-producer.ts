@@ -1,7 +1,8 @@
 /**
- * The producer of a transactional id, as clients have it: a new epoch fences the previous producer with that id, each transaction is ended before the next one begins,
- * and after anything that it cannot know it takes a new epoch. Classic clients name the partitions to the coordinator first; those of the second protocol leave
- * that to the leaders, and get a new epoch with every end (KIP-98, KIP-360, KIP-890).
+ * A transactional producer that behaves like real clients (KIP-98, KIP-360, KIP-890). A new epoch fences the previous
+ * producer with the same transactional id. Transactions run one at a time, and any unknown outcome leads to a new
+ * epoch. Classic clients send AddPartitionsToTxn first. With transaction protocol v2, leaders add the partitions, and
+ * every EndTxn bumps the epoch.
  */
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
 import { InitProducerIdRequest, InitProducerIdResponse } from "../../../protocol/wire/messages/22-init-producer-id.js";
@@ -29,24 +30,24 @@ import type { ClientProcess } from "./context.js";
 import { Coordinator } from "./coordinator.js";
 import { type Draft, TransactionalLane } from "./transactional-lane.js";
 
-/** What one transaction does, in this order. */
+/** The steps of one transaction, in order. */
 export interface Work {
-  /** One after the other; the batches of a round at once, each for a partition of its own. */
+  /** Rounds run sequentially. The batches of a round are sent concurrently, each to a different partition. */
   readonly rounds: readonly (readonly Draft[])[];
   readonly thinkMs: number;
   readonly offsets: GroupOffsets | null;
-  /** Never: it is left to its coordinator, which aborts it when its time is over. */
+  /** "never" leaves the transaction open until the coordinator aborts it on timeout. */
   readonly end: "commit" | "abort" | "never";
 }
 
 export interface GroupOffsets {
   readonly group: Coordinator;
-  /** What has been read of each partition. */
+  /** The consumed offset to commit for each partition. */
   readonly read: ReadonlyMap<Partition, number>;
 }
 
 export interface TransactionalOptions {
-  /** After which the coordinator aborts what is open. */
+  /** The transaction timeout, after which the coordinator aborts an open transaction. */
   readonly timeoutMs: number;
   readonly requestTimeoutMs: number;
 }
@@ -54,16 +55,19 @@ export interface TransactionalOptions {
 const PER_BATCH = 100_000;
 const RETRY_MS = 100;
 const SECOND_SINCE = 5;
-const CLASSIC_MOST = 4; // of EndTxn and TxnOffsetCommit
+const CLASSIC_MOST = 4; // the highest version of EndTxn and TxnOffsetCommit before transaction protocol v2
 
 export class TransactionalProducer {
   readonly coordinator: Coordinator;
   readonly #lanes = new Map<Partition, TransactionalLane>();
   #identity: Identity | null = null;
-  /** It is not known what became of something, or an epoch has ended: only a new one may go on. */
+  /** Whether the producer needs a new epoch, because an outcome is unknown or its epoch has ended. */
   #stale = true;
   #writer: Writer | null = null;
-  /** Whether this epoch speaks the second protocol. Clients take a new one to change over: the end of a classic transaction does not raise it. */
+  /**
+   * Whether this epoch uses transaction protocol v2. Switching protocols requires a new epoch, because a classic EndTxn
+   * does not bump the epoch.
+   */
   #second: boolean | null = null;
   #transaction: Transaction | null = null;
   #commits: readonly Commit[] = [];
@@ -88,9 +92,9 @@ export class TransactionalProducer {
     this.#settle(transaction, transaction.asked === "commit" ? "info" : "fail", "its producer died");
   }
 
-  // ------------------------------------------------------------------------------------------------------------ epochs
+  // ---- epochs
 
-  /** InitProducerId. @returns whether it has a new epoch; else it may ask again */
+  /** Sends InitProducerId. @returns "NONE" if the producer has a new epoch. Otherwise, the caller may retry. */
   async identify(): Promise<"NONE" | "fenced" | "later"> {
     const { context, versions, draws } = this.body;
     const { transactionalId } = this;
@@ -133,9 +137,9 @@ export class TransactionalProducer {
     context.add({ f: "identity", identity: this.#identity });
   }
 
-  // ------------------------------------------------------------------------------------------------------------ transactions
+  // ---- transactions
 
-  /** @returns what became of it; null if there is no epoch to begin one with */
+  /** Runs one transaction. @returns the transaction with its outcome, or null if the producer has no valid epoch */
   async perform(work: Work): Promise<Transaction | null> {
     const [identity, writer] = [this.#identity, this.#writer];
     if (identity === null || writer === null || this.#stale) return null;
@@ -151,12 +155,12 @@ export class TransactionalProducer {
       this.#stale = true;
       this.#settle(transaction, "fail", "it was left open");
     } else await this.#end(transaction, work.end === "commit" && done, work.offsets);
-    // The end of a classic transaction does not raise the epoch: what still comes of it would be taken as the next one's.
+    // A classic EndTxn does not bump the epoch, so a delayed request would be attributed to the next transaction.
     if (this.#second !== true && unanswered() > before) this.#stale = true;
     return transaction;
   }
 
-  /** Everything but its end. @returns whether all went well */
+  /** Performs all steps of the transaction except EndTxn. @returns whether they all succeeded */
   async #fill(transaction: Transaction, writer: Writer, work: Work): Promise<boolean> {
     const { identity } = transaction;
     const second = (this.#second ??= await this.#speaksSecond());
@@ -184,7 +188,7 @@ export class TransactionalProducer {
     );
   }
 
-  /** Its versions know it, and the cluster has agreed on it. */
+  /** Whether both the client and the cluster support transaction protocol v2. */
   async #speaksSecond(): Promise<boolean> {
     const { versions } = this.body;
     return versions.endTxn >= SECOND_SINCE && (await this.coordinator.transactionVersion()) >= 2;
@@ -235,7 +239,10 @@ export class TransactionalProducer {
     );
   }
 
-  /** Retries while that can help, for as long as the transaction may last. @returns whether it succeeded */
+  /**
+   * Sends a request, and retries after retriable errors until the transaction timeout.
+   * @returns whether it succeeded
+   */
   async #insist<Q, QIn, R, RIn>(
     coordinator: Coordinator,
     request: Message<Q, QIn>,
@@ -261,7 +268,7 @@ export class TransactionalProducer {
     return false;
   }
 
-  // ------------------------------------------------------------------------------------------------------------ the end
+  // ---- commit and abort
 
   async #end(transaction: Transaction, commit: boolean, offsets: GroupOffsets | null): Promise<void> {
     const { context, versions, world, draws } = this.body;
@@ -319,7 +326,7 @@ function inRequest({ transactionalId, producerId, epoch }: Identity) {
   return { transactionalId, producerId, producerEpoch: epoch };
 }
 
-/** Another producer has the transactional id now. */
+/** Errors that mean that another producer has taken over the transactional id. */
 const FENCED: ReadonlySet<ErrorName> = new Set<ErrorName>(["PRODUCER_FENCED", "INVALID_PRODUCER_EPOCH"]);
-/** Nothing was written for this request. */
+/** Errors that guarantee that the request had no effect. */
 const UNDONE: ReadonlySet<ErrorName> = new Set<ErrorName>(["CONCURRENT_TRANSACTIONS", "COORDINATOR_LOAD_IN_PROGRESS"]);

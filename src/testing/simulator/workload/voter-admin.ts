@@ -1,6 +1,6 @@
 /**
- * An operator that removes a voter from the quorum, lets it be for a while, and adds it again; any voter, the leader too. It does so while faults are injected, and
- * afterwards only goes on until all vote. A node that returns by itself, with a new disk, is left alone.
+ * An admin client that removes a random voter, possibly the leader, from the quorum, and adds it again after a delay.
+ * After the fault phase, it only restores missing voters. It ignores a node that rejoins by itself with a new disk.
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { DescribeQuorumRequest, DescribeQuorumResponse } from "../../../protocol/wire/messages/55-describe-quorum.js";
@@ -18,7 +18,7 @@ import { outcomeIn } from "./link.js";
 const LOOK_MS = 5_000;
 const ADD_MS = 4_000;
 const REMOVE_MS = 12_000;
-/** A removal without an answer may still happen for so long. */
+/** A removal that got no response may still take effect within this time. */
 const LATE_MS = 25_000;
 const RETRY_MS = 500;
 
@@ -30,11 +30,11 @@ interface Member {
 
 export class VoterAdmin implements Actor {
   readonly #view: ClusterView;
-  /** Voter that it has ever asked to remove → until when that may still happen. */
+  /** Each voter whose removal was ever requested → the time until which the removal may still take effect. */
   readonly #asked = new Map<number, number>();
-  /** Looks in a row that found all of them voting: a single one may be a deposed leader's. */
+  /** The number of consecutive polls that listed all voters. A single response may come from a deposed leader. */
   #whole = 0;
-  /** What it is doing; null between two changes. */
+  /** A description of the current operation, or null between voter changes. */
   pending: string | null = null;
 
   constructor(
@@ -104,7 +104,7 @@ export class VoterAdmin implements Actor {
     this.#asked.set(id, world.clock.nowMs() + (outcome === "info" ? LATE_MS : 0));
   }
 
-  /** @returns whether a voter may be missing, as far as is known */
+  /** Adds removed voters back. @returns whether a voter may still be missing */
   async #putBack(): Promise<boolean> {
     if (this.#asked.size === 0) return false;
     const { world, context, draws } = this.body;

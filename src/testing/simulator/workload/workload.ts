@@ -1,10 +1,11 @@
 /**
- * The clients of a run, each on a machine of its own, and the judge of what they see.
+ * Runs the plan's clients, each on its own machine, and the oracle that checks their history.
  *
  *     plan ──▶ clients ──(Kafka protocol over simulated connections)──▶ brokers
  *                 └──▶ history ──▶ oracle/ ──▶ run.violate
  *
- * A client whose process dies comes back after a while with nothing of what it knew; what it had under way stays unknown.
+ * A client whose process dies is restarted after a delay, without its previous state. The outcomes of its in-flight
+ * operations remain unknown.
  */
 import { Oracle } from "../oracle/oracle.js";
 import type { SimProcess } from "../../sim-host/machine.js";
@@ -32,14 +33,14 @@ import { drawVersions, NEWEST, type Versions } from "./requests.js";
 
 const COME_BACK_MS = 1_500;
 
-/** A client through all its incarnations. */
+/** The state of a client that persists across restarts. */
 interface Client {
   readonly name: string;
   readonly seeded: SeededRandom;
   readonly versions: Versions;
   readonly make: (body: ClientProcess) => Actor;
   starts: number;
-  /** It does not come back. */
+  /** Whether the client has stopped permanently. */
   isGone: boolean;
   process: SimProcess | null;
   actor: Actor | null;
@@ -53,7 +54,7 @@ export class Workload {
   readonly #seeded: SeededRandom;
   #closed = false;
 
-  /** @param keep whether the history is kept, to be written as lines */
+  /** @param keep whether to keep the history for export */
   constructor(
     readonly run: Run,
     { keep }: { readonly keep: boolean } = { keep: false },
@@ -100,7 +101,11 @@ export class Workload {
     return this.#context.counts;
   }
 
-  /** Producers and admins begin nothing new; readers and groups go on, but for a member of each group that dies for good, if there are faults: the others have to take over. */
+  /**
+   * Stops producers and admin clients from starting new operations, while consumers continue. If the plan has faults,
+   * one member of each classic or share group with several members is killed permanently, so that the others have to
+   * take over.
+   */
   stop(): void {
     this.#context.stopping = true;
     const {
@@ -121,8 +126,8 @@ export class Workload {
   }
 
   /**
-   * Has each producer with acks=all write to all its partitions.
-   * @returns a check that names one without an acknowledgement from now on, or null
+   * Makes each producer with acks=all write to all its partitions.
+   * @returns a check that describes a producer that is still missing an acknowledgement, or returns null
    */
   probeWrites(): () => string | null {
     const { sim } = this.run;
@@ -139,13 +144,16 @@ export class Workload {
     };
   }
 
-  /** The first client that has begun something without an outcome yet, or the final read. */
+  /** Describes the first unfinished operation of any client, including the final read. Null if there is none. */
   get pending(): string | null {
     const client = this.#clients.find(({ actor }) => (actor?.pending ?? null) !== null);
     return client === undefined ? null : `${client.name} waits for ${client.actor?.pending}`;
   }
 
-  /** To be called after `stop`, once nothing is pending. It is pending itself until it is done. */
+  /**
+   * Starts the final read. Call this after `stop`, once `pending` is null. `pending` is then non-null until the read
+   * finishes.
+   */
   finalRead(): void {
     const { plan } = this.run;
     const admins = plan.clients.filter((client) => client.kind === "admin").map(({ name }) => adminTopics(name));
@@ -169,7 +177,7 @@ export class Workload {
     for (const client of this.#clients) client.process?.end("the workload is over");
   }
 
-  // ------------------------------------------------------------------------------------------------------------ clients
+  // ---- clients
 
   #addPlanned(plan: ClientPlan): void {
     const names =
