@@ -1,6 +1,6 @@
 /**
- * The active controller: brokers' requests are decided on the newest image, committed, and replayed. Whatever keeps
- * the metadata is behind the decision log: our own quorum (quorum/), or the nodes of ZooKeeper
+ * The active controller evaluates brokers' requests against the newest metadata image, and commits the resulting
+ * records. `DecisionLog` hides where the metadata is stored: in the Raft quorum (quorum/), or in znodes
  * (zookeeper/coordination/).
  *
  *   broker ──session──▶ decide(newest image) ──records──▶ decision log ──commit──▶ replay ──▶ feed ──▶ brokers
@@ -22,20 +22,20 @@ export interface ActiveControllerParts {
   readonly settings: RebalanceSettings;
   readonly host: SessionHost;
   readonly facts: Omit<StopFacts, "image" | "moving">;
-  /** Partitions that are decided at once, when a broker comes or goes that has many. */
+  /** The maximum number of partitions to update in one metadata batch when a broker joins or leaves. */
   readonly blockPartitions?: number;
 }
 
 /**
- * A block takes some ten milliseconds, with its record, its replay and its commit, and fits into one transaction of
- * ZooKeeper.
+ * A block of this many partitions takes tens of milliseconds to build, replay and commit, and fits into one ZooKeeper
+ * transaction.
  */
 const BLOCK_PARTITIONS = 1_500;
 
 export class ActiveController {
   readonly sessions: BrokerSessions;
   readonly lifecycle: BrokerLifecycle;
-  /** Which nodes may stop, and when. */
+  /** Approves controlled shutdowns. */
   readonly stops: ShutdownQueue;
   readonly #rebalance: LeaderRebalance;
   readonly #upgrade: FeatureUpgrade;
@@ -45,7 +45,7 @@ export class ActiveController {
     const lifecycle = new BrokerLifecycle(world, log, context, parts.blockPartitions ?? BLOCK_PARTITIONS, {
       onFenced: (id, epoch, position) => this.sessions.onFenced(id, epoch, position),
       onUnfenced: (id, epoch) => {
-        host.onAlive(id, epoch, null); // the broker may have waited for its turn, and had no lease to lose until now
+        host.onAlive(id, epoch, null); // Restart the lease, since the unfencing may have been queued for a while.
         this.#rebalance.onUnfenced(id, epoch);
       },
     });
@@ -62,7 +62,7 @@ export class ActiveController {
     this.#upgrade = new FeatureUpgrade(world, log, context);
   }
 
-  /** This controller has been elected, and has the metadata. */
+  /** Called when this controller has been elected and has loaded the metadata. */
   begin(): void {
     this.sessions.begin();
     this.lifecycle.begin();
@@ -71,7 +71,7 @@ export class ActiveController {
     this.#upgrade.begin();
   }
 
-  /** Another controller takes over. */
+  /** Called when this controller is no longer active. */
   end(): void {
     this.lifecycle.end();
     this.stops.end();
@@ -80,7 +80,7 @@ export class ActiveController {
     this.sessions.end();
   }
 
-  /** Plain data for simulators and tests; no effects. */
+  /** Returns internal state for simulators and tests, without side effects. */
   inspect() {
     return { ...this.sessions.inspect(), ...this.lifecycle.inspect() };
   }

@@ -1,17 +1,20 @@
-/** Admin commands as plain data: brokers forward them, the controller decides them, each item is answered on its own. */
+/** The admin commands that brokers forward to the controller. Each item of a command gets a separate result. */
 import type { NodeId, Uuid } from "../../platform/base/ids.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { ConfigType, SecurityType } from "../metadata/image.js";
 import type { SettingSource } from "../metadata/setting-layers.js";
 
 export type AdminCommand =
-  /** `sharesConfigs`: settings that many topics have in common are in the reply once. Older builds do not know the field, and repeat them with each topic. */
+  /**
+   * With `sharesConfigs`, the reply lists the topics' common settings only once. Older builds ignore the field, and
+   * repeat the settings for each topic.
+   */
   | {
       readonly kind: "create-topics";
       readonly topics: readonly NewTopic[];
       readonly validateOnly: boolean;
       readonly sharesConfigs?: true;
-      /** See decide/replica-capacity.ts. Older builds omit and ignore this. */
+      /** The broker's memory use for state (decide/replica-capacity.ts). Older builds omit and ignore this. */
       readonly stateBytes?: number;
     }
   | {
@@ -30,7 +33,7 @@ export type AdminCommand =
       readonly validateOnly: boolean;
     }
   | { readonly kind: "alter-configs"; readonly resources: readonly ConfigReplacement[]; readonly validateOnly: boolean }
-  /** Rules of access, users and quotas. */
+  /** Changes ACLs, users and quotas. */
   | { readonly kind: "alter-security"; readonly alterations: readonly SecurityAlteration[] }
   /** `replicas` null cancels the reassignment in progress. */
   | {
@@ -42,13 +45,16 @@ export type AdminCommand =
       }[];
       readonly factorMayChange: boolean;
     }
-  /** partitions null: all that need it. */
+  /** A null `partitions` selects all partitions that need an election. */
   | {
       readonly kind: "elect-leaders";
       readonly type: "preferred" | "unclean";
       readonly partitions: readonly { readonly topic: string; readonly partition: number }[] | null;
     }
-  /** Gives up what only lost replicas had, unless the partition has changed since `partitionEpoch`. `keep` null: a new, empty replica leads. */
+  /**
+   * Accepts the loss of records that only lost replicas had, unless the partition has changed since `partitionEpoch`.
+   * If `keep` is null, a new, empty replica becomes the leader.
+   */
   | {
       readonly kind: "give-up";
       readonly topicId: Uuid;
@@ -57,9 +63,9 @@ export type AdminCommand =
       readonly keep: NodeId | null;
       readonly firstNewOffset: number;
     }
-  /** The broker is gone for good: it gets no more replicas. */
+  /** Removes a broker permanently, so that it is assigned no more replicas. */
   | { readonly kind: "unregister-broker"; readonly broker: NodeId }
-  /** At once, or refused by the nodes that do not know the level: feature-upgrade.ts. */
+  /** Raises the level immediately, or fails if any node does not support it. See feature-upgrade.ts. */
   | { readonly kind: "raise-feature-level"; readonly level: number };
 
 export type CommandOf<Kind extends AdminCommand["kind"]> = Extract<AdminCommand, { kind: Kind }>;
@@ -68,14 +74,14 @@ export interface NewTopic {
   readonly name: string;
   readonly partitions: number; // -1: broker default
   readonly replicationFactor: number; // -1: broker default
-  /** By partition index; empty: the controller places. */
+  /** The manual replica assignment. If it is empty, the controller assigns the replicas. */
   readonly assignments: readonly { readonly partition: number; readonly brokers: readonly NodeId[] }[];
   readonly configs: readonly { readonly name: string; readonly value: string | null }[];
 }
 
 export interface MorePartitions {
   readonly name: string;
-  readonly count: number; // total afterwards
+  readonly count: number; // the new total partition count
   readonly assignments: readonly (readonly NodeId[])[] | null;
 }
 
@@ -89,13 +95,13 @@ export interface ConfigAlteration {
   }[];
 }
 
-/** Whole or not at all. */
+/** Changes to one resource, which are applied atomically. */
 export interface SecurityAlteration {
   readonly type: SecurityType;
   readonly name: string;
-  /** A null value removes. */
+  /** A null value removes the entry. */
   readonly changes: readonly { readonly name: string; readonly value: string | null }[];
-  /** Refused with RESOURCE_NOT_FOUND where something to be removed is not there. */
+  /** Fail with RESOURCE_NOT_FOUND if an entry to be removed does not exist. */
   readonly strict?: true;
 }
 
@@ -105,17 +111,20 @@ export interface ConfigReplacement {
   readonly configs: readonly { readonly name: string; readonly value: string | null }[];
 }
 
-/** One per item of the command, in its order. "elect-leaders" with null lists only partitions that needed an election. */
+/**
+ * Contains one result per command item, in order. For "elect-leaders" without a partition list, it lists only the
+ * partitions that needed an election.
+ */
 export interface AdminReply {
-  /** Set when the whole command was refused; results are empty then. */
+  /** Set if the whole command was rejected, in which case `results` is empty. */
   readonly error: ErrorName | null;
   readonly message: string | null;
   readonly results: readonly AdminResult[];
-  /** create-topics: of those whose result has none. */
+  /** For create-topics: the settings of all topics whose result has no `configs`. */
   readonly sharedConfigs?: AdminResult["configs"];
 }
 
-/** A question that was not answered, and why. */
+/** The error of a failed request. */
 export interface Refusal {
   readonly ok: false;
   readonly error: ErrorName;
@@ -123,7 +132,7 @@ export interface Refusal {
 }
 
 export interface AdminResult {
-  readonly error: ErrorName; // "NONE" when done
+  readonly error: ErrorName; // "NONE" on success
   readonly message: string | null;
   readonly name: string; // topic or resource name
   readonly topicId?: Uuid;

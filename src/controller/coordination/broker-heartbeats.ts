@@ -1,4 +1,4 @@
-/** Heartbeats of registered brokers, as the active controller takes them: whether a broker may serve, and when it may shut down. */
+/** Handles broker heartbeats on the active controller: decides when a broker is unfenced, and when it may shut down. */
 import type { NodeId } from "../../platform/base/ids.js";
 import { within } from "../../platform/world/within.js";
 import type { World } from "../../platform/world/world.js";
@@ -12,21 +12,26 @@ import type { BrokerLifecycle } from "./lifecycle/broker-lifecycle.js";
 import { relayedReports, type PeerReport } from "./peer-reports.js";
 import type { ShutdownQueue } from "./shutdown/shutdown-queue.js";
 
-/** A heartbeat waits this long for the commit that unfences its broker. On slow disks a later one reports the result. */
+/**
+ * A heartbeat waits this long for the commit that unfences its broker. On slow disks a later one reports the result.
+ */
 const COMMIT_WAIT_MS = 250;
 
-/** How far a broker has come, in its registration of that epoch. */
+/** The controller's in-memory state for one broker epoch. */
 export interface BrokerProgress {
   epoch: bigint;
-  /** It is unfenced once it has applied the metadata up to there: its registration, or what has fenced it since. */
+  /** The metadata position that the broker must apply to be unfenced: its registration, or its latest fencing. */
   caughtUpAt: bigint;
-  /** Position of the metadata that the broker has applied, by its last heartbeat. */
+  /** The metadata position that the broker had applied at its last heartbeat. */
   applied: bigint;
-  /** "moving" while its leaders move to others, then the position of the last batch of that; null while it is not stopping. */
+  /**
+   * "moving" while leadership moves off the broker, then the position of the last batch of leader changes. Null if the
+   * broker is not stopping.
+   */
   stopped: bigint | "moving" | null;
-  /** Set until the decision to unfence it is committed or dropped. */
+  /** The pending unfencing of the broker. Cleared when it is committed or dropped. */
   unfencing?: Promise<boolean> | null;
-  /** From its last heartbeat; null if it runs an older build. */
+  /** The report in the broker's last heartbeat, or null if the broker runs an older build. */
   report?: PeerReport | null;
 }
 
@@ -39,24 +44,24 @@ export interface HeartbeatParts {
 export class BrokerHeartbeats {
   readonly #ends = new ReportedEnds();
 
-  /** @param brokers that have a session now */
+  /** @param brokers the brokers that currently have a session */
   constructor(
     readonly world: World,
     readonly parts: HeartbeatParts,
     readonly brokers: ReadonlyMap<NodeId, BrokerProgress>,
   ) {}
 
-  /** Partitions that wait for more reports. */
+  /** The number of leaderless partitions that are waiting for replicas to report their log end offsets. */
   get waitingForEnds(): number {
     return this.#ends.size;
   }
 
-  /** This controller has become the active one. */
+  /** Called when this controller becomes active. */
   begin(): void {
     this.#ends.clear();
   }
 
-  /** The broker was fenced, or lost its leaders while it was silent, at `position`, and is unfenced once it has applied that. */
+  /** Records that the broker was fenced or lost leadership at `position`, which it must apply to be unfenced. */
   onFenced(id: NodeId, epoch: bigint, position: bigint): void {
     const broker = this.brokers.get(id);
     if (broker?.epoch === epoch) broker.caughtUpAt = position;
@@ -91,7 +96,8 @@ export class BrokerHeartbeats {
       const unfenced = await within(this.world.clock, COMMIT_WAIT_MS, broker.unfencing, false);
       return { kind: "heartbeat", fenced: !unfenced, safeToStop: false, position };
     }
-    // Others lead in its place since it was silent, and it does not know yet: no response may let it believe that it still leads.
+    // The broker lost leadership while unresponsive, and has not applied that change yet. Report it as fenced, so that
+    // it does not assume that it still leads.
     const isUnaware = known?.stopping === true && !hasCaughtUp();
     return {
       kind: "heartbeat",
@@ -114,7 +120,8 @@ export class BrokerHeartbeats {
 
   #stop(broker: BrokerProgress, id: NodeId, why: "ends" | "hangs"): void {
     broker.stopped = "moving";
-    const stopping = this.parts.lifecycle.stop(id, why).then((position) => (broker.stopped = position)); // null: its next heartbeat asks again
+    // On null, the next heartbeat retries.
+    const stopping = this.parts.lifecycle.stop(id, why).then((position) => (broker.stopped = position));
     this.world.own(stopping, `moving the leaders of broker ${id}`);
   }
 

@@ -1,8 +1,9 @@
 /**
- * What a broker needs from the coordinator of its cluster: our own quorum, or ZooKeeper. session.ts implements it for both. Nothing here speaks of terms or voters; what can be
- * asked of a quorum alone is a part that may be missing.
+ * A broker's interface to cluster coordination. session.ts implements it for both Raft and ZooKeeper mode. Raft
+ * concepts such as terms and voters appear only in the optional `quorum` member.
  *
- * Metadata positions and broker epochs are opaque outside the coordinator that gave them out. Others keep them, hand them on, and compare them for equality at most.
+ * Metadata positions and broker epochs are opaque to callers, which may only store them, forward them, and compare them
+ * for equality.
  */
 import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
 import type { ClusterImage } from "../metadata/cluster-image.js";
@@ -17,71 +18,87 @@ import type { Reporter } from "./report.js";
 
 export interface Coordination {
   /**
-   * Opens the session: registers (again after each loss of the session, with a new broker epoch only if the controller fenced or forgot us),
-   * sends heartbeats, and keeps the lease. Never gives up by itself.
+   * Opens the session: registers the broker, sends heartbeats, and renews the lease. After a session loss it registers
+   * again, retrying indefinitely. The broker epoch changes only if the controller has fenced or removed the broker.
    */
   start(broker: BrokerRegistration): void;
-  /** The registration in force; null before the first answer. */
+  /** The epoch of the current registration, or null before the first registration. */
   readonly brokerEpoch: bigint | null;
-  /** True while unfenced and a heartbeat was answered within the lease. */
+  /** True while the broker is unfenced and its lease from the last successful heartbeat has not expired. */
   readonly leased: boolean;
-  /** True while no other broker can have been given what this one leads. Group coordinators check it before they answer reads: a deposed one would return stale offsets. */
+  /**
+   * True while no other broker can have taken over this broker's partitions. Group coordinators check this before
+   * serving reads, because a deposed coordinator would return stale offsets.
+   */
   readonly undisputed: boolean;
-  /** True while too many controllers refuse connections for leaders to move. It is a hint: no rule of safety rests on it. */
+  /**
+   * True while so many controllers refuse connections that no partition leader can be elected. This is only a hint, and
+   * safety does not depend on it.
+   */
   readonly isQuorumDown?: boolean;
-  /** Broker id of a node that has the controller role and leads, for DescribeCluster and logs; null when unknown. */
+  /** The active controller's node id, for DescribeCluster and logs, or null if unknown. */
   readonly controller: NodeId | null;
-  /** What stands between this broker and its coordinator, in a sentence; null while nothing does. A lease may outlast that for a while. */
+  /**
+   * A message that describes the current problem in reaching or following the controller, or null if there is none. The
+   * lease may remain valid for a while despite a problem.
+   */
   readonly awaits: string | null;
 
-  /** The newest image; empty before the first metadata has come. */
+  /** The latest metadata image. It is empty until the first metadata arrives. */
   readonly image: ClusterImage;
-  /** Called after each applied batch of metadata, in order. The first call after (re)start has `previous` null: everything is new. */
+  /** The listener is called after each applied metadata batch, in order. `previous` is null in the first call. */
   onImage(listener: (image: MetadataImage, previous: MetadataImage | null, changes: ImageChanges) => void): void;
-  /** Called when registered, fenced, unfenced, and when the session breaks. */
+  /** The listener is called when the broker is registered, fenced or unfenced, and when the session is lost. */
   onSession(listener: (state: SessionState) => void): void;
 
-  /** ISR changes by compare-and-set, KIP-497. Many partitions in a call; answered one by one, in order. "unknown" outcomes are retried by the caller. */
+  /**
+   * Changes ISRs by compare-and-set (KIP-497), and returns one outcome per change, in order. The caller retries if an
+   * outcome is unknown.
+   */
   alterIsr(changes: readonly IsrChange[]): Promise<readonly IsrOutcome[]>;
-  /** Reports replicas of this broker whose disk is slow, is full, has failed, or is well again. The outcome shows in the metadata; controllers of older builds ignore it. */
+  /**
+   * Reports local replicas whose disk is slow, full, failed or healthy again. The outcome appears in the metadata.
+   * Controllers of older builds ignore the report.
+   */
   reportConditions(reports: readonly ConditionReport[]): Promise<void>;
-  /** False under a controller of an older build: then what the metadata says of disks may be out of date. */
+  /** False if the controller runs an older build, in which case the disk conditions in the metadata may be stale. */
   readonly keepsConditions: boolean;
   /** What this broker and the others observe about their disks and connections. */
   readonly peers: PeerReports;
-  /** A block of producer ids of this broker's own. */
+  /** Allocates a block of producer ids to this broker. */
   allocateProducerIds(): Promise<({ readonly ok: true } & ProducerIdBlock) | Refusal>;
-  /** Topics, settings, elections. Deadline in ms; REQUEST_TIMED_OUT means: may have happened. */
+  /** Sends an admin command to the active controller. After REQUEST_TIMED_OUT, the outcome is unknown. */
   admin(command: AdminCommand, deadlineMs: number): Promise<AdminReply>;
   /**
-   * Confirms with the controller that this broker's registration and lease stand right now, and that all metadata until now is applied here: partitions that
-   * this broker leads are still its own.
+   * Confirms with the controller that this broker's registration and lease are valid, and waits for the local image to
+   * catch up. On success, the partition leadership in the image is current.
    */
   confirmLease(deadlineMs: number): Promise<boolean>;
 
-  /** A token that opens replica connections to the given broker, as of the newest image: metadata/session-token.ts. */
+  /** Returns a token that authenticates replica connections to broker `to`. See metadata/session-token.ts. */
   sessionToken(to: NodeId): string | null;
-  /** True if a peer that claims to be this broker at this epoch shows a token that the controller gave out. */
+  /** Whether the token proves that the peer is broker `from` at that broker epoch. */
   checkSessionToken(from: NodeId, brokerEpoch: bigint, token: string): boolean;
 
   /**
-   * Reports what was lost, so that the controller takes those replicas out of ISR and ELR. Part of registration: a broker that has registered already does so again,
-   * and is not unfenced before.
+   * Reports replicas that lost data, so that the controller removes them from the ISR and ELR. The report is part of
+   * registration, so a registered broker registers again, and is not unfenced until then.
    */
   reportLost(partitions: readonly TopicIdPartition[]): void;
 
   /**
-   * Answers the question "how far does your log go?" for partitions without any eligible leader (leader null, ISR and ELR empty): when every replica has
-   * answered, the largest (last epoch, end) leads, never the first to return. Repeated by itself in each session; a later call for a partition replaces
-   * the earlier one. -1 and 0 for an empty log.
+   * Reports log end offsets for partitions without an eligible leader (empty ISR and ELR). Once all replicas have
+   * reported, the controller elects the replica with the largest (last epoch, end offset), rather than the first to
+   * return. Reports are resent in each session, and a later report for a partition replaces the earlier one. An empty
+   * log has epoch -1 and end offset 0.
    */
   reportEnds(partitions: readonly LogEnd[]): void;
 
-  /** How this broker leaves before its process ends. */
+  /** This broker's controlled shutdown. */
   readonly shutdown: ControlledShutdown;
-  /** Null where no Raft quorum coordinates the cluster. */
+  /** Administers the Raft quorum. Null in ZooKeeper mode. */
   readonly quorum: QuorumAdministration | null;
-  /** Reports on the coordinator, for pictures. */
+  /** Reports the state of the quorum or of ZooKeeper, for the console's diagrams. */
   readonly membership?: Reporter;
 
   /** Ends the session. */
@@ -95,13 +112,13 @@ export interface TopicIdPartition {
 
 export interface ConditionReport extends TopicIdPartition {
   readonly condition: Exclude<ReplicaCondition, "slow">;
-  /** With "online". It is a field of its own, because controllers of older builds cannot store an unknown condition. */
+  /** Qualifies "online". This is a separate field, because older controllers cannot store an unknown condition. */
   readonly isSlow?: true;
-  /** The replica does not need the directories that it awaits: see metadata/replica-condition.ts. */
+  /** The replica has its log, so it no longer waits for missing log directories. See metadata/replica-condition.ts. */
   readonly hasLog?: true;
 }
 
-/** How far a replica's log goes. */
+/** A replica's last leader epoch and log end offset. */
 export interface LogEnd extends TopicIdPartition {
   readonly lastEpoch: number;
   readonly end: number;
@@ -110,7 +127,7 @@ export interface LogEnd extends TopicIdPartition {
 export type SessionState = "registering" | "fenced" | "active" | "lost" | "stopping";
 
 export interface BrokerRegistration {
-  /** What its disk says; empty while that belongs to none. A disk of another cluster is refused. */
+  /** The cluster id stored on the broker's disk, or empty for a new disk. A different cluster's id is rejected. */
   readonly clusterId: string;
   readonly nodeId: NodeId;
   readonly incarnation: Uuid;
@@ -118,15 +135,17 @@ export interface BrokerRegistration {
   readonly listeners: readonly ListenerImage[];
   readonly nodePort: { readonly host: string; readonly port: number };
   readonly rack: string | null;
-  /** Limits its replicas, and the state that other brokers accept. */
+  /**
+   * The broker's heap size. It limits the broker's replica count, and the amount of state that other brokers accept.
+   */
   readonly heapBytes?: number;
-  /** Its own file says that it takes no new partitions. */
+  /** Whether the broker's static configuration cordons it, which excludes it from new partitions. */
   readonly cordoned?: boolean;
   /** The paths of `directories`, which the controller compares with a dynamic `cordoned.log.dirs`. */
   readonly logDirs?: readonly string[];
-  /** Why nothing protects its rules of access, where that keeps a new cluster from beginning. */
+  /** Explains why the ACLs could be bypassed through unprotected controllers. If set, a new cluster does not start. */
   readonly exposed?: string;
-  readonly previousBrokerEpoch: bigint; // -1n unknown
+  readonly previousBrokerEpoch: bigint; // -1n if unknown
   readonly cleanShutdown: boolean;
 }
 
@@ -136,7 +155,7 @@ export interface IsrChange {
   readonly leaderEpoch: Epoch;
   readonly partitionEpoch: number;
   readonly isr: readonly { readonly id: NodeId; readonly brokerEpoch: bigint }[];
-  readonly recovered: boolean; // ends RECOVERING
+  readonly recovered: boolean; // true ends the leader's RECOVERING state
   /** The leader resigns in favour of this replica, and `isr` is unchanged. Controllers of older builds ignore it. */
   readonly successor?: NodeId;
 }

@@ -1,15 +1,21 @@
-/** Where decisions are committed: the log of our own quorum (controller/quorum/machine.ts), or the nodes of ZooKeeper (zookeeper/coordination/znode-log.ts). */
+/**
+ * The storage to which the controller commits metadata records: the Raft log (controller/quorum/machine.ts), or znodes
+ * (zookeeper/coordination/znode-log.ts).
+ */
 import type { NodeId } from "../../platform/base/ids.js";
 import type { ClusterImage } from "../metadata/cluster-image.js";
 import type { Decision } from "./decide/context.js";
 
 export interface DecisionLog {
-  /** Committed. */
+  /** The committed metadata. */
   readonly image: ClusterImage;
-  /** With what is decided and not committed yet: the image to decide on. Null while this controller is not the active one. */
+  /** The image including uncommitted records, on which decisions are based. Null unless this controller is active. */
   readonly newest: ClusterImage | null;
   readonly standing: { readonly leader: NodeId | null };
-  /** Decides on the newest image; resolves when that, and all that was decided before, is committed, or cannot be known to be. */
+  /**
+   * Runs `decision` on the newest image and appends its records. Resolves once they and all earlier records are
+   * committed, or once the commit can no longer be confirmed.
+   */
   decide<Reply>(decision: (image: ClusterImage) => Decision<Reply>): Promise<Outcome<Reply>>;
 }
 

@@ -4,14 +4,12 @@ import type { MetadataImage } from "../metadata/image.js";
 import type { LogEnd } from "./coordination.js";
 import { waitsForEnds } from "./decide/elections.js";
 
-/**
- * A disk that hung counts as healthy again after so long without another stall, or leaders would go back and forth.
- */
+/** A stalled disk counts as healthy after this long without another stall, which keeps leadership from flapping. */
 const PROBATION_MS = 5_000;
 
 /**
- * Whether this broker's disk hangs, for its heartbeats. A slow disk responds now and then; one that hangs does not
- * respond at all. It has as long as the broker's lease.
+ * Detects a stalled disk, for reporting in heartbeats. Unlike a slow disk, a stalled disk completes no operation at all
+ * for the duration of the broker's lease.
  */
 export class DiskHealth {
   #hungMs = -Infinity;
@@ -22,7 +20,7 @@ export class DiskHealth {
     readonly patienceMs: number,
   ) {}
 
-  /** This is asked with each heartbeat. */
+  /** Whether the disk counts as stalled. Called for each heartbeat. */
   hangs(): boolean {
     const { clock, disk, events, logger } = this.world;
     const now = clock.nowMs();
@@ -38,10 +36,7 @@ export class DiskHealth {
   }
 }
 
-/**
- * Log ends of this broker's replicas, for partitions without an eligible leader: sent with each heartbeat for as long
- * as they have none.
- */
+/** The log end offsets of local replicas, which every heartbeat carries while the partition has no eligible leader. */
 export class LogEnds {
   readonly #ends = new Map<string, LogEnd>();
 
@@ -49,7 +44,7 @@ export class LogEnds {
     return this.#ends.size;
   }
 
-  /** A later end of a partition replaces the earlier one. */
+  /** Replaces any previous entries for the same partitions. */
   note(ends: readonly LogEnd[]): void {
     for (const end of ends) this.#ends.set(`${end.topicId}/${end.partition}`, end);
   }

@@ -16,12 +16,12 @@ import type { ResponseOf } from "./wire.js";
 
 /** How often the broker checks for something to report, if the lease does not depend on heartbeats. */
 const NEWS_MS = 1_000;
-/** How often it exchanges peer reports in that case. */
+/** The interval between peer reports, if the lease does not depend on heartbeats. */
 const REPORT_MS = 2_000;
-/** How soon the broker asks again whether it may stop, and whether it may end. */
+/** The heartbeat intervals while waiting for shutdown approval, and while waiting for leadership to move. */
 const ASKING_MS = 50;
 const STOPPING_MS = 20;
-/** A stream is replaced after this share of the lease in silence. The rest is for reconnecting. */
+/** A stream that receives nothing for this fraction of the lease is replaced. The rest is left for reconnecting. */
 const SILENCE_SHARE = 0.75;
 
 export interface HeartbeatSession {
@@ -96,8 +96,8 @@ export class HeartbeatSender {
     const isUnanswered = sentMs !== null && call.stream.receivedMs < sentMs;
     if (isUnanswered && !shutdown.isUrgent) membership.onOverdue?.(call);
     if (this.world.clock.nowMs() - (sentMs ?? call.openedMs) < heartbeatMs / 5) return;
-    // A node that receives nothing must fall silent, so that its leaders move. A voter on the same node distinguishes
-    // that from one late response. A broker without one has to keep sending.
+    // A node that cannot receive must stop sending heartbeats, so that its leadership moves. The voter on the same node
+    // lets the controller distinguish that from one late response, so a broker without a voter keeps sending.
     if (isUnanswered && (membership.hasVoter === true || !this.session.isRegistered())) return;
     this.world.own(call.ask({ ...this.#request(call), ends: [] }, this.session.leaseMs), "keepalive");
   }
@@ -133,6 +133,6 @@ export class HeartbeatSender {
       if (hasAdvanced || isLate || shutdown.isGoing !== said.stopping) this.send();
     } else if (response === null) membership.onSilence(call);
     else if (response.kind === "not-active") session.redirect(call, response);
-    else call.close(); // another incarnation has registered: begin again
+    else call.close(); // another incarnation has registered, so start a new session
   }
 }

@@ -1,7 +1,8 @@
 /**
- * How a broker belongs to its cluster: who the active controller is, what keeps the broker's lease, and where its metadata comes from. A quorum's brokers find the active
- * controller and live by their heartbeats to it (controller/quorum/quorum-membership.ts); with ZooKeeper they live by a session with it (zookeeper/coordination/membership.ts). All that
- * goes on between broker and controller is one session for both: session.ts.
+ * The mode-specific part of a broker's cluster membership: locating the active controller, renewing the lease, and
+ * receiving metadata. In Raft mode, heartbeats to the controller renew the lease
+ * (controller/quorum/quorum-membership.ts). In ZooKeeper mode, the ZooKeeper session does
+ * (zookeeper/coordination/membership.ts). Both modes share the broker-controller protocol in session.ts.
  */
 import type { NodeId } from "../../platform/base/ids.js";
 import type { ClusterImage } from "../metadata/cluster-image.js";
@@ -13,10 +14,10 @@ import type { Reporter } from "./report.js";
 import type { ControllerResponse, HeartbeatResponse, ResponseOf } from "./wire.js";
 
 export interface Lease {
-  /** The last sign that others take this broker for alive. */
+  /** When the lease was last renewed. */
   readonly sinceMs: number;
   readonly ms: number;
-  /** The last such sign that a majority of the quorum has confirmed. */
+  /** The time of the last renewal that a majority of the quorum confirmed. */
   readonly confirmedMs: number;
   /** For this long after `confirmedMs`, no other broker can have taken over this broker's coordinators. */
   readonly undisputedMs: number;
@@ -25,55 +26,58 @@ export interface Lease {
 export interface Membership extends Reporter {
   start(broker: BrokerRegistration, session: SessionPort): void;
   readonly image: ClusterImage;
-  /** Broker id of the node that has the active controller; null while it is not known. */
+  /** The active controller's node id, or null if unknown. */
   readonly controller: NodeId | null;
-  /** Nodes whose names are resolved ahead of need. */
+  /** The controllers or ZooKeeper servers, whose host names are resolved in advance. */
   readonly servers: readonly { readonly host: string }[];
   readonly lease: Lease;
-  /** The lease rests on heartbeats: they are sent at this rhythm, and its end is the end of the session. Null: they are sent when there is news. */
+  /**
+   * The heartbeat interval, if the lease and the session depend on heartbeats. Null if heartbeats are sent only when
+   * there is something to report.
+   */
   readonly heartbeatMs: number | null;
   /** This node is also a member of the quorum, whose responses show the active controller that it is alive. */
   readonly hasVoter?: boolean;
-  /** What keeps the broker from a session with the active controller, in a sentence; null where nothing does. */
+  /** A message that explains why there is no session with the active controller, or null if nothing prevents one. */
   readonly awaits: string | null;
-  /** Too many controllers are known to be gone for any of them to be active. */
+  /** Whether so many controllers are known to be down that none can be active. */
   readonly isQuorumDown?: boolean;
-  /** Another part of this node logs `awaits`. */
+  /** Whether another component of this node already logs `awaits`. */
   readonly isReported: boolean;
-  /** How far the metadata is behind, in a sentence; null where it is not. */
+  /** A message that describes how far the local metadata lags, or null if it is current. */
   readonly lag: string | null;
 
-  /** Adds to a registration what only this membership knows; null while it cannot register. */
+  /** Adds the mode-specific fields to a registration request. Returns null while the broker cannot register. */
   registration(broker: Registering): Registering | null;
-  /** The response to a registration, or its lack. */
+  /** Called with the response to a registration, or with null if none arrived. */
   onRegistration(call: CallStream, response: ControllerResponse | null, sentMs: number): void;
   onHeartbeat(response: HeartbeatResponse, sentMs: number): void;
-  /** The next heartbeat is due, and the last one has no response yet. */
+  /** Called when a heartbeat is due while the previous one has no response yet. */
   onOverdue?(call: CallStream): void;
-  /** A heartbeat without a response. */
+  /** Called when a heartbeat has failed without a response. */
   onSilence(call: CallStream): void;
-  /** That controller is not the active one. */
+  /** Called when the contacted controller responds that it is not active. */
   onRedirect(response: ResponseOf<"not-active">): void;
   onEnd(call: CallStream): void;
-  /** The broker has lost log data: it reports that with a new registration. */
+  /** Starts a new registration, with which the broker reports lost log data. */
   registerAgain(): void;
-  /** Null: the active controller allocates them. */
+  /** Null if the active controller allocates producer ids. */
   readonly allocateProducerIds: Coordination["allocateProducerIds"] | null;
-  /** The first step of a clean end, before the session with the controller ends. */
+  /** The first step of a clean shutdown, which runs before the controller session is closed. */
   leave(): Promise<void>;
   close(): void;
-  /** Plain data for simulators and tests; no effects. */
+  /** Returns internal state for simulators and tests, without side effects. */
   inspect(): object;
 }
 
-/** What a membership reports to the broker's session. */
+/** The callbacks from a `Membership` to the broker's session. */
 export interface SessionPort {
-  /** There is a stream to the active controller, or to one that may be it: the broker registers. */
+  /** Called with a new stream to the presumed active controller, on which the broker then registers. */
   connected(call: CallStream): void;
   /** Registers once more on this stream. */
   register(call: CallStream): void;
   ended(call: CallStream): void;
-  /** The registration has this epoch; null: it has been lost. */
+  /** Called with the new broker epoch, or with null if the registration was lost. */
   epochChanged(epoch: bigint | null): void;
   advanced(advance: Advance): void;
 }

@@ -27,8 +27,8 @@ export class NeededFeatures {
   ) {}
 
   /**
-   * Null if the feature can be used; else the message for the client, with an error that it retries, while the feature
-   * level is being raised.
+   * Returns null if the feature is available. Otherwise starts raising the feature level, and returns the message for a
+   * retriable client error.
    */
   missing(): string | null {
     if (this.coordination.image.featureLevel >= LEVELS[this.feature]) return null;
@@ -52,8 +52,8 @@ export class NeededFeatures {
 }
 
 /**
- * Raises the cluster's feature level ahead of time, because a client needs a feature that older builds cannot read.
- * Resolves once the level is in force here too. A refusal names the nodes that are too old, and what to do.
+ * Raises the feature level before the rollback window ends, because a client needs a new feature. Resolves once the
+ * level is also in effect locally. An error names the nodes that are too old, and the remedy.
  */
 export async function needFeatureLevel(
   coordination: Pick<Coordination, "image" | "admin">,

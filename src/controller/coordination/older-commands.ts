@@ -1,6 +1,7 @@
 /**
- * Commands as nodes send them below feature level 3: fields of a command that older controllers know and answer with no result, since one of a kind that they do not know would
- * end the broker's session. "give-up" is sent so at every level.
+ * Encodes newer admin commands for clusters below feature level 3. An unknown command kind would make an older
+ * controller close the session. Such commands are therefore sent as extra fields of a known, empty command, for which
+ * an older controller returns no results. "give-up" uses this encoding at every level.
  */
 import type { NodeId } from "../../platform/base/ids.js";
 import { OWN_RECORDS_LEVEL } from "../metadata/records.js";
@@ -15,10 +16,10 @@ export type OlderCommand =
     })
   | (CommandOf<"incremental-alter-configs"> & { readonly security?: readonly SecurityAlteration[] });
 
-/** The newest level that builds knew which ask for an upgrade without naming one. */
+/** The feature level implied by an upgrade request from a build that does not specify one. */
 const UNNAMED_LEVEL = 2;
 
-/** @param featureLevel of the cluster */
+/** @param featureLevel the cluster's current feature level */
 export function toOlder(command: AdminCommand, featureLevel: number): AdminCommand | OlderCommand {
   const nothing = { kind: "reassign-partitions", partitions: [], factorMayChange: true } as const;
   if (command.kind === "give-up") return { ...nothing, giveUp: command };

@@ -19,14 +19,14 @@ export interface RelayedReport extends PeerReport {
   readonly from: NodeId;
 }
 
-/** A disk with faster fsyncs is healthy, whatever other disks achieve. */
+/** A disk whose fsyncs take less than this is healthy, regardless of how fast other disks are. */
 export const FAST_SYNC_MS = 100;
 
 /**
- * The reports that a heartbeat response carries. A healthy cluster needs none.
+ * Returns the reports to include in a heartbeat response. A healthy cluster needs none.
  *
  * @param reports by broker: null from an older build, undefined before its first heartbeat
- * @returns null while a broker runs an older build: it would neither report an equally slow disk, nor withdraw a mark
+ * @returns null while a broker runs an older build, which would neither report a slow disk nor clear a "slow" condition
  */
 export function relayedReports(
   reports: Iterable<readonly [NodeId, { readonly report?: PeerReport | null }]>,
@@ -57,7 +57,7 @@ export function isPeerReport(report: unknown): boolean {
   return (syncMs === null || Number.isFinite(syncMs)) && Array.isArray(unreachable) && unreachable.every(isEntry);
 }
 
-/** A broker's side of the exchange. */
+/** A broker's own health report, and the reports that the controller has relayed to it. */
 export class PeerReports {
   /** Called for each heartbeat. */
   own: () => PeerReport = () => ({ syncMs: null, unreachable: [] });

@@ -1,40 +1,40 @@
 /**
- * Who votes in a KRaft quorum, and how an operator changes that (KIP-595, KIP-853). It is the one part of coordination that speaks of terms and voters: a coordinator
- * without a quorum of its own, such as one that stands on ZooKeeper, leaves it out.
+ * Describes the Raft quorum and changes its voters (KIP-595, KIP-853). This is the only coordination interface that
+ * exposes terms and voters, and it does not exist in ZooKeeper mode.
  */
 import type { NodeId, Uuid } from "../../platform/base/ids.js";
 import type { RpcAddress } from "../../platform/world/rpc.js";
 import type { AdminReply, Refusal } from "./admin.js";
 
 export interface QuorumAdministration {
-  /** The controllers as this broker last knew them, also without a quorum. */
+  /** The last known controllers. Available even if the quorum is down. */
   controllers(): readonly (RpcAddress & { readonly id: NodeId })[];
   /** The quorum as its leader sees it. */
   describe(deadlineMs: number): Promise<QuorumDescription | Refusal>;
-  /** A voter that is removed goes on as an observer. */
+  /** Adds or removes a voter. A removed voter continues as an observer. */
   changeVoters(command: VoterCommand, deadlineMs: number): Promise<Pick<AdminReply, "error" | "message">>;
 }
 
-/** A node is named together with its metadata directory: with an empty disk it is another voter. */
+/** A voter is identified by node id and metadata directory id, so a node with a new disk is a different voter. */
 interface VoterName {
   readonly id: NodeId;
   readonly directoryId: Uuid;
 }
 
 interface VoterChange {
-  /** Null: whichever cluster this is. */
+  /** The expected cluster id, or null to skip the check. */
   readonly clusterId: string | null;
-  /** How long the quorum may take for it. */
+  /** The timeout for the voter change. */
   readonly withinMs: number;
 }
 
-/** Changes of the quorum travel as admin commands. */
+/** Voter changes, which are sent to the controller as admin commands. */
 export type VoterCommand =
   | (VoterChange & {
       readonly kind: "add-voter";
-      /** With the address at which its controller listens. */
+      /** The new voter, including its controller listener's address. */
       readonly voter: VoterName & RpcAddress;
-      /** False: answered as soon as the leader has it in its log. */
+      /** If false, the leader responds as soon as it has appended the change. */
       readonly whenCommitted: boolean;
     })
   | (VoterChange & { readonly kind: "remove-voter"; readonly voter: VoterName });

@@ -1,18 +1,18 @@
-/** A broker's report on its coordinator, for the pictures of the console. */
+/** A broker's report on the state of the quorum or of ZooKeeper, for the console's diagrams. */
 import type { BrokerReport, CoordinatorReport } from "../../protocol/reports/coordinator-report.js";
 import type { ClusterImage } from "../metadata/cluster-image.js";
 
-/** Who has not responded by then is reported as silent. */
+/** A node that does not respond within this time is reported as unresponsive. */
 export const REPORT_MS = 700;
 
-/** `own`: only what this broker knows, without any request. */
+/** "own" reports only this broker's local state, without querying other nodes. */
 export type ReportScope = "own" | "all";
 
 export interface Reporter {
   report(scope: ReportScope): Promise<CoordinatorReport>;
 }
 
-/** Null for a coordination that makes no reports. */
+/** Returns null if the coordination implementation does not support reports. */
 export async function brokerReport(
   id: number,
   { image, membership }: { readonly image: ClusterImage; readonly membership?: Reporter },

@@ -1,6 +1,7 @@
 /**
- * A broker's session with the active controller (KIP-631): it registers, sends heartbeats, and asks for what only the controller may decide. How the controller is found, and what
- * keeps the lease, is the membership's part. The session looks for the next controller when this one is lost, and never gives up by itself.
+ * A broker's session with the active controller (KIP-631), which carries its registration, heartbeats and requests. The
+ * `Membership` locates the controller and renews the lease. If the controller is lost, the session keeps trying to
+ * reach its successor.
  *
  *     registering ──registered──▶ fenced ──caught up──▶ active ──▶ stopping
  *          ▲                         └────────lost──────────┘
@@ -35,11 +36,14 @@ import { ShutdownRequest } from "./shutdown/controlled-shutdown.js";
 import type { BrokerRequest, ControllerResponse, ResponseOf } from "./wire.js";
 
 const REQUEST_MS = 10_000;
-/** Where the lease does not rest on the controller, a registration may take its time. */
+/** The registration timeout in ZooKeeper mode. It can be long, because the lease does not depend on the controller. */
 const REGISTER_MS = 30_000;
-/** A registration is sent whole, since the controller may not support parts. This allows for 10 kB/s. */
+/**
+ * Extra registration time per lost partition, which allows for 10 kB/s. A registration is sent as one message, since
+ * the controller may not support parts.
+ */
 const LOST_PARTITION_MS = 5;
-/** A successor is elected and found by then, if there is to be one. */
+/** How long a stopping broker waits for a new active controller to be elected and found. */
 const ORPHANED_MS = 1_500;
 const NO_SESSION: Refusal = { ok: false, error: "NOT_CONTROLLER", message: "no controller is active right now" };
 const UNANSWERED = "the controller did not respond: the change may or may not have been applied";
@@ -60,7 +64,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
   #updatesDirectories = false;
   #broker: BrokerRegistration | null = null;
   #call: CallStream | null = null;
-  /** On that stream. */
+  /** Whether the broker has registered on `#call`. */
   #isRegistered = false;
   #epoch: bigint | null = null;
   #state: SessionState = "registering";
@@ -68,7 +72,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
   #closed = false;
   keepsConditions = true;
 
-  /** @param quorum how the metadata quorum is administered, where there is one */
+  /** @param quorum administers the Raft quorum, or null in ZooKeeper mode */
   constructor(
     readonly world: World,
     readonly config: { readonly nodeId: NodeId; readonly leaseMs: number },
@@ -163,7 +167,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     this.#stateListeners.push(listener);
   }
 
-  /** Plain data for simulators and tests; no effects. */
+  /** Returns internal state for simulators and tests, without side effects. */
   inspect() {
     return {
       ...(this.membership.inspect() as ReturnType<M["inspect"]>),
@@ -172,9 +176,9 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
       epoch: this.#epoch,
       leased: this.leased,
       connected: this.#call !== null,
-      /** Requests without a response yet. */
+      /** The number of in-flight requests. */
       open: this.#call?.open ?? 0,
-      /** Callers that wait for a session. */
+      /** The number of callers that are waiting for a session or for metadata. */
       waiting: this.#registered.waiting + this.#caller.waiting,
       ends: this.#heartbeats.ends.size,
       lost: this.#lost.length,
@@ -202,7 +206,8 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     return this.#caller.admin((leftMs) => {
       const sent =
         command.kind === "add-voter" || command.kind === "remove-voter"
-          ? { ...command, withinMs: Math.min(command.withinMs, leftMs) } // the controller must not go on with it after the deadline
+          // The controller must abandon the voter change at the deadline.
+          ? { ...command, withinMs: Math.min(command.withinMs, leftMs) }
           : toOlder(command, this.image.featureLevel);
       return this.ask({ kind: "admin", command: sent }, "admin", leftMs);
     }, deadlineMs);
@@ -223,7 +228,10 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     return this.#tokens.check(this.image, { from, brokerEpoch, to: this.config.nodeId }, token);
   }
 
-  /** Losses are reported with a registration, so a broker that has registered already registers again. An empty list only updates its directories. */
+  /**
+   * Losses are reported with a registration, so a broker that has registered already registers again. An empty list
+   * only updates its directories.
+   */
   reportLost(partitions: readonly TopicIdPartition[]): void {
     this.#lost = [...this.#lost, ...partitions];
     this.#updatesDirectories ||= partitions.length === 0;
@@ -251,7 +259,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     const call = this.#call;
     const response = await call.ask(request, Math.max(1, deadline - this.world.clock.nowMs()), timeout);
     if (response === null) return { ok: false, error: "REQUEST_TIMED_OUT", message: UNANSWERED };
-    if (response.kind === want) return response as ResponseOf<K>; // kinds are compared above
+    if (response.kind === want) return response as ResponseOf<K>; // the kind check makes this cast safe
     if (response.kind === "refused") return { ok: false, error: response.error, message: response.message };
     if (response.kind === "not-active") this.#redirect(call, response);
     return NO_SESSION;
@@ -267,10 +275,13 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     if (this.membership.heartbeatMs !== null) this.#call?.send({ kind: "goodbye" });
     this.#call?.close();
     this.membership.close();
-    await this.world.clock.yield(); // what was sent just now leaves before the process ends
+    await this.world.clock.yield(); // let the last message be sent before the process exits
   }
 
-  /** One heartbeat is under way at a time. What the controller should know need not wait for the next turn: new metadata while fenced, a wish to stop. */
+  /**
+   * Sends a heartbeat ahead of schedule, unless one is in flight. Used to report urgent changes, such as metadata
+   * progress while fenced or a shutdown request.
+   */
   heartbeatSoon(): void {
     this.#heartbeats.send();
   }
@@ -293,7 +304,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
           this.world.logger.info({ controller: this.controller, epoch }, "registered");
         this.#epoch = epoch;
         if (epoch !== null) return;
-        this.#isRegistered = false; // what the controller answers on this stream is about the registration that has ended
+        this.#isRegistered = false; // responses on this stream refer to the lost registration
         this.#enter("lost");
       },
       advanced: (advance) => this.#advance(advance),
@@ -337,7 +348,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     if (this.shutdown.isUrgent) this.#awaitSuccessor();
   }
 
-  /** Where all nodes stop at once there is no broker left to move leaders to. */
+  /** Limits the wait for a new controller during shutdown. If all nodes are stopping, no broker can take over. */
   #awaitSuccessor(): void {
     this.world.clock.after(ORPHANED_MS, () => void (!this.#isRegistered && this.shutdown.orphaned()));
   }
@@ -358,7 +369,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     const before = this.#hasImage ? previous : null;
     this.#hasImage = true;
     this.#caller.notify();
-    // Any broker may lead, and any controller be the active one, a moment after another has failed.
+    // Resolve all host names in advance, since any broker or controller may take over after a failure.
     if (before === null || changes.brokers.size > 0)
       this.world.network.prepare([
         ...image.brokers().map((broker) => broker.nodePort.host),

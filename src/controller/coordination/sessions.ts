@@ -1,6 +1,7 @@
 /**
- * The brokers' sessions with the active controller: which broker is registered on which stream, and the response to each request. A quorum's brokers open the streams. With
- * ZooKeeper the controller does: it knows which broker it has called, and sends the metadata on the same stream.
+ * The controller's side of broker sessions: tracks which broker is registered on which stream, and handles requests. In
+ * Raft mode, brokers open the streams. In ZooKeeper mode, the controller opens a stream to each known broker, and also
+ * sends the metadata on it.
  */
 import { unreachable } from "../../platform/base/assert.js";
 import type { NodeId } from "../../platform/base/ids.js";
@@ -34,27 +35,27 @@ export interface SessionParts extends HeartbeatParts {
   readonly host: SessionHost;
 }
 
-/** What differs between a controller of a quorum and one on ZooKeeper. */
+/** The controller behaviour that differs between Raft and ZooKeeper mode. */
 export interface SessionHost {
-  /** Resolves at once, or when an election that is under way has ended. */
+  /** Waits for any election in progress to end. */
   elected(): Promise<void>;
-  /** Whether a majority has confirmed this controller so lately that a broker may rely on its response to a heartbeat. */
+  /** Whether a majority has confirmed this controller's leadership recently enough for it to renew broker leases. */
   mayRenew(): boolean;
-  /** To a request that reaches another than the active controller. */
+  /** Builds the response for a request that arrives while this controller is not active. */
   notActive(leader: NodeId | null): ControllerResponse;
-  /** The same list as long as nothing has changed. */
+  /** Returns the same array instance until the voters change. */
   voters(): readonly ControllerAddress[];
   answerOnQuorum(request: QuorumRequest): ControllerResponse | Promise<ControllerResponse>;
-  /** The broker is alive. `host`: where its session comes from. */
+  /** Records that the broker is alive. `host` is the source address of its session. */
   onAlive(broker: NodeId, epoch: bigint, host: string | null): void;
-  /** @param isClean it said goodbye */
+  /** @param isClean whether the broker sent "goodbye" before the session ended */
   onEnd(broker: NodeId, epoch: bigint, isClean: boolean): void;
 }
 
 /** Requests about the quorum itself: to describe it, and to change its voters. */
 export type QuorumRequest = RequestOf<"describe-quorum"> | VoterCommand;
 
-/** A broker that the controller has called, by its node in ZooKeeper. */
+/** A broker that the controller has connected to after finding its registration znode. */
 export interface CalledBroker {
   readonly id: NodeId;
   readonly epoch: bigint;
@@ -66,7 +67,7 @@ interface Session extends BrokerProgress {
   readonly stream: PacedStream;
   readonly called: CalledBroker | null;
   broker: NodeId | null;
-  /** As this broker was sent them last. */
+  /** The voter list that was last sent to this broker. */
   voters: readonly ControllerAddress[] | null;
   saidGoodbye: boolean;
   hasEnded: boolean;
@@ -74,7 +75,7 @@ interface Session extends BrokerProgress {
   open: number;
 }
 
-/** Requests of one session without a response yet. */
+/** The maximum number of in-flight requests per session. */
 const SESSION_OPEN_MAX = 10_000;
 const REQUEST_MAX_BYTES = 64 * 1024 * 1024;
 
@@ -89,16 +90,17 @@ export class BrokerSessions {
     this.#heartbeats = new BrokerHeartbeats(world, parts, this.#sessions);
   }
 
-  /** This controller has become the active one. */
+  /** Called when this controller becomes active. */
   begin(): void {
     this.#heartbeats.begin();
   }
 
-  /** Another controller takes over. Brokers look for it, and cannot know the outcome of requests without a response. */
+  /** Closes all sessions when this controller is deposed. The outcome of in-flight requests is unknown to brokers. */
   end(): void {
     const streams = [...this.#sessions.values()].map((session) => session.stream);
     this.#sessions.clear();
-    this.world.clock.soon(() => streams.forEach((stream) => stream.close())); // responses to what was committed just now leave first: one may be why leadership ends
+    // First send the responses to requests that just committed, one of which may have ended this leadership.
+    this.world.clock.soon(() => streams.forEach((stream) => stream.close()));
   }
 
   has(id: NodeId): boolean {
@@ -110,12 +112,12 @@ export class BrokerSessions {
     return unreachableMs(this.#sessions.get(from)?.report, to) !== null;
   }
 
-  /** The broker was fenced at `position`, and is unfenced once it has applied that. */
+  /** Records that the broker was fenced at `position`, which it must apply to be unfenced. */
   onFenced(id: NodeId, epoch: bigint, position: bigint): void {
     this.#heartbeats.onFenced(id, epoch, position);
   }
 
-  /** Plain data for simulators and tests; no effects. */
+  /** Returns internal state for simulators and tests, without side effects. */
   inspect() {
     const sessions = [...this.#sessions]
       .sort(([a], [b]) => a - b)
@@ -130,7 +132,7 @@ export class BrokerSessions {
     return { sessions, waitingForEnds: this.#heartbeats.waitingForEnds };
   }
 
-  /** @param called null where the broker has opened the stream */
+  /** @param called the broker that the controller connected to, or null if the broker opened the stream */
   accept(transport: RpcStream, called: CalledBroker | null = null): void {
     const stream = new PacedStream(this.world.clock, transport);
     const session: Session = {
@@ -190,7 +192,10 @@ export class BrokerSessions {
       this.#feed(session, request.applied ?? -1n);
   }
 
-  /** From where the broker is, if it has followed this controller before; else all of it, as positions of another controller mean nothing here. */
+  /**
+   * Streams metadata from `applied` if the broker has followed this controller before. Otherwise sends a snapshot,
+   * because positions from different controllers are not comparable.
+   */
   #feed(session: Session, applied: bigint): void {
     const { stream, called } = session;
     if (session.hasEnded) return;
@@ -209,12 +214,13 @@ export class BrokerSessions {
       return null;
     }
     if (request.kind === "register") await host.elected();
-    if (session.hasEnded) return null; // a session without a stream would hide that the broker has died
+    if (session.hasEnded) return null; // registering a closed session would hide the broker's death
     if (log.newest === null) return host.notActive(log.standing.leader);
     if (request.kind === "register") return this.#register(session, request);
     const { broker } = session;
+    // A shutdown request from a controller-only node, which has no registration.
     if (broker === null && request.kind === "heartbeat" && request.wish?.node !== undefined)
-      return stops.replyTo(request.wish.node, request); // from a controller that is no broker, and so has no registration
+      return stops.replyTo(request.wish.node, request);
     if (broker === null || this.#sessions.get(broker) !== session)
       return { kind: "refused", error: "STALE_BROKER_EPOCH", message: "the broker must register first" };
     const known = log.newest.broker(broker);
@@ -262,7 +268,8 @@ export class BrokerSessions {
         return host.answerOnQuorum(request);
       case "confirm": {
         const standing = await log.decide((image) => ({ records: [], reply: image.broker(id) }));
-        if (!standing.ok) return { kind: "confirm", ok: false, position: log.image.position }; // unconfirmed, for now: the session goes on
+        // Not confirmed this time, but the session stays open.
+        if (!standing.ok) return { kind: "confirm", ok: false, position: log.image.position };
         const now = standing.reply;
         return {
           kind: "confirm",
@@ -284,7 +291,7 @@ export class BrokerSessions {
     const mayRenew = host.mayRenew();
     let response = await this.#heartbeats.onHeartbeat(id, session, request);
     if (!mayRenew) {
-      // Over a saturated link the quorum's answer can take longer than a broker waits.
+      // On a saturated link, confirming leadership with the quorum can take longer than the broker's timeout.
       if (request.takesUnconfirmed === true) response = { ...response, unconfirmed: true };
       else if (!(await log.decide(() => ({ records: [], reply: null }))).ok) return host.notActive(null);
     }
@@ -309,20 +316,21 @@ export class BrokerSessions {
       kind: "registered",
       conditions: true,
       ...(parts && { parts }),
-      ...(called === null ? { epoch } : {}), // else the broker has it from ZooKeeper
+      ...(called === null ? { epoch } : {}), // otherwise the broker gets its epoch from ZooKeeper
       fenced,
     });
     const known = log.newest?.broker(id) ?? null;
-    // ZooKeeper numbers registrations: one that is known by its epoch needs no other, though its response may have been lost.
+    // In ZooKeeper mode, a matching epoch means that the broker is already registered, even if the response was lost.
     const isKnown =
       called === null
         ? keepsRegistration(known, broker)
         : known?.epoch === called.epoch && !isInSync(log.newest, id, broker.lost);
     if (known !== null && isKnown) {
-      // Where others lead in its place, it has to apply that first.
+      // A broker that has lost leadership must apply that change before it is unfenced.
       const isBehind = known.fenced || known.stopping;
       this.#adopt(session, id, known.epoch, isBehind ? (log.newest?.position ?? 0n) : 0n);
-      if (called !== null) return answer(known.epoch, isBehind); // a broker follows no replaced controller: nothing needs to be confirmed
+      // In ZooKeeper mode, brokers reject deposed controllers, so leadership needs no confirmation.
+      if (called !== null) return answer(known.epoch, isBehind);
       const standing = await log.decide((image) => ({ records: [], reply: image.broker(id) }));
       return this.#map(standing, (now) => {
         if (now?.epoch !== known.epoch || (now.fenced && !known.fenced))
@@ -353,7 +361,7 @@ export class BrokerSessions {
     if (before !== undefined && before !== session) before.stream.close();
   }
 
-  /** Also where nothing was decided, and where it is unknown whether it was committed. */
+  /** Converts an outcome to a response, including failures and unknown commit results. */
   #map<T>(outcome: Outcome<T>, ok: (reply: T, position: bigint) => ControllerResponse): ControllerResponse {
     if (outcome.ok) return ok(outcome.reply, outcome.position);
     if (!outcome.unknown) return this.parts.host.notActive(outcome.leader);
@@ -366,7 +374,10 @@ export class BrokerSessions {
   }
 }
 
-/** In sync where it has lost data: the controller that registered it has ended before all of that was written. */
+/**
+ * Whether the broker is still in the ISR or ELR of a partition whose data it lost. This happens if a controller failed
+ * before it had written the whole registration.
+ */
 function isInSync(image: ClusterImage | null, id: NodeId, lost: readonly TopicIdPartition[]): boolean {
   return lost.some(({ topicId, partition }) => {
     const found = image?.topicById(topicId)?.partition(partition) ?? null;

@@ -1,5 +1,6 @@
 /**
- * What brokers and controllers send each other. With a quorum of ours, a broker opens one stream to the active controller, and another one to any controller for the metadata. With ZooKeeper the active controller opens the stream, and sends the metadata on it too.
+ * The messages between brokers and controllers. In Raft mode, a broker opens a session stream to the active controller,
+ * and a metadata stream to any controller. In ZooKeeper mode, the active controller opens one stream for both.
  */
 import type { NodeId } from "../../platform/base/ids.js";
 import type { FeedMessage } from "../metadata/publisher.js";
@@ -17,21 +18,21 @@ import type { ShutdownWish } from "./shutdown/controlled-shutdown.js";
 
 /** A broker's session with the active controller of a quorum. */
 export const SESSION = "kontiki.controller.v1.Controller/Session";
-/** The metadata, from any controller of a quorum. */
+/** The metadata stream, which any controller of a quorum serves. */
 export const FEED = "kontiki.controller.v1.Controller/Feed";
-/** The session that the active controller opens to each broker, with ZooKeeper. */
+/** The session that the active controller opens to each broker in ZooKeeper mode. */
 export const LEAD = "kontiki.zookeeper.v1.Broker/Lead";
 
 export interface Heartbeat {
   /** Position of the metadata that the broker has applied. */
   readonly applied: bigint;
   readonly stopping: boolean;
-  /** Its disk does not respond. Older builds leave this and `wish` out. */
+  /** Whether the broker's disk has stalled. Older builds omit this and `wish`. */
   readonly hanging?: boolean;
   readonly wish?: ShutdownWish;
-  /** It knows what `unconfirmed` means in a response. Older builds do not. */
+  /** The broker supports `unconfirmed` in responses. Older builds do not. */
   readonly takesUnconfirmed?: true;
-  /** How far its logs go, of partitions that no replica is eligible to lead. */
+  /** The broker's log end offsets for partitions without an eligible leader. */
   readonly ends: readonly LogEnd[];
   /** Older builds omit and ignore it. */
   readonly report?: PeerReport;
@@ -42,12 +43,15 @@ interface Parts {
   readonly parts?: true;
 }
 
-/** What a broker sends on its session. `register` comes first. */
+/** The requests in a broker's session. The first must be `register`. */
 export type BrokerRequest =
-  /** `applied`: where the feed on the same stream should begin. */
+  /** `applied` is the position from which to send metadata on this stream. */
   | ({ readonly kind: "register"; readonly broker: Registering; readonly applied?: bigint } & Parts)
   | ({ readonly kind: "heartbeat" } & Heartbeat)
-  /** `conditions` come in place of `changes`. Older builds ignore the field, where a request of another kind would end the session. */
+  /**
+   * A request has either `conditions` or `changes`. Older builds ignore `conditions`, whereas a new request kind would
+   * make them close the session.
+   */
   | {
       readonly kind: "alter-isr";
       readonly changes: readonly IsrChange[];
@@ -57,11 +61,11 @@ export type BrokerRequest =
   | { readonly kind: "producer-ids" }
   | { readonly kind: "describe-quorum" }
   | { readonly kind: "confirm" }
-  /** The last message of a clean stop, without a response: the broker is fenced at once. */
+  /** The last message of a clean shutdown. It gets no response, and the broker is fenced immediately. */
   | { readonly kind: "goodbye" }
-  /** The metadata that came on this stream is applied up to there. No response. */
+  /** Reports the metadata position that the broker has applied. It gets no response. */
   | { readonly kind: "applied"; readonly position: bigint }
-  /** To a controller that was replaced. No response. */
+  /** Notifies a controller that it has been deposed. It gets no response. */
   | { readonly kind: "stale"; readonly epoch: number };
 
 export type RequestOf<Kind extends BrokerRequest["kind"]> = Extract<BrokerRequest, { kind: Kind }>;
@@ -70,7 +74,10 @@ export interface ControllerAddress extends RpcAddress {
   readonly id: NodeId;
 }
 
-/** The voters, any of which may become the active controller. Sent to each session when they have changed; older builds leave them out. */
+/**
+ * The voters, any of which may become the active controller. Sent to each session when they have changed; older builds
+ * leave them out.
+ */
 interface Controllers {
   readonly controllers?: readonly ControllerAddress[];
 }
@@ -81,21 +88,27 @@ export interface Refused {
   readonly message: string;
 }
 
-/** `position`: what the controller has applied. `stop`: the response to a wish; older builds leave it out, and let every node stop. */
+/**
+ * `position` is the controller's applied position. `stop` is the decision on a shutdown request; older builds omit it
+ * and allow every shutdown.
+ */
 export type HeartbeatResponse = {
   readonly kind: "heartbeat";
   readonly fenced: boolean;
   readonly safeToStop: boolean;
   readonly position: bigint;
   readonly stop?: StopVerdict;
-  /** No majority has confirmed this controller lately. The session goes on, but another controller may be replacing the broker. */
+  /**
+   * No majority has confirmed this controller recently. The session continues, but another controller may be moving the
+   * broker's leadership.
+   */
   readonly unconfirmed?: true;
   /** See `relayedReports`. Older builds omit and ignore it. */
   readonly reports?: readonly RelayedReport[] | null;
 } & Controllers;
 
 export type ControllerResponse =
-  /** `epoch`: of this registration, where the controller gives epochs out. */
+  /** `epoch` is the broker epoch. It is set only in Raft mode, where the controller assigns it. */
   | ({
       readonly kind: "registered";
       readonly epoch?: bigint;
@@ -104,15 +117,15 @@ export type ControllerResponse =
     } & Parts)
   | HeartbeatResponse
   | { readonly kind: "alter-isr"; readonly outcomes: readonly IsrOutcome[] }
-  /** Committed at `position` or before. */
+  /** The command's records were committed at or before `position`. */
   | { readonly kind: "admin"; readonly reply: AdminReply; readonly position: bigint }
   | { readonly kind: "producer-ids"; readonly first: bigint; readonly count: number }
   | { readonly kind: "describe-quorum"; readonly quorum: QuorumDescription }
-  /** As of the metadata at `position`, which some builds leave out. */
+  /** The result is valid as of the metadata `position`, which some builds omit. */
   | { readonly kind: "confirm"; readonly ok: boolean; readonly position?: bigint }
   /**
-   * This is not the active controller. `leader` may be, at `at`: a voter that joined later may be in no broker's settings.
-   * `awaits`: what is missing for a leader, in a sentence, which some builds leave out.
+   * This controller is not active. `leader` is the presumed active controller and `at` is its address, since a voter
+   * added later may be in no broker's configuration. `awaits` explains why there is no leader; some builds omit it.
    */
   | ({
       readonly kind: "not-active";
@@ -124,13 +137,13 @@ export type ControllerResponse =
 
 export type ResponseOf<Kind extends ControllerResponse["kind"]> = Extract<ControllerResponse, { kind: Kind }>;
 
-/** What a controller on ZooKeeper sends by itself: first that it controls, in its epoch, then the metadata. */
+/** Unsolicited messages from a controller in ZooKeeper mode: first its id and epoch, then the metadata. */
 export type Push = { readonly kind: "lead"; readonly controller: NodeId; readonly epoch: number } | FeedMessage;
 
 export type FeedRequest = { readonly kind: "follow"; readonly from: bigint; readonly clusterId: string } & Parts;
 
 /**
- * Checks what a controller relies on before it looks at a request, so that a broken or hostile caller loses its stream and harms no other.
+ * Validates a request's structure before it is handled, so that a faulty or malicious caller only loses its own stream.
  *
  * @throws WireError
  */

@@ -1,9 +1,9 @@
-/** What differs between two images: gathered while records are replayed, or found by comparing two images after a snapshot was loaded. */
+/** The differences between two metadata images, collected during replay or computed after loading a snapshot. */
 import type { NodeId, Uuid } from "../../platform/base/ids.js";
 import type { ClusterImage } from "./cluster-image.js";
 import type { ImageChanges } from "./image.js";
 
-/** Gathers changes over any number of batches. */
+/** Accumulates changes across any number of batches. */
 export class ChangeLog implements ImageChanges {
   readonly topicsCreated = new Set<Uuid>();
   readonly topicsDeleted = new Map<Uuid, string>();
@@ -15,7 +15,7 @@ export class ChangeLog implements ImageChanges {
     this.topicsCreated.add(id);
   }
 
-  /** A topic that was created and deleted within the same stretch is in neither list. */
+  /** A topic that was both created and deleted in the covered batches appears in neither collection. */
   topicDeleted(id: Uuid, name: string): void {
     this.partitions.delete(id);
     if (!this.topicsCreated.delete(id)) this.topicsDeleted.set(id, name);

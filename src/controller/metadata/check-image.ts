@@ -1,8 +1,10 @@
-/** What holds in every image that a controller has decided: of leaders, ISR, ELR and reassignments, as far as one image shows it. Called by tests and by the simulator. */
+/**
+ * Asserts the invariants of a metadata image for leaders, ISR, ELR and reassignments. Used by tests and the simulator.
+ */
 import { assert } from "../../platform/base/assert.js";
 import type { ClusterImage } from "./cluster-image.js";
 
-/** @param settled false where a controller may have died while it moved the leaders of a fenced broker, block by block */
+/** @param settled false if a controller may have failed partway through moving leadership off a fenced broker */
 export function checkImage(image: ClusterImage, settled = true): void {
   let partitions = 0;
   const names = new Set<string>();

@@ -1,4 +1,4 @@
-/** The settings of a subscription to metrics of clients (KIP-714). A subscription exists while it has one of them. */
+/** The settings of a client metrics subscription (KIP-714). A subscription exists while any of them is set. */
 import type { MetadataImage } from "./image.js";
 import type { LayeredSetting, SettingValue } from "./setting-layers.js";
 import { normalised } from "./setting-value.js";
@@ -7,7 +7,7 @@ export const DEFAULT_PUSH_INTERVAL_MS = 300_000;
 
 export const CLIENT_METRICS_SETTINGS: readonly LayeredSetting[] = [
   { name: "interval.ms", type: "int", default: String(DEFAULT_PUSH_INTERVAL_MS), min: 100, max: 3_600_000 },
-  { name: "match", type: "list", default: "" }, // the broker that takes a change checks its patterns
+  { name: "match", type: "list", default: "" }, // the broker that receives a change validates the patterns
   { name: "metrics", type: "list", default: "" },
 ];
 
@@ -15,7 +15,7 @@ export function clientMetricsSetting(name: string): LayeredSetting | null {
   return CLIENT_METRICS_SETTINGS.find((setting) => setting.name === name) ?? null;
 }
 
-/** Every value that is set for the setting, the one in force first. */
+/** Returns the setting's values from all sources, with the effective value first. */
 export function clientMetricsValues(
   image: Pick<MetadataImage, "config">,
   subscription: string,

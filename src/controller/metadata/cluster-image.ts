@@ -1,4 +1,4 @@
-/** The image itself: a handful of persistent parts, replaced one by one (replay.ts). */
+/** Implements the metadata image with immutable data structures, which replay.ts replaces individually. */
 import { assert } from "../../platform/base/assert.js";
 import type { NodeId, Uuid } from "../../platform/base/ids.js";
 import type { BrokerImage, KeptType, MetadataImage, PartitionImage, Position, TopicImage } from "./image.js";
@@ -6,9 +6,9 @@ import { DirectoryTable } from "./directory-table.js";
 import { PartitionColumns } from "./partition-columns.js";
 import { SortedMap } from "./sorted-map.js";
 
-/** What only controllers and token checks need to know of a broker. */
+/** Adds the broker fields that only controllers and session token checks need. */
 export interface BrokerState extends BrokerImage {
-  /** Session tokens are made from it (session-token.ts). Never logged. */
+  /** The secret from which session tokens are derived (session-token.ts). Never logged. */
   readonly secret: string;
   readonly features: { readonly min: number; readonly max: number };
 }
@@ -20,7 +20,7 @@ interface Parts {
   readonly topicsByName: SortedMap<TopicState>;
   readonly topicsById: SortedMap<TopicState>;
   readonly brokerList: readonly BrokerState[];
-  /** By `type/name`. */
+  /** The dynamic settings, keyed by `type/name`. */
   readonly configs: SortedMap<ReadonlyMap<string, string>>;
   readonly directories: DirectoryTable;
   readonly nextProducerId: bigint;
@@ -102,7 +102,7 @@ export class ClusterImage implements MetadataImage {
   get topicCount(): number {
     return this.#parts.topicsByName.size;
   }
-  /** Over all topics. */
+  /** The total across all topics. */
   get partitionCount(): number {
     return this.#parts.partitionCount;
   }
@@ -122,7 +122,7 @@ export class ClusterImage implements MetadataImage {
     return this.#parts.topicsByName.values();
   }
 
-  /** From that name on, in order of names. */
+  /** Iterates over topics in name order, starting at `name`. */
   topicsFrom(name: string): Iterable<TopicState> {
     return this.#parts.topicsByName.from(name);
   }
@@ -154,7 +154,7 @@ export class TopicState implements TopicImage {
     readonly id: Uuid,
     readonly name: string,
     readonly columns: PartitionColumns,
-    /** Of the image that this state was made in; later ones only add to it. */
+    /** The directory table at the time this state was created. Later tables only append entries. */
     readonly directories: DirectoryTable,
   ) {}
 

@@ -1,6 +1,7 @@
 /**
- * A broker that is cordoned keeps what it has and gets no new partitions, unless a request names it (KIP-1066): set it before a broker is emptied, or until a
- * new one is to be used. All of its online directories must be cordoned.
+ * A cordoned broker keeps its replicas, but gets no new partitions except by manual assignment (KIP-1066). This is
+ * useful before draining a broker, or until a new broker should be used. A broker counts as cordoned only if all of its
+ * online directories are.
  */
 import type { NodeId } from "../../platform/base/ids.js";
 import { isSamePath } from "../../platform/base/same-path.js";
@@ -9,7 +10,7 @@ import { listOf } from "./setting-value.js";
 
 export const CORDONED = "cordoned.log.dirs";
 
-/** The dynamic setting counts before the node's own file, also where it is empty. */
+/** The dynamic setting overrides the static configuration, even if it is empty. */
 export function isCordoned(image: Pick<MetadataImage, "config" | "broker">, id: NodeId): boolean {
   const set = image.config("broker", String(id)).get(CORDONED);
   const broker = image.broker(id);
@@ -24,7 +25,10 @@ export function isDirectoryCordoned(cordoned: readonly string[], path: string): 
   return cordoned.some((one) => one === "*" || isSamePath(one, path));
 }
 
-/** Counts the entries. Exact for a validated list, and an estimate for a broker that has registered no paths. */
+/**
+ * Whether the list covers all directories, based on its length. This is exact for a validated list, and an estimate for
+ * a broker that has registered no paths.
+ */
 export function coversAll(cordoned: readonly string[], directories: number): boolean {
   return cordoned.includes("*") || new Set(cordoned).size >= directories;
 }

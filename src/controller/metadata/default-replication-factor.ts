@@ -1,21 +1,20 @@
 /**
- * The replication factor of a topic that is created without one, in a cluster that grows and shrinks
- * (`kontiki.brokers.expected`): the setting's, or the number of brokers where that is less. So a cluster that has
- * grown does not go on with single copies, and one that has shrunk does not refuse its topics.
+ * The default replication factor in a cluster of varying size (`kontiki.brokers.expected`) is the configured factor,
+ * capped at the number of brokers. A cluster that has grown thus stops creating unreplicated topics, and a cluster that
+ * has shrunk can still create topics.
  */
 import type { BrokerImage } from "./image.js";
 
 /**
- * @param expected the number of brokers that the cluster starts with: until they have registered, a topic waits for
- * them, or the first broker would get all of it alone. 0: Kafka's
- *   rule, only the setting counts
+ * @param expected the initial number of brokers. Topic creation waits for them to register, or else the first broker
+ *   would get all replicas. With 0, only `factor` applies, as in Kafka.
  */
 export function defaultReplicationFactor(
   brokers: readonly Pick<BrokerImage, "unregistered">[],
   { factor, expected }: { readonly factor: number; readonly expected: number },
 ): number {
   if (expected <= 0) return factor;
-  const isComplete = brokers.length >= expected; // brokers that have gone for good count: they had come
+  const isComplete = brokers.length >= expected; // unregistered brokers count, since they did register once
   return Math.min(
     factor,
     isComplete ? Math.max(1, brokers.filter((broker) => broker.unregistered !== true).length) : expected,
@@ -23,8 +22,8 @@ export function defaultReplicationFactor(
 }
 
 /**
- * The message for a topic that brokers create by themselves, and that default settings ask more replicas for than
- * there are brokers: it would be refused for ever.
+ * The parameters of the error message for a default replication factor that exceeds the number of brokers, which would
+ * make automatic topic creation fail forever.
  */
 export interface DefaultFactor {
   readonly setting:
@@ -33,7 +32,7 @@ export interface DefaultFactor {
     | "share.coordinator.state.topic.replication.factor"
     | "transaction.state.log.replication.factor";
   readonly factor: number;
-  /** Brokers that are alive. */
+  /** The number of live brokers. */
   readonly live: number;
 }
 

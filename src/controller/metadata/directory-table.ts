@@ -1,7 +1,7 @@
 import { assert } from "../../platform/base/assert.js";
 import type { Uuid } from "../../platform/base/ids.js";
 
-/** Directory ids by a small number, the same in every row of an image. Grows only; an image never sees a later entry. */
+/** Maps directory ids to small integers, shared by all partitions of an image. Adding ids creates an extended copy. */
 export class DirectoryTable {
   readonly #numbers: ReadonlyMap<Uuid, number>;
 

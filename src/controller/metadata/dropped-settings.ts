@@ -21,7 +21,7 @@ const DROPPED: ReadonlyMap<string, string> = new Map([
   ["auto.include.jmx.reporter", NO_SUCCESSOR],
 ]);
 
-/** To follow the setting's name. @returns null for any other name */
+/** Returns the error text to append to a removed setting's name, or null for any other name. */
 export function droppedText(name: string): string | null {
   const advice = DROPPED.get(name);
   return advice === undefined ? null : `Kafka 4 dropped this setting: ${advice}`;

@@ -1,10 +1,13 @@
-/** The settings in force for one share group or streams group: its own values within the broker's bounds, or else the broker's. Cheap enough to be read for each request. */
+/**
+ * The effective settings of a share group or streams group: the group's overrides, clamped to the broker's bounds, or
+ * else the broker's values. They are cheap enough to compute for each request.
+ */
 import { assert } from "../../platform/base/assert.js";
 import { groupNumber, groupSetting, type GroupSetting } from "./group-settings.js";
 import type { MetadataImage } from "./image.js";
 import { normalised } from "./setting-value.js";
 
-/** The broker's settings in force. */
+/** The broker's effective numeric settings. */
 export interface BrokerNumbers {
   number(name: string): number;
 }
@@ -23,9 +26,9 @@ export interface ShareGroupSettings {
   readonly deliveryCountLimit: number;
   readonly partitionMaxRecordLocks: number;
   readonly mayRenew: boolean;
-  /** Null: the group has no dead letters. */
+  /** Null if the group has no dead-letter topic. */
   readonly deadLetterTopic: string | null;
-  /** Whether a dead letter has the key and value of its record. */
+  /** Whether a dead-letter record includes the original key and value. */
   readonly deadLetterCopiesRecord: boolean;
 }
 

@@ -1,4 +1,6 @@
-/** An image that follows a feed: a snapshot, or what came since, applied in order. It never goes back. */
+/**
+ * Builds a broker's metadata image from the snapshots and batches that a controller streams. It never moves backward.
+ */
 import { ChangeLog, changesBetween } from "./changes.js";
 import { ClusterImage } from "./cluster-image.js";
 import type { ImageChanges } from "./image.js";
@@ -7,7 +9,7 @@ import { decodeBatch } from "./records.js";
 import { replay } from "./replay.js";
 import { SnapshotLoader } from "./snapshot.js";
 
-/** What a message of the feed has changed. */
+/** The image change caused by one message of the metadata stream. */
 export interface Advance {
   readonly image: ClusterImage;
   readonly previous: ClusterImage;
@@ -18,17 +20,17 @@ export class FollowedImage {
   image = ClusterImage.empty;
   #loader: SnapshotLoader | null = null;
 
-  /** A snapshot has begun and is not whole yet. */
+  /** Whether a snapshot has been partially received. */
   get isLoading(): boolean {
     return this.#loader !== null;
   }
 
-  /** Another feed begins: a snapshot that the last one had begun is dropped. */
+  /** Discards any partial snapshot when a new stream starts. */
   restart(): void {
     this.#loader = null;
   }
 
-  /** @returns null where nothing has changed yet */
+  /** Applies a message. @returns null if the image has not changed */
   take(message: FeedMessage): Advance | null {
     const previous = this.image;
     switch (message.kind) {
@@ -38,7 +40,7 @@ export class FollowedImage {
         const changes = new ChangeLog();
         let image = previous;
         for (const batch of message.batches) {
-          if (BigInt(batch.position) <= image.position) continue; // sent twice after a change of streams
+          if (BigInt(batch.position) <= image.position) continue; // a duplicate after switching streams
           image = replay(image, decodeBatch(batch.bytes), BigInt(batch.position), changes);
         }
         return image === previous ? null : this.#advance(image, previous, changes);

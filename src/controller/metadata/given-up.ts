@@ -1,12 +1,12 @@
 /**
- * A partition that was given up gives out no offset again that its lost log may have had. The first new offset is kept among the settings of its topic, under a name that no
- * API shows or accepts, so that it is committed together with the new leader.
+ * After `kontiki topics give-up` accepts data loss, a partition must not reuse any offset of its lost log. The first
+ * new offset is stored as a hidden topic setting, so that it is committed together with the new leader.
  */
 import type { MetadataImage } from "./image.js";
 
 export const firstNewOffsetName = (partition: number): string => `kontiki.first.new.offset.${partition}`;
 
-/** 0 for a partition that was never given up. */
+/** Returns 0 if data loss was never accepted for the partition. */
 export function firstNewOffset(image: Pick<MetadataImage, "config">, topic: string, partition: number): number {
   const settings = image.config("topic", topic);
   return settings.size === 0 ? 0 : Number(settings.get(firstNewOffsetName(partition)) ?? 0);

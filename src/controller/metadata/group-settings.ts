@@ -1,4 +1,7 @@
-/** Every setting of a group (Apache Kafka 4.3: KIP-848, KIP-932, KIP-1071; 4.4: KIP-1191), and the broker's settings that give its default and bound what a group may choose. */
+/**
+ * All group settings (Apache Kafka 4.3: KIP-848, KIP-932, KIP-1071; 4.4: KIP-1191), with the broker settings that
+ * provide their defaults and bounds.
+ */
 import type { MetadataImage } from "./image.js";
 import {
   brokerLayers,
@@ -12,9 +15,9 @@ import { topicNameFault } from "./topic-name.js";
 
 export interface GroupSetting extends LayeredSetting {
   readonly type: "int" | "boolean" | "string";
-  /** The broker's setting for all groups. */
+  /** The name of the broker setting that provides the default. */
   readonly broker?: string;
-  /** The broker's settings that bound what a group may choose. */
+  /** The names of the broker settings that bound the group's value. */
   readonly least?: string;
   readonly most?: string;
 }
@@ -29,7 +32,7 @@ function bounded(kind: Kind, name: string) {
   return { ...ofBroker(kind, name), least: `group.${kind}.min.${name}`, most: `group.${kind}.max.${name}` };
 }
 
-/** `earliest`, `latest`, or a time back from now as ISO 8601 has it. */
+/** `earliest`, `latest`, or `by_duration:` with an ISO 8601 duration. */
 const OFFSET_RESET = /^(earliest|latest|by_duration:\+?P(?=.)(\d+D)?(T(?=.)(\d+H)?(\d+M)?(\d+(\.\d{1,9})?S)?)?)$/i;
 
 const DEAD_LETTER_TOPIC = "errors.deadletterqueue.topic.name";
@@ -63,7 +66,7 @@ export function groupSetting(name: string): GroupSetting | null {
   return BY_NAME.get(name) ?? null;
 }
 
-/** Every value that is set for the setting, the one in force first. */
+/** Returns the setting's values from all sources, with the effective value first. */
 export function groupSettingValues(
   image: MetadataImage,
   group: string,
@@ -78,7 +81,7 @@ export function groupSettingValues(
     : [{ name: setting.name, value: normalised(setting, own), source: "group" }, ...inherited];
 }
 
-/** @param broker  a broker setting in force */
+/** @param broker returns the effective value of a broker setting */
 export function wrongGroupSetting(name: string, value: string, broker: (name: string) => string | null): string | null {
   const setting = groupSetting(name);
   if (setting === null) return "no such group setting";
@@ -109,8 +112,8 @@ export function groupSettingsConflict(value: (setting: GroupSetting) => string |
 }
 
 /**
- * A group's own value of one of these settings, null where it has none. What the broker no longer allows counts as the nearest that it does: its bounds may have
- * changed since the group's value was taken.
+ * Returns a group's override of a numeric setting, or null if it has none. The value is clamped to the broker's bounds,
+ * which may have changed since it was set.
  */
 export function groupNumber(
   own: ReadonlyMap<string, string>,

@@ -1,10 +1,10 @@
 /**
- * The interface of `metadata/`: the cluster at one position of the metadata log. Images behave as values: one never changes, and
- * the next one shares with it what stays the same. Controller and brokers make them by the same replay.
+ * The metadata image: the cluster's state at one position of the metadata log. Images are immutable, and share
+ * unchanged parts with their predecessors. Controllers and brokers build them with the same replay code.
  */
 import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
 
-/** Opaque and ordered: where in the metadata log something stands. */
+/** An opaque, ordered position in the metadata log. */
 export type Position = bigint;
 
 export interface MetadataImage {
@@ -17,19 +17,19 @@ export interface MetadataImage {
   topics(): Iterable<TopicImage>;
   readonly topicCount: number;
   broker(id: NodeId): BrokerImage | null;
-  /** Sorted by id, fenced ones too. */
+  /** Sorted by id, including fenced brokers. */
   brokers(): readonly BrokerImage[];
-  /** Dynamic settings as set (no defaults). Name of a broker is its id in decimal, or "" for the cluster-wide default. */
+  /** Returns dynamic settings, without defaults. A broker's name is its id, or "" for the cluster-wide default. */
   config(type: KeptType, name: string): ReadonlyMap<string, string>;
-  /** Names of this type that have dynamic settings, sorted. */
+  /** Returns the sorted names of the resources of this type that have dynamic settings. */
   configured(type: KeptType): readonly string[];
 }
 
 export type ConfigType = "topic" | "broker" | "group" | "client-metrics";
 
 /**
- * What security keeps, by name and value like settings: rules of access by resource, users with their credentials and quotas, quotas of clients and addresses. No API of settings
- * shows these. What their names and values mean: kept-names.ts.
+ * The types of security data, which is stored as name-value pairs like settings: ACLs by resource, user credentials and
+ * quotas, and client and IP quotas. The config APIs do not expose them. kept-names.ts defines the encoding.
  */
 export const SECURITY_TYPES = ["acl", "user", "client", "user-client", "ip"] as const;
 export type SecurityType = (typeof SECURITY_TYPES)[number];
@@ -54,15 +54,18 @@ export interface PartitionImage {
   readonly elr: readonly NodeId[]; // eligible leader replicas, KIP-966
   readonly lastKnownElr: readonly NodeId[];
   readonly leader: NodeId | null; // null: offline
-  readonly leaderEpoch: Epoch; // rises with every change of leader and with a new incarnation of the same leader
-  readonly partitionEpoch: number; // rises by one with every change
+  readonly leaderEpoch: Epoch; // increases with each new leader, or new incarnation of the leader
+  readonly partitionEpoch: number; // incremented on every change
   readonly recovering: boolean; // after an unclean election (KIP-704)
-  /** Both empty unless replicas are being reassigned (KIP-455): the replicas that it adds, and those that leave once the added ones are in sync. */
+  /** The replicas that a reassignment is adding and removing (KIP-455). Both lists are empty otherwise. */
   readonly adding: readonly NodeId[];
   readonly removing: readonly NodeId[];
 }
 
-/** The replication factor that min.insync.replicas is held against: the old one until a reassignment is over, so that writes neither wait for new replicas nor do with fewer. */
+/**
+ * The replication factor that caps min.insync.replicas. It keeps its old value during a reassignment, so that writes
+ * neither wait for new replicas nor require fewer acknowledgements.
+ */
 export function replicationFactor({ replicas, adding }: Pick<PartitionImage, "replicas" | "adding">): number {
   return replicas.length - adding.length;
 }
@@ -76,24 +79,37 @@ export interface BrokerImage {
   readonly formerDirectories?: readonly (readonly Uuid[])[];
   readonly rack: string | null;
   readonly listeners: readonly ListenerImage[];
-  readonly nodePort: { readonly host: string; readonly port: number }; // dialled for proof of death
+  readonly nodePort: { readonly host: string; readonly port: number }; // probed to detect that the process has exited
   readonly fenced: boolean;
-  readonly stopping: boolean; // leads only what no other broker can: in controlled shutdown, while its disk hangs, or while it is silent
-  /** What is left of a broker that was unregistered: clients do not see it, and it gets no new replicas. Its disk stays known, so that it cannot lead with an empty one. */
+  /**
+   * The broker leads only partitions that no other replica can lead, because of a controlled shutdown, a stalled disk
+   * or missed heartbeats.
+   */
+  readonly stopping: boolean;
+  /**
+   * An unregistered broker is hidden from clients and gets no new replicas. Its entry is kept for the directory ids, so
+   * that it cannot return and lead with an empty disk.
+   */
   readonly unregistered?: true;
-  /** Its own file has cordoned.log.dirs: see cordon.ts. Builds that do not know the field keep it, and give such a broker new partitions. */
+  /**
+   * Whether the broker's static configuration cordons it (cordon.ts). Older builds preserve the field, but still assign
+   * new partitions to the broker.
+   */
   readonly cordoned?: true;
   /** The paths of `directories`. Absent if the broker, or the controller that registered it, runs an older build. */
   readonly logDirs?: readonly string[];
-  /** How long it may be silent before others lead in its place: coordination/failure-detector/verdict.ts. Left out, or unknown to the build: until its lease ends. */
+  /**
+   * The heartbeat timeout after which leadership moves off the broker (coordination/failure-detector/verdict.ts). If
+   * the field is absent or the controller runs an older build, the full lease applies.
+   */
   readonly patienceMs?: number;
-  /** Its usable heap. Absent if the broker, or the controller that registered it, runs an older build. */
+  /** The broker's usable heap. Absent if the broker, or the controller that registered it, runs an older build. */
   readonly heapBytes?: number;
-  /** It has registered after a takeover, and has not been unfenced yet. Older builds ignore the field. */
+  /** The broker has registered after a takeover of Kafka, but has never been unfenced. Older builds ignore this. */
   readonly firstStart?: true;
 }
 
-/** Whether a takeover has built this broker's logs, and the broker has had no chance to lead since. */
+/** Whether the broker's logs were migrated from Kafka by a takeover, and the broker has not been unfenced since. */
 export function awaitsFirstStart(broker: BrokerImage | null): boolean {
   if (broker === null || !broker.fenced || broker.unregistered === true) return false;
   return broker.firstStart ?? (broker.epoch === 0n && broker.nodePort.port === 0 && broker.directories.length > 0);
@@ -112,7 +128,7 @@ export interface ListenerImage {
   readonly protocol: string; // PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL
 }
 
-/** What differs between two images; names of settings are `type/name`. */
+/** The differences between two images. Entries of `configs` have the form `type/name`. */
 export interface ImageChanges {
   readonly topicsCreated: ReadonlySet<Uuid>;
   readonly topicsDeleted: ReadonlyMap<Uuid, string>;

@@ -1,10 +1,12 @@
 /**
- * Every setting of an Apache Kafka 4.3 broker and of its authorizer, and those of 4.4 for dead letters. Three defaults differ on purpose: the lease is 3 s with a heartbeat each 500 ms, where Kafka waits 9 s; and a follower's fetch
- * waits 2 s for new records, not half a second, since news is sent at once, and a cluster at rest does little else.
+ * All settings of an Apache Kafka 4.3 broker and its authorizer, plus Kafka 4.4's dead-letter settings. Three defaults
+ * differ deliberately. The broker session timeout is 3 s instead of 9 s, with a heartbeat every 500 ms. A follower's
+ * fetch waits 2 s instead of 500 ms, because updates are sent immediately anyway, and empty fetches are most of an idle
+ * cluster's work.
  */
 import type { BrokerSetting } from "./setting-layers.js";
 
-/** `10.0.0.1:100,::1:20` */
+/** Matches a list of per-address limits, such as `10.0.0.1:100,::1:20`. */
 const ADDRESS_COUNTS = /^((\d{1,3}(\.\d{1,3}){3}|[\da-fA-F]*:[\da-fA-F:.]+):\d{1,9}\s*(,\s*|$))*$/;
 
 // prettier-ignore

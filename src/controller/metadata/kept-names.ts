@@ -1,14 +1,16 @@
 /**
- * How security's own entries are named in the metadata (KeptType):
+ * The names of security entries in the metadata, by `KeptType`:
  *
- *   acl          topic/literal/orders: the kind of resource, how it is matched, its name. A setting for each rule, `allow read * User:alice`: the value is empty.
- *   user         the user's name; empty: for every user that has none. SCRAM-SHA-256 and -512 are credentials, the others quotas by Kafka's names.
- *   client       a client id; empty: for every client that has none.
- *   user-client  both.
- *   ip           an address; empty: for every address that has none.
+ * - acl: the resource type, pattern type and name, such as `topic/literal/orders`. Each ACL is a key with an empty
+ *   value, such as `allow read * User:alice`.
+ * - user: the user name, or empty for the default. The keys SCRAM-SHA-256 and SCRAM-SHA-512 hold credentials, and all
+ *   other keys are Kafka's quota names.
+ * - client: the client id, or empty for the default.
+ * - user-client: the user name and the client id.
+ * - ip: the address, or empty for the default.
  */
 
-/** Name of an entry for both; null: the default for users or clients without a quota of their own. */
+/** Returns the name of a user-client quota entry. Null stands for the default user or client. */
 export function userClientName(user: string | null, client: string | null): string {
   return `${part(user)}/${part(client)}`;
 }
@@ -18,7 +20,7 @@ export function userClientOf(name: string): { readonly user: string | null; read
   return { user: whole(user), client: whole(client) };
 }
 
-/** No name that is encoded looks like it. */
+/** Cannot collide with a URI-encoded name. */
 const DEFAULT = "<default>";
 
 function part(name: string | null): string {

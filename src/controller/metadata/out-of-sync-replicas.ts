@@ -1,17 +1,18 @@
-/** Which replicas of a broker have still to come back into their ISR: what a restarted broker waits for before the next one may stop. */
+/** Finds a broker's replicas that have yet to rejoin their ISR. A rolling restart waits for them before continuing. */
 import type { NodeId } from "../../platform/base/ids.js";
 import type { ClusterImage } from "./cluster-image.js";
 import { conditionOf } from "./replica-condition.js";
 
 export interface OutOfSyncReplicas {
   readonly count: number;
-  /** `topic-partition` of one of them. */
+  /** The first such replica, as `topic-partition`. */
   readonly first: string | null;
 }
 
 /**
- * Partitions that this broker holds, that a live broker leads, and in whose ISR it is not. A partition without a leader is not waited for: there is nothing to catch up
- * with. A replica that a reassignment adds or removes belongs in no ISR yet, or no more, and one whose disk is slow, is full or has failed may never come back.
+ * Counts the broker's replicas that are outside the ISR. Excludes leaderless partitions, which have nothing to catch up
+ * with, and replicas that a reassignment is adding or removing. Also excludes replicas on slow, full or failed disks,
+ * which may never rejoin.
  */
 export function outOfSyncReplicas(image: ClusterImage, id: NodeId): OutOfSyncReplicas {
   const leads = new Set<number>(

@@ -1,9 +1,12 @@
 /**
- * The partitions of one topic as columns: a row of int32 per partition, rows in blocks of 64. A change copies its block and the list of
- * blocks, never the topic, so that images share the rest. ISR and ELR are bit sets over the row's replicas; at replication factor
- * 3 a row takes 52 bytes where an object of arrays takes some hundred.
+ * Compact storage for a topic's partitions: one row of int32 values per partition, in blocks of 64 rows. A change
+ * copies only its block and the block list, so images share all other blocks. The ISR and ELR are bitmasks over the
+ * row's replicas. At replication factor 3, a row takes 52 bytes, compared with hundreds for an object with arrays.
  *
- *     row: replica count | flags ── leader ── leader epoch ── partition epoch ── isr ── elr ── last known elr ── replicas × w ── directories | adding | removing × w
+ * Row layout, where w is the maximum replica count:
+ *
+ *     replica count | flags ── leader ── leader epoch ── partition epoch ── isr ── elr ── last known elr
+ *     ── replica id × w ── (directory | adding | removing) × w
  */
 import { assert } from "../../platform/base/assert.js";
 import { epoch, nodeId, NO_UUID, type NodeId, type Uuid } from "../../platform/base/ids.js";
@@ -13,7 +16,7 @@ import type { PartitionImage } from "./image.js";
 const BLOCK_ROWS = 64;
 const FIXED = 7;
 
-/** int32s in a row that has room for `width` replicas. */
+/** The number of int32 values in a row with capacity for `width` replicas. */
 export function rowLength(width: number): number {
   return FIXED + 2 * width;
 }
@@ -28,20 +31,20 @@ const LAST_KNOWN = 6;
 const RECOVERING = 1 << 8;
 const REASSIGNING = 1 << 9;
 const COUNT_MASK = 0xff;
-/** Beside a replica's directory: it came with a reassignment that is under way, or leaves with it. */
+/** Flags in a replica's directory column: a reassignment in progress is adding or removing the replica. */
 const ADDING = 1 << 30;
 const REMOVING = 1 << 29;
 const DIRECTORY_MASK = REMOVING - 1;
 
-/** A bit set of int32 holds this many replicas. */
+/** The number of replicas that fit into an int32 bitmask. */
 export const REPLICAS_MAX = 31;
 
-/** All of a partition that stands still. */
+/** The state of a partition that is not being reassigned. */
 export type PartitionState = Omit<PartitionImage, "topicId" | "index" | "adding" | "removing">;
 
 export class PartitionColumns {
   readonly count: number;
-  /** Replicas a row has room for. */
+  /** The maximum number of replicas per row. */
   readonly width: number;
   readonly #blocks: readonly Int32Array[];
 
@@ -53,7 +56,7 @@ export class PartitionColumns {
 
   static readonly empty: PartitionColumns = new PartitionColumns(0, 0, []);
 
-  /** @param rows as `rows()` gave them, in the byte order of this machine's int32 */
+  /** @param rows the output of `rows()`, in native byte order */
   static fromRows(count: number, width: number, rows: Int32Array): PartitionColumns {
     const stride = rowLength(width);
     assert(rows.length === count * stride, "rows fill their columns");
@@ -63,7 +66,7 @@ export class PartitionColumns {
     return new PartitionColumns(count, width, blocks);
   }
 
-  /** A copy of rows `first` to before `end`. */
+  /** Returns a copy of the rows in [`first`, `end`). */
   rows(first: number, end: number): Int32Array {
     const stride = this.#stride;
     const out = new Int32Array((end - first) * stride);
@@ -89,13 +92,13 @@ export class PartitionColumns {
   get(topicId: Uuid, index: number, directories: DirectoryTable): PartitionImage {
     const block = this.#block(index);
     const at = (index % BLOCK_ROWS) * this.#stride;
-    const int = (column: number): number => block[at + column] as number; // every row is whole
+    const int = (column: number): number => block[at + column] as number; // blocks hold only complete rows
     const count = int(COUNT) & COUNT_MASK;
     const replicas: NodeId[] = [];
     const dirs: Uuid[] = [];
     let [adding, removing] = [0, 0];
     for (let i = 0; i < count; i++) {
-      replicas.push(int(FIXED + i) as NodeId); // was checked when it was written
+      replicas.push(int(FIXED + i) as NodeId); // validated when the row was written
       const directory = int(FIXED + this.width + i);
       dirs.push(directories.id(directory & DIRECTORY_MASK));
       if ((directory & ADDING) !== 0) adding |= 1 << i;
@@ -119,7 +122,7 @@ export class PartitionColumns {
     };
   }
 
-  /** Indexes of partitions from `first` on that `wanted` picks by these facts alone, at most `limit`, ascending. No object is made per row. */
+  /** Returns up to `limit` indexes of rows that match `wanted`, ascending from `first`. Allocates nothing per row. */
   scan(broker: NodeId | null, wanted: (row: RowFacts) => boolean, limit: number, first = 0): number[] {
     const found: number[] = [];
     const stride = this.#stride;
@@ -189,7 +192,10 @@ export class PartitionColumns {
     return new PartitionColumns(count, width, blocks);
   }
 
-  /** Overwrites what may change of rows, where they lie. Each touched block is copied once. Asserts that a leader epoch never falls, and that a partition epoch rises by one. */
+  /**
+   * Returns a copy with the changes applied, copying each affected block once. Asserts that leader epochs never
+   * decrease, and that partition epochs increase by one.
+   */
   change(changes: readonly RowChange[], directories: DirectoryTable): PartitionColumns {
     const blocks = this.#blocks.slice();
     const fresh = new Set<number>();
@@ -205,7 +211,7 @@ export class PartitionColumns {
       const block = blocks[number];
       assert(block !== undefined, "the block was just copied");
       const at = (index % BLOCK_ROWS) * stride;
-      const oldLeader = block[at + LEADER] as number; // every row is whole
+      const oldLeader = block[at + LEADER] as number; // blocks hold only complete rows
       const oldEpoch = block[at + LEADER_EPOCH] as number;
       assert(
         change.partitionEpoch === (block[at + PARTITION_EPOCH] as number) + 1,
@@ -229,7 +235,10 @@ export class PartitionColumns {
     return new PartitionColumns(this.count, this.width, blocks);
   }
 
-  /** Gives rows other replicas. Each has a leader epoch of its own: leader and followers start from what the row says, and count by it. */
+  /**
+   * Replaces the replica assignments of rows. Each needs a new leader epoch, so that the leader and followers reset
+   * their replication state.
+   */
   reassign(rows: readonly ReassignedRow[], directories: DirectoryTable): PartitionColumns {
     const width = widest(rows, this.width);
     const base = width === this.width ? this : this.#widened(width);
@@ -242,7 +251,7 @@ export class PartitionColumns {
       const number = Math.floor(row.index / BLOCK_ROWS);
       const block = (blocks[number] as Int32Array).slice(); // the row exists, and so does its block
       const at = (row.index % BLOCK_ROWS) * base.#stride;
-      block.fill(0, at, at + base.#stride); // equal images have equal bytes
+      block.fill(0, at, at + base.#stride); // clear unused columns, so that equal images have equal bytes
       writeRow(block, at, width, row, directories);
       for (const [ids, flag] of [
         [row.adding, ADDING],
@@ -273,7 +282,7 @@ export class PartitionColumns {
     return PartitionColumns.fromRows(this.count, width, out);
   }
 
-  /** True if row `index` says the same in both. @param tables in which the two number their directories, where they differ */
+  /** Whether row `index` is equal in both objects. @param tables the two directory tables, if they differ */
   sameRow(
     other: PartitionColumns,
     index: number,
@@ -287,7 +296,7 @@ export class PartitionColumns {
     const numbered = tables === null ? this.#stride : FIXED + this.width;
     for (let i = 0; i < numbered; i++) if (mine[at + i] !== theirs[at + i]) return false;
     if (tables === null) return true;
-    const count = (mine[at + COUNT] as number) & COUNT_MASK; // the block has the row
+    const count = (mine[at + COUNT] as number) & COUNT_MASK; // the row is within the block
     for (let i = at + numbered; i < at + numbered + count; i++) {
       const [a, b] = [mine[i] as number, theirs[i] as number];
       if ((a & ~DIRECTORY_MASK) !== (b & ~DIRECTORY_MASK)) return false;
@@ -299,21 +308,21 @@ export class PartitionColumns {
 
 type RowState = Omit<PartitionState, "replicas" | "directories">;
 
-/** All that can change of a partition while its replicas stay. */
+/** The partition fields that can change without a reassignment. */
 export type RowChange = RowState & {
   readonly index: number;
-  /** Set when a replica was given another directory; one per replica. */
+  /** One directory id per replica, or null if no directory changes. */
   readonly directories: readonly Uuid[] | null;
 };
 
-/** A partition as a reassignment makes it, while it begins, goes on or ends. */
+/** A partition's full state after a reassignment starts, changes or completes. */
 export type ReassignedRow = Omit<PartitionImage, "topicId">;
 
 export interface RowFacts {
   readonly leader: number; // -1: none
   readonly preferred: number;
   readonly reassigning: boolean;
-  /** Of the broker asked about. */
+  /** Whether the broker passed to `scan` is a replica. `inIsr` and `inElr` also refer to that broker. */
   readonly holds: boolean;
   readonly inIsr: boolean;
   readonly inElr: boolean;
@@ -331,14 +340,15 @@ function widest(rows: readonly Pick<PartitionState, "replicas">[], least: number
 
 function members(replicas: readonly NodeId[], bits: number): NodeId[] {
   const out: NodeId[] = [];
-  for (let i = 0; i < replicas.length; i++) if ((bits & (1 << i)) !== 0) out.push(replicas[i] as NodeId); // i is below the length
+  // I is in range.
+  for (let i = 0; i < replicas.length; i++) if ((bits & (1 << i)) !== 0) out.push(replicas[i] as NodeId);
   return out;
 }
 
-/** Of the replicas that lie in the row. */
+/** Returns `chosen` as a bitmask over the row's replicas. */
 function bitsOf(block: Int32Array, at: number, chosen: readonly NodeId[]): number {
   const first = at + FIXED;
-  const end = first + ((block[at + COUNT] as number) & COUNT_MASK); // every row is whole
+  const end = first + ((block[at + COUNT] as number) & COUNT_MASK); // blocks hold only complete rows
   let bits = 0;
   for (const id of chosen) {
     let column = first;
@@ -360,13 +370,13 @@ function writeRow(
   assert(state.directories.length === replicas.length, "a partition names a directory per replica");
   block[at + COUNT] = replicas.length;
   for (let i = 0; i < replicas.length; i++) {
-    block[at + FIXED + i] = replicas[i] as number; // i is below both lengths
+    block[at + FIXED + i] = replicas[i] as number; // i is in range for both arrays
     block[at + FIXED + width + i] = directories.number(state.directories[i] as Uuid);
   }
   writeState(block, at, state);
 }
 
-/** The row has its replicas already. */
+/** The row's replicas must already have been written. */
 function writeState(block: Int32Array, at: number, state: RowState): void {
   block[at + COUNT] = ((block[at + COUNT] as number) & ~RECOVERING) | (state.recovering ? RECOVERING : 0);
   block[at + LEADER] = state.leader ?? -1;

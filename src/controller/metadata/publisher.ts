@@ -1,9 +1,9 @@
 /**
- * Sends the metadata to its followers: from a follower's position on where the batches since then are still kept, else a
- * snapshot first. Each follower has its own pace; the image behaves as a value, so a slow one delays no other.
+ * Streams metadata to subscribed brokers (followers). A follower gets the batches after its position if they are still
+ * cached, and otherwise a snapshot first. Images are immutable, so a slow follower does not delay the others.
  *
  *     committed batch ──▶ recent (bounded) ──▶ follower: cursor ──▶ sink
- *                         image ── blocks ───▶ follower that stands before `recent`
+ *                         image ── blocks ───▶ follower whose position precedes `recent`
  */
 import { assert } from "../../platform/base/assert.js";
 import { ClusterImage } from "./cluster-image.js";
@@ -27,11 +27,11 @@ export interface FeedBatch {
   readonly bytes: Uint8Array;
 }
 
-/** False: full; `pump` is called again when there is room. */
+/** Returns false to apply backpressure. The sink's owner calls `pump` again once it has drained. */
 export type FeedSink = (message: FeedMessage) => boolean;
 
 export interface PublisherLimits {
-  /** Batches kept for followers that come back: by their bytes and by their count. */
+  /** The size and count limits for the batches that are cached for reconnecting followers. */
   readonly recentMaxBytes: number;
   readonly recentMaxCount: number;
 }
@@ -43,7 +43,7 @@ export class Publisher {
   #image = ClusterImage.empty;
   #recent: FeedBatch[] = [];
   #recentBytes = 0;
-  /** A follower at this position or later can go on from `recent`. */
+  /** The lowest position from which a follower can resume without a snapshot. */
   #floor: Position = 0n;
 
   constructor(readonly limits: PublisherLimits = PUBLISHER_LIMITS) {}
@@ -52,13 +52,13 @@ export class Publisher {
     return this.#image;
   }
 
-  /** A committed batch was applied; `image` is what it made. */
+  /** Publishes a committed batch that has already been applied, resulting in `image`. */
   applied(image: ClusterImage, bytes: Uint8Array): void {
     this.#image = image;
     this.#publish({ position: image.position, bytes });
   }
 
-  /** Followers get a committed batch before `replay` makes its image here, so that they replay it at the same time. */
+  /** Publishes a committed batch before replaying it locally, so that followers can replay it in parallel. */
   committed(batch: FeedBatch, replay: () => ClusterImage): ClusterImage {
     this.#publish(batch);
     this.#image = replay();
@@ -88,7 +88,7 @@ export class Publisher {
     for (const follower of this.#followers) follower.pump();
   }
 
-  /** The state machine was restored from a snapshot: followers that stand elsewhere get one too. */
+  /** Called after the state machine was restored from a snapshot. Followers that are behind get a snapshot too. */
   restored(image: ClusterImage): void {
     this.#image = image;
     this.#recent = [];
@@ -113,14 +113,15 @@ export class Publisher {
     this.#followers.delete(follower);
   }
 
-  /** @internal Batches after `position` in pieces of a block's size, null where a snapshot is due. */
+  /** @internal Returns the batches after `position`, up to about one block in size, or null if a snapshot is needed. */
   after(position: Position): readonly FeedBatch[] | null {
     if (position < this.#floor || position > this.#end) return null;
-    const first = this.#recent.findLastIndex((batch) => batch.position <= position) + 1; // most followers are near the end
+    // Most followers are near the end.
+    const first = this.#recent.findLastIndex((batch) => batch.position <= position) + 1;
     const out: FeedBatch[] = [];
     let bytes = 0;
     for (let i = first; i < this.#recent.length && bytes < SNAPSHOT_BLOCK_BYTES; i++) {
-      const batch = this.#recent[i] as FeedBatch; // i is below the length
+      const batch = this.#recent[i] as FeedBatch; // i is in range
       out.push(batch);
       bytes += batch.bytes.length;
     }
@@ -152,7 +153,7 @@ export class Follower {
 
   /** Sends until there is nothing to send or the sink is full. */
   pump(): void {
-    if (this.#pumping) return; // a sink may report room from within a send
+    if (this.#pumping) return; // a sink may signal a drain during a send
     this.#pumping = true;
     try {
       while (!this.#closed && this.#step());
@@ -166,13 +167,13 @@ export class Follower {
     this.publisher.drop(this);
   }
 
-  /** @returns true to go on */
+  /** @returns whether to continue sending */
   #step(): boolean {
     if (this.#snapshot !== null) return this.#snapshotStep(this.#snapshot);
     const batches = this.publisher.after(this.#position);
     if (batches === null) {
       const image = this.publisher.image;
-      // A follower that is ahead of this controller waits for it: what it knows was committed, and a feed never goes back.
+      // A follower that is ahead of this controller has only committed metadata, so wait instead of rewinding it.
       if (this.#position > image.position) return false;
       const blocks = snapshotBlocks(image);
       this.#snapshot = { position: image.position, blocks, next: taken(blocks), first: true };

@@ -1,8 +1,7 @@
 /**
- * What the metadata log holds. One entry of the log is one batch of records, applied whole or not at all. A record is
- * self-contained: `[kind, version, fields]` in msgpack, no structure learned from earlier ones, so that any entry can
- * be read alone. A kind or version that this build does not know stops the node; the feature level keeps a newer
- * controller from writing one.
+ * The records of the metadata log. Each log entry is a batch of records that is applied atomically. A record is encoded
+ * as `[kind, version, fields]` in msgpack without shared structures, so any entry can be decoded on its own. An unknown
+ * kind or version halts the node; the feature level prevents newer controllers from writing such records.
  */
 import { Packr } from "msgpackr";
 import { assert } from "../../platform/base/assert.js";
@@ -12,16 +11,16 @@ import { type ConfigType, type SecurityType, SECURITY_TYPES, type KeptType } fro
 import type { PartitionState, ReassignedRow, RowChange } from "./partition-columns.js";
 
 /**
- * The newest level that this build reads and writes. It gates what older builds cannot read, in the metadata and on
- * the disks of brokers:
+ * The highest feature level that this build supports. Levels gate the formats that older builds cannot read, both in
+ * the metadata and on brokers' disks:
  *
  *   1  the first release
- *   2  transactions, logs with gaps (compaction), groups of the consumer protocol
- *   3  records and commands of their own for unregistered brokers, for rules, users and quotas, and for this level
- *      (see `toOlder`)
- *   4  share groups and streams groups; the journal of a log directory
- *   5  the tail: a short round of replication; a journal in two halves; topics that demand schemas
- *   6  the tail's window: a follower lets its leader send further records before it has synced the previous ones
+ *   2  transactions, logs with offset gaps (compaction), the consumer group protocol
+ *   3  dedicated records and commands for unregistering brokers, for ACLs, users and quotas, and for raising the
+ *      feature level (see `toOlder`)
+ *   4  share groups and streams groups; the journal (write-ahead log) of a log directory
+ *   5  tail (streaming) replication; a journal with two files; schema validation for topics
+ *   6  windowed tail replication: a leader may send more records before the follower has synced the previous ones
  */
 export const FEATURE_LEVEL = 6;
 
@@ -35,24 +34,27 @@ export const JOURNAL_LEVEL = 4;
 export const JOURNAL_HALVES_LEVEL = 5;
 
 /**
- * A leader whose build supports this level knows the frames of protocol/wire/internal/tail.ts. Nothing of them is
- * stored, so the cluster need not be at it.
+ * Leaders whose build supports this level accept tail replication frames (protocol/wire/internal/tail.ts). The frames
+ * are never stored, so the cluster's level may be lower.
  */
 export const TAIL_LEVEL = 5;
 
 /**
- * A leader whose build supports this level knows the frame in which a follower grants it a window of bytes. Nothing is
- * stored, so the cluster need not be at this level.
+ * Leaders whose build supports this level accept the frame in which a follower grants a flow-control window. The frame
+ * is never stored, so the cluster's level may be lower.
  */
 export const TAIL_WINDOW_LEVEL = 6;
 
-/** A broker that supports this level creates no empty log for a last eligible replica that the controller has marked offline. */
+/**
+ * A broker that supports this level creates no empty log for a last eligible replica that the controller has marked
+ * offline.
+ */
 export const MISSING_LOGS_LEVEL = 6;
 
-/** From this level on, a topic may demand registered schemas: an earlier build would take any record. */
+/** From this level on, a topic may enable schema validation, which an earlier build would ignore. */
 export const SCHEMA_VALIDATION_LEVEL = 5;
 
-/** A node that cannot read the cluster's metadata stops before it does harm. */
+/** Halts a node whose build is too old to read the cluster's metadata. */
 export function checkFeatureLevel(level: number): void {
   assert(
     level <= FEATURE_LEVEL,
@@ -63,17 +65,14 @@ export function checkFeatureLevel(level: number): void {
 export type MetadataRecord =
   | { readonly kind: "cluster"; readonly clusterId: string }
   | { readonly kind: "feature-level"; readonly level: number }
-  /**
-   * The broker begins fenced and not stopping. A coordinator that numbers registrations itself gives `epoch`; without
-   * it, the epoch is the record's position.
-   */
+  /** The broker starts out fenced. `epoch` is set in ZooKeeper mode, and defaults to the record's position. */
   | ({ readonly kind: "broker-registered"; readonly epoch?: bigint } & Omit<
       BrokerState,
       "epoch" | "fenced" | "stopping" | "unregistered"
     >)
   /**
-   * The broker is fenced already, and gone for good as far as anyone knows. `secret`: no token is made from it.
-   * `epoch`: as above.
+   * Permanently removes a broker, which must already be fenced. `secret` replaces the session secret with an unused
+   * value. `epoch` is as in "broker-registered".
    */
   | { readonly kind: "broker-unregistered"; readonly id: NodeId; readonly secret: string; readonly epoch?: bigint }
   | {
@@ -86,7 +85,7 @@ export type MetadataRecord =
   | { readonly kind: "topic-made"; readonly topicId: Uuid; readonly name: string }
   /** The topic is deleted with its partitions and settings. */
   | { readonly kind: "topic-deleted"; readonly topicId: Uuid }
-  /** Rows for partitions `first` and on, in order. */
+  /** New partitions, with consecutive indexes starting at `first`. */
   | {
       readonly kind: "partitions-made";
       readonly topicId: Uuid;
@@ -94,10 +93,7 @@ export type MetadataRecord =
       readonly rows: readonly PartitionState[];
     }
   | { readonly kind: "partitions-changed"; readonly topicId: Uuid; readonly rows: readonly PartitionChange[] }
-  /**
-   * Partitions with other replicas than before, whole rows: where a reassignment begins, is taken back or is done
-   * (KIP-455).
-   */
+  /** The full state of partitions whose reassignment starts, is cancelled or completes (KIP-455). */
   | { readonly kind: "partitions-reassigned"; readonly topicId: Uuid; readonly rows: readonly ReassignedRow[] }
   /** A null value removes the setting. */
   | {
@@ -106,7 +102,7 @@ export type MetadataRecord =
       readonly name: string;
       readonly changes: readonly { readonly name: string; readonly value: string | null }[];
     }
-  /** Rules, users and quotas. A null value removes. */
+  /** Changes ACLs, users or quotas. A null value removes the entry. */
   | {
       readonly kind: "security-changed";
       readonly type: SecurityType;
@@ -116,7 +112,10 @@ export type MetadataRecord =
   /** Ids below `next` have been allocated. */
   | { readonly kind: "producer-ids"; readonly next: bigint; readonly broker: NodeId };
 
-/** `unclean`: the new leader was neither in ISR nor in ELR: committed records may be gone. Counted and shown. */
+/**
+ * `unclean` means that the new leader was in neither the ISR nor the ELR, so committed records may be lost. Such
+ * elections are counted and reported.
+ */
 export type PartitionChange = RowChange & { readonly unclean: boolean };
 
 const VERSION = 1;
@@ -124,8 +123,8 @@ const VERSION = 1;
 const packr = new Packr({ useRecords: false, variableMapSize: true, copyBuffers: true });
 
 /**
- * @param image the image that the records were decided on: its feature level says which builds have to read them. With
- * null, only this build has to.
+ * @param image the image that the records apply to, whose feature level selects the format. Null selects the current
+ *   format.
  */
 export function encodeBatch(records: readonly MetadataRecord[], image: ClusterImage | null = null): Uint8Array {
   assert(records.length > 0, "a batch holds at least one record");
@@ -166,8 +165,7 @@ function fromWire(wire: unknown): MetadataRecord {
     `metadata record ${String(kind)} has version ${String(version)}, but this build supports version ${VERSION}: run a newer build`,
   );
   assert(typeof fields === "object" && fields !== null, "a metadata record has fields");
-  // The log was written by this code under the same kind and version, so the fields are as typed; what they mean is
-  // asserted in replay.
+  // Matching kind and version guarantee the field types. Replay asserts that the values are valid.
   switch (kind) {
     case "cluster":
     case "feature-level":
@@ -209,7 +207,7 @@ function fromWire(wire: unknown): MetadataRecord {
   }
 }
 
-/** The node stops: it would otherwise apply half of what the cluster decided. */
+/** Halts the node, which would otherwise apply only part of the committed metadata. */
 export class UnknownRecord extends Error {
   override readonly name = "UnknownRecord";
   constructor(readonly kind: string) {
@@ -276,11 +274,11 @@ function changeFromWire(wire: WireChange): PartitionChange {
   };
 }
 
-// Below feature level 3, clusters write some records in an older form, which any log may hold: the end of a
-// registration as a new one without listeners, and rules, users and quotas as settings. Builds of that time carried
-// both along without knowing them; a kind of its own would have stopped them.
+// Below feature level 3, some records use a legacy form, which any log may contain. An unregistration is written as a
+// registration without listeners, and ACLs, users and quotas are written as settings. Older builds preserve both forms,
+// whereas an unknown record kind would halt them.
 
-/** The level from which on each record says what it does. */
+/** The feature level from which dedicated record kinds replace the legacy forms. */
 export const OWN_RECORDS_LEVEL = 3;
 
 type Registered = Extract<MetadataRecord, { kind: "broker-registered" }>;
@@ -291,8 +289,8 @@ type OlderConfigChanged = Omit<Extract<MetadataRecord, { kind: "config-changed" 
 export type OlderRecord = MetadataRecord | OlderRegistered | OlderConfigChanged;
 
 /**
- * What is left of a broker without a registration. Its disk stays known, so that no replica of its leads with another
- * one.
+ * Builds the entry that remains of an unregistered broker. It keeps the directory ids, so that the broker's replicas
+ * cannot lead from a different disk.
  */
 export function endedRegistration(
   { id, incarnation, directories, rack, nodePort, features }: BrokerState,
@@ -312,7 +310,7 @@ export function endedRegistration(
   };
 }
 
-/** @param image the image that the record was decided on */
+/** @param image the image that the record applies to */
 function toOlder(record: MetadataRecord, image: ClusterImage): OlderRecord {
   if (record.kind === "security-changed") return { ...record, kind: "config-changed" };
   if (record.kind !== "broker-unregistered") return record;

@@ -1,6 +1,6 @@
 /**
- * replay(image, batch, position) → image: the only way in which metadata changes, the same on every controller and broker. It asserts what the
- * controller must have decided rightly: a record that breaks a rule stops the node instead of spreading.
+ * Applies a batch of records to a metadata image. This is the only way that metadata changes, on both controllers and
+ * brokers. A record that violates an invariant halts the node, so that the error does not spread.
  */
 import { assert, unreachable } from "../../platform/base/assert.js";
 import { ChangeLog } from "./changes.js";

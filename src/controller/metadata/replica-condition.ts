@@ -1,6 +1,7 @@
 /**
- * What a replica's disk can do, as its broker has reported it. It is stored in place of the replica's directory id, as one of the ids that Kafka reserves (KIP-858): builds that
- * do not know these ids keep them and ignore them. A registration clears them, with the exceptions in decide/missing-directories.ts.
+ * The disk condition that a broker has reported for a replica. It is stored in place of the replica's directory id,
+ * using ids that Kafka reserves (KIP-858), which older builds preserve and ignore. A registration clears the condition,
+ * with the exceptions in decide/missing-directories.ts.
  */
 import { uuid, uuidFromBytes, uuidToBytes, type NodeId, type Uuid } from "../../platform/base/ids.js";
 import type { MetadataImage, PartitionImage } from "./image.js";
@@ -11,7 +12,8 @@ import type { MetadataImage, PartitionImage } from "./image.js";
  */
 export type ReplicaCondition = "online" | "slow" | "full" | "offline";
 
-const OFFLINE = uuid("AAAAAAAAAAAAAAAAAAAAAQ"); // (0,1), Kafka's UNASSIGNED: never carry its directory ids over
+// (0,1) is UNASSIGNED in Kafka, so Kafka's directory ids must never be imported.
+const OFFLINE = uuid("AAAAAAAAAAAAAAAAAAAAAQ");
 const FULL = uuid("AAAAAAAAAAAAAAAAAAAAYw"); // the last reserved id
 const SLOW = uuid("AAAAAAAAAAAAAAAAAAAAYg");
 const CONDITION_IDS = { offline: OFFLINE, full: FULL, slow: SLOW } as const;
@@ -32,7 +34,7 @@ const slotOf = ({ replicas, directories }: Row, id: NodeId): Uuid | undefined =>
 const withSlot = (row: Row, id: NodeId, slot: Uuid): readonly Uuid[] =>
   row.directories.map((old, i) => (row.replicas[i] === id ? slot : old));
 
-/** The condition in an id that awaits a directory; null for any other id. */
+/** Returns the condition encoded in an id with the `AWAITING` prefix, or null for any other id. */
 function awaitingCondition(slot: Uuid | undefined): ReplicaCondition | null {
   if (slot?.startsWith(AWAITING) !== true) return null;
   const letter = slot[AWAITING.length];
@@ -54,7 +56,10 @@ export function isConditionId(directory: Uuid): boolean {
   return directory === OFFLINE || directory === FULL || directory === SLOW || awaitingCondition(directory) !== null;
 }
 
-/** The row's directories with this replica's condition. @param own a directory of its broker, which stands for "online" */
+/**
+ * Returns the directory ids with this replica's condition set.
+ * @param own one of the broker's real directory ids, which represents "online"
+ */
 export function withCondition(row: Row, id: NodeId, condition: ReplicaCondition, own: Uuid): readonly Uuid[] {
   if (conditionOf(row, id) === condition) return row.directories;
   const awaited = awaitedDigest(row, id);
@@ -62,7 +67,7 @@ export function withCondition(row: Row, id: NodeId, condition: ReplicaCondition,
   return withSlot(row, id, condition === "online" ? own : CONDITION_IDS[condition]);
 }
 
-/** An id that ends like the digest that `withAwaited` has recorded; null if there is none. */
+/** Returns the id in which `withAwaited` stored the digest of the replica's former directories, or null. */
 export function awaitedDigest(row: Row, id: NodeId): Uuid | null {
   const slot = slotOf(row, id);
   return slot !== undefined && awaitingCondition(slot) !== null ? slot : null;
@@ -78,7 +83,7 @@ export function withoutAwaited(row: Row, id: NodeId, own: Uuid): readonly Uuid[]
   return withCondition({ replicas: row.replicas, directories: withSlot(row, id, own) }, id, conditionOf(row, id), own);
 }
 
-/** Identifies a set of directories. Their ids are random, so the exclusive or is unique enough. */
+/** Identifies a set of directories. Their ids are random, so their XOR is unique enough. */
 export function digestOf(directories: readonly Uuid[]): Uuid {
   const digest = new Uint8Array(16);
   for (const id of directories) uuidToBytes(id).forEach((byte, i) => (digest[i] = (digest[i] ?? 0) ^ byte));

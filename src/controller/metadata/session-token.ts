@@ -1,7 +1,7 @@
 /**
- * Session tokens of replica connections. The controller draws a secret for each registration and keeps it in the registration's
- * record, so every broker reads it from its image. The token that broker A shows to broker B is a keyed hash of A, its
- * registration, and B: B can check it from its image but cannot use it towards C as A's, and it ends with the registration.
+ * Session tokens authenticate connections between brokers. The controller stores a random secret in each registration
+ * record, so every broker has it in its image. The token that broker A presents to broker B is an HMAC of A's id, A's
+ * epoch and B's id. B can verify the token but cannot replay it to broker C, and it expires with the registration.
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
 import type { NodeId } from "../../platform/base/ids.js";
@@ -18,14 +18,16 @@ interface TokenClaim {
   readonly to: NodeId;
 }
 
-/** What was expected last is kept, as peers send their token with each fetch. */
+/** Caches each peer's expected token, because peers send their token with every fetch. */
 export class TokenChecks {
   readonly #expected = new Map<
     NodeId,
     { readonly secret: string; readonly claim: TokenClaim; readonly token: Buffer }
   >();
 
-  /** `to` is the broker that checks. Also false while its image does not have that registration yet: the peer retries. */
+  /**
+   * `claim.to` is this broker. Also returns false if the image lacks the registration so far; the peer then retries.
+   */
   check(image: ClusterImage, claim: TokenClaim, token: string): boolean {
     const broker = image.broker(claim.from);
     if (broker === null || broker.epoch !== claim.brokerEpoch) return false;

@@ -1,6 +1,6 @@
 /**
- * Which value of a setting is in force. Layers lie over each other, the nearest first: the topic's or group's own value, the broker's dynamic one, the cluster-wide dynamic
- * one, what the node was started with (its environment over its file), the built-in default (KIP-226).
+ * Resolves a setting's effective value (KIP-226). In order of precedence: the topic or group override, the dynamic
+ * per-broker value, the dynamic cluster-wide value, the node's environment, its file, and the built-in default.
  */
 import type { NodeId } from "../../platform/base/ids.js";
 import type { MetadataImage } from "./image.js";
@@ -9,7 +9,7 @@ import { normalised, type ValueRule } from "./setting-value.js";
 export type SettingSource = "topic" | "group" | "client-metrics" | "broker" | "cluster" | "static" | "default";
 
 export interface SettingValue {
-  /** Of the setting that gave it: a topic's own, or a broker's that stands for it. */
+  /** The name of the setting that supplied the value: the topic setting, or a broker-level synonym. */
   readonly name: string;
   readonly value: string;
   readonly source: SettingSource;
@@ -25,25 +25,26 @@ export interface LayeredSetting extends ValueRule {
   readonly default: string | null;
 }
 
-/** A name that a layer may use for the setting. `unitMs`: its value counts such units, the setting's own counts milliseconds. */
+/** An alternative name for a setting. `unitMs` is the factor that converts its value to milliseconds. */
 export interface Synonym {
   readonly name: string;
   readonly unitMs?: number;
 }
 
-/** What a node's own configuration adds. */
+/** The node-specific sources of setting values. */
 export interface BrokerDefaults {
-  /** Whose dynamic settings count besides the cluster-wide ones; null: only those. */
+  /** The broker whose dynamic settings apply, or null to use only the cluster-wide ones. */
   readonly brokerId: NodeId | null;
-  /** The value that the node's file or environment gives; null where it gives none. */
+  /** Returns the value from the node's file or environment, or null if it is not set there. */
   given(name: string): string | null;
 }
 
 export const UNDER_PRESSURE = "kontiki.retention.under.pressure";
 
 /**
- * Where the builds ebd229b1 to bcfcd22 have stored `delete` as the default of the clusters that they created. Those keep it, since they may count on it to stay writable. New
- * clusters have no such entry. No build shows it or lets it be set, since it is not a setting: any value of the setting itself overrides it.
+ * The key under which builds ebd229b1 to bcfcd22 stored `delete` as the default of new clusters. Those clusters keep
+ * it, since they may rely on it to stay writable. Newer clusters have no such entry. The key is hidden and read-only,
+ * and any explicit value of the setting overrides it.
  */
 export const UNDER_PRESSURE_DEFAULT = `${UNDER_PRESSURE}.default`;
 
@@ -58,7 +59,7 @@ export function brokerLayers(image: MetadataImage, defaults: BrokerDefaults): re
   ];
 }
 
-/** Every value that is set for the setting, the one in force first; empty where not even a default exists. */
+/** Returns the setting's values from all layers, with the effective value first. Empty if there is no value at all. */
 export function layeredValues(
   setting: LayeredSetting,
   synonyms: readonly Synonym[],
@@ -82,19 +83,21 @@ export function layeredValues(
   return values;
 }
 
-/** What coordinates the cluster: `kontiki.coordination`. */
+/** The coordination mode, from `kontiki.coordination`. */
 export type Coordinator = "raft" | "zookeeper";
 
 export interface BrokerSetting extends LayeredSetting {
-  /** Where it can be changed while nodes run. Read-only also for some that Kafka changes then, and that are read here when a node starts. */
+  /** The dynamic update mode. Some settings that are dynamic in Kafka are read only at startup in Kontiki. */
   readonly update: "read-only" | "per-broker" | "cluster-wide";
   /**
-   * What it means here: applied; none (no meaning here: one line says so at the start); guard (its absence would weaken security, so a node that is given it does not start
-   * until it is built).
+   * How Kontiki treats the setting:
+   * - applied: the setting takes effect.
+   * - none: the setting is ignored, which is logged at startup.
+   * - guard: the setting is not implemented and ignoring it would weaken security, so setting it prevents startup.
    */
   readonly use: "applied" | "none" | "guard";
-  /** Has an effect only with this coordinator. */
+  /** The only coordination mode in which the setting has an effect. */
   readonly coordinator?: Coordinator;
-  /** What a setting of ours does, for docs/reference/configuration.md. */
+  /** The description of a Kontiki-specific setting, for docs/reference/configuration.md. */
   readonly says?: string;
 }

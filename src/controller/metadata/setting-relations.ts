@@ -1,13 +1,13 @@
-/** Relations that have to hold between settings of a node, each of which is valid by itself. Kafka checks the same at the start. */
+/** Constraints between a node's individually valid settings. Kafka checks the same constraints at startup. */
 
 type Read = (name: string) => number;
 
 interface Relation {
-  /** The settings that are compared; those that were given are named in the refusal. */
+  /** The two settings that are compared. The error is attributed to one that was set explicitly. */
   readonly of: readonly [string, string];
   readonly holds: (first: number, second: number) => boolean;
   readonly words: string;
-  /** Earlier builds started like this, and so does this one, with a warning. */
+  /** A violation only causes a warning, because earlier builds accepted it. */
   readonly isBorne?: boolean;
 }
 
@@ -22,7 +22,7 @@ const below = (first: string, second: string): Relation => ({
   words: "must be below",
 });
 
-/** A value, and the least and most that groups may choose for themselves. */
+/** Requires a group setting's default to lie between its configured minimum and maximum. */
 const between = (prefix: string, name: string): readonly Relation[] => [
   atMost(`${prefix}.min.${name}`, `${prefix}.max.${name}`),
   atMost(`${prefix}.min.${name}`, `${prefix}.${name}`),
@@ -46,10 +46,10 @@ const RELATIONS: readonly Relation[] = [
   { ...atMost("log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"), isBorne: true },
   {
     of: ["max.connections.per.ip", "max.connections.per.ip.overrides"],
-    holds: (connections, overrides) => connections > 0 || overrides !== 0, // no overrides: an empty text, which is 0
+    holds: (connections, overrides) => connections > 0 || overrides !== 0, // empty overrides parse as 0
     words: "rejects every client that is not listed in",
   },
-  atMost("replica.fetch.wait.max.ms", "replica.lag.time.max.ms"), // or replicas at rest would leave the ISR
+  atMost("replica.fetch.wait.max.ms", "replica.lag.time.max.ms"), // otherwise idle replicas would leave the ISR
   atMost("replica.fetch.wait.max.ms", "replica.socket.timeout.ms"),
   {
     of: ["connections.max.idle.ms", "connection.failed.authentication.delay.ms"],
@@ -68,7 +68,7 @@ const RELATIONS: readonly Relation[] = [
   },
 ];
 
-/** @returns a line for each relation that does not hold; it names the setting to change */
+/** @returns a message for each violated constraint, with the name of the setting to change */
 export function brokenRelations(
   value: Read,
   isGiven: (name: string) => boolean,
@@ -85,7 +85,7 @@ export function brokenRelations(
 const KAFKA_FETCH_WAIT_MS = 500;
 
 /**
- * Some defaults (kafka-settings.ts) give way to what a file written for Kafka says of their neighbours, so that it works here too.
+ * Lowers some defaults (kafka-settings.ts) to fit related settings, so that a file written for Kafka works unchanged.
  */
 export function adjustedDefaults(
   value: Read,
@@ -100,7 +100,8 @@ export function adjustedDefaults(
     "replica.fetch.wait.max.ms",
     Math.max(KAFKA_FETCH_WAIT_MS, Math.min(value("replica.lag.time.max.ms") / 2, value("replica.socket.timeout.ms"))),
   );
-  // Many files are for fewer than three brokers and older than share groups, which would wait for their topic for ever.
+  // Many configurations predate share groups and have fewer than three brokers, so the share state topic could
+  // otherwise never be created.
   least("share.coordinator.state.topic.replication.factor", value("offsets.topic.replication.factor"));
   least("share.coordinator.state.topic.min.isr", value("transaction.state.log.min.isr"));
   return found;

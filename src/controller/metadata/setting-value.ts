@@ -1,23 +1,28 @@
-/** One rule a setting, and one place where a text becomes its value: files, the environment, clients and stored metadata are all read here, as Kafka reads them. */
+/**
+ * Parses and validates setting values as Kafka does, whether from files, the environment, clients or stored metadata.
+ */
 import { amountOf, unitOf } from "../../platform/format/amounts.js";
 
 export interface ValueRule {
-  /** The setting's name, which says what a number counts. */
+  /** The setting's name, from which the unit of a number is derived. */
   readonly name?: string;
   readonly type: "int" | "long" | "short" | "double" | "boolean" | "string" | "list" | "class" | "password";
   readonly min?: number;
   readonly max?: number;
-  /** Allowed although outside min and max. */
+  /** Additional values that are allowed outside `min` and `max`. */
   readonly orIn?: readonly number[];
   readonly oneOf?: readonly string[];
   readonly anyCase?: boolean;
-  /** Of the whole text, or of each item of a list. */
+  /** The pattern that the value, or each item of a list, must match. */
   readonly pattern?: RegExp;
-  /** A list without items, or a text without letters, is no value. */
+  /** Rejects an empty list or a blank string. */
   readonly notEmpty?: boolean;
 }
 
-/** `text` is the value in the form that is compared: no blanks around it, numbers without sign or zeros in front, booleans in small letters, items parted by commas alone. */
+/**
+ * `text` is the canonical form: no surrounding whitespace, integers without a plus sign or leading zeros, lowercase
+ * booleans, and list items separated only by commas.
+ */
 export type Reading = { readonly ok: true; readonly text: string } | { readonly ok: false; readonly wrong: string };
 
 const RANGES = {
@@ -26,7 +31,7 @@ const RANGES = {
   long: [-(2n ** 63n), 2n ** 63n - 1n],
 } as const;
 
-/** The name of a Java class has a package in front; nothing more can be checked here. */
+/** A fully qualified Java class name. Only its syntax can be checked. */
 const CLASS = /^[\w$]+(\.[\w$]+)+$/;
 
 export function readValue(rule: ValueRule, given: string): Reading {
@@ -68,14 +73,15 @@ export function invalidReason(rule: ValueRule, value: string): string | null {
   return reading.ok ? null : reading.wrong;
 }
 
-/** What was stored or given, as it is compared; a text that is no value (an older build may have taken it) stays what it is. */
+/** Returns a value's canonical form. An invalid value, which an older build may have stored, is returned unchanged. */
 export function normalised(rule: ValueRule, value: string): string {
-  if (value === "true" || value === "false" || String(Number(value)) === value) return value; // nearly all of them, and this is asked for each partition of a fence
+  // Fast path for common values, since fencing a broker calls this for each partition.
+  if (value === "true" || value === "false" || String(Number(value)) === value) return value;
   const reading = readValue(rule, value);
   return reading.ok ? reading.text : value;
 }
 
-/** Items of a list value, blanks dropped. */
+/** Splits a list value into trimmed, non-empty items. */
 export function listOf(value: string): readonly string[] {
   return value
     .split(",")
@@ -83,7 +89,7 @@ export function listOf(value: string): readonly string[] {
     .filter((item) => item !== "");
 }
 
-/** As Java does it: a line end that came along from a secret or from Windows is none of the value, and neither is any other control character at its ends. */
+/** Trims spaces and control characters as Java does, including stray line endings from secrets or Windows files. */
 function trimmed(text: string): string {
   return text.replace(/^[\u0000-\u0020]+|[\u0000-\u0020]+$/g, "");
 }
@@ -96,7 +102,10 @@ function no(wrong: string): Reading {
   return { ok: false, wrong };
 }
 
-/** Our commands and files convert units first. Over the wire a value is a plain number, as Kafka has it. */
+/**
+ * Builds the error for a value with a unit suffix. Kontiki's commands and files convert units beforehand, but the
+ * protocol accepts only plain numbers, as in Kafka.
+ */
 function unitIn({ name = "" }: ValueRule, text: string): string | null {
   const [unit, amount] = [unitOf(name), amountOf(name, text)];
   if (unit === null) return null;

@@ -1,6 +1,7 @@
 /**
- * An image as blocks of bytes, each at most about 256 KiB, and back. Partition rows travel as their columns, so loading is copying: no object is
- * made per partition, and a loader takes one block a turn. Equal images give equal bytes, by which tests compare them.
+ * Serializes a metadata image into blocks of at most about 256 KiB, and loads it again. Partitions are stored in their
+ * in-memory row format, so loading only copies bytes, one block per event loop iteration. Equal images produce equal
+ * bytes, which tests use to compare them.
  *
  *     header (cluster, brokers, directories, producer ids) ── settings… ── topics with rows…
  */
@@ -16,9 +17,9 @@ import { checkFeatureLevel } from "./records.js";
 
 export const SNAPSHOT_BLOCK_BYTES = 256 << 10;
 const SNAPSHOT_VERSION = 1;
-/** Rows of a topic that would not fit into one block are cut into pieces. */
+/** A topic whose partition rows exceed this size is split across blocks. */
 const ROWS_MAX_BYTES = SNAPSHOT_BLOCK_BYTES - (8 << 10);
-/** What an entry of a block takes besides its rows and name. */
+/** The estimated overhead of a block entry, excluding its rows and name. */
 const ENTRY_BYTES = 64;
 
 const packr = new Packr({ useRecords: false, variableMapSize: true, copyBuffers: true });
@@ -39,13 +40,13 @@ type Block =
       readonly kind: "settings";
       readonly entries: readonly (readonly [string, readonly (readonly [string, string])[]])[];
     }
-  /** [id, name, width, first row, rows in all, rows as little-endian int32] */
+  /** Each entry is [topic id, name, width, first row, total row count, rows as little-endian int32]. */
   | {
       readonly kind: "topics";
       readonly entries: readonly (readonly [string, string, number, number, number, Uint8Array])[];
     };
 
-/** Blocks are made one at a time as they are asked for; the image does not change under them. */
+/** Generates the blocks lazily, which is safe because the image is immutable. */
 export function* snapshotBlocks(image: ClusterImage): IterableIterator<Uint8Array> {
   yield pack({
     kind: "header",
@@ -108,7 +109,7 @@ function pack(block: Block): Uint8Array {
   return packr.pack(block);
 }
 
-/** Takes blocks in order, each in a turn of its own, then gives the image. */
+/** Builds an image incrementally from snapshot blocks, which must be added in order. */
 export class SnapshotLoader {
   #image: ClusterImage | null = null;
   #position: Position = 0n;
@@ -123,7 +124,7 @@ export class SnapshotLoader {
   } | null = null;
 
   add(bytes: Uint8Array): void {
-    const block = packr.unpack(bytes) as Block; // written by snapshotBlocks under the version that the header carries
+    const block = packr.unpack(bytes) as Block; // the header's version guarantees the block format
     if (block.kind === "header") return this.#header(block);
     assert(this.#image !== null, "a snapshot begins with its header");
     if (block.kind === "settings") {

@@ -1,6 +1,6 @@
 /**
- * A map from text to values, in order of its keys, that behaves as a value: `with` and `without` give a new map that shares all but one
- * chunk with the old one. Two levels of chunks are enough: with 100,000 keys a change copies some hundred pointers.
+ * An immutable map, sorted by string key. `with` and `without` return a new map that shares all but one chunk with the
+ * original. Two levels suffice: with 100,000 keys, a change copies only hundreds of pointers.
  */
 import { assert } from "../../platform/base/assert.js";
 
@@ -46,7 +46,7 @@ export class SortedMap<Value> {
     const keys = chunk.keys.slice();
     keys.splice(at, 0, key);
     values.splice(at, 0, value);
-    // Keys that only grow leave full chunks behind them: split at the end then, in the middle otherwise.
+    // Split at the end when appending, so that ascending inserts produce full chunks. Otherwise split in the middle.
     const half = at === CHUNK_MAX ? CHUNK_MAX : keys.length >> 1;
     const halves =
       keys.length <= CHUNK_MAX
@@ -71,12 +71,12 @@ export class SortedMap<Value> {
     return new SortedMap(replaced(this.#chunks, index, keys.length === 0 ? [] : [{ keys, values }]), this.size - 1);
   }
 
-  /** Those whose key begins with `prefix`, in order of keys. */
+  /** Iterates over the entries whose key begins with `prefix`, in key order. */
   *entries(prefix = ""): IterableIterator<readonly [string, Value]> {
     for (let index = this.#chunkOf(prefix); index < this.#chunks.length; index++) {
-      const { keys, values } = this.#chunks[index] as Chunk<Value>; // index is below the length
+      const { keys, values } = this.#chunks[index] as Chunk<Value>; // index is in range
       for (let at = firstNotBelow(keys, prefix); at < keys.length; at++) {
-        const key = keys[at] as string; // at is below both lengths
+        const key = keys[at] as string; // `at` is in range for both arrays
         if (!key.startsWith(prefix)) return;
         yield [key, values[at] as Value];
       }
@@ -87,15 +87,15 @@ export class SortedMap<Value> {
     for (const chunk of this.#chunks) yield* chunk.values;
   }
 
-  /** Values from that key on, in order. */
+  /** Iterates over the values in key order, starting at `key`. */
   *from(key: string): IterableIterator<Value> {
     for (let index = this.#chunkOf(key); index < this.#chunks.length; index++) {
-      const chunk = this.#chunks[index] as Chunk<Value>; // index is below the length
+      const chunk = this.#chunks[index] as Chunk<Value>; // index is in range
       for (let at = firstNotBelow(chunk.keys, key); at < chunk.keys.length; at++) yield chunk.values[at] as Value;
     }
   }
 
-  /** The chunk that holds the key or would take it: the last whose first key is not above it. 0 for an empty map. */
+  /** Returns the index of the last chunk whose first key is at most `key`, or 0 if there is none. */
   #chunkOf(key: string): number {
     let low = 0;
     let high = this.#chunks.length - 1;
@@ -116,7 +116,7 @@ function firstNotBelow(keys: readonly string[], key: string): number {
   while (low < high) {
     const middle = (low + high) >> 1;
     if ((keys[middle] as string) < key)
-      low = middle + 1; // middle is below the length
+      low = middle + 1; // middle is in range
     else high = middle;
   }
   return low;

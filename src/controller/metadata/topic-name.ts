@@ -1,12 +1,15 @@
-/** Which names a topic may have: Kafka's rules, in Kafka's words. */
+/** Validates topic names with Kafka's rules and error messages. */
 
-/** Belongs to the quorum of a Kafka: its tools and its disks take the name for that. */
+/** Reserved, because Kafka's tools and log directories use this name for the KRaft metadata log. */
 export const CLUSTER_METADATA_TOPIC = "__cluster_metadata";
 
 type Settings = ReadonlyMap<string, string>;
 
 const COMPACTED: ReadonlyMap<string, string> = new Map([["cleanup.policy", "compact"]]);
-/** All updates of a share partition have one key, so compaction would lose some. The coordinator itself deletes what it no longer needs. */
+/**
+ * All updates of a share partition have one key, so compaction would lose some. The coordinator itself deletes what it
+ * no longer needs.
+ */
 const KEPT_WHOLE: ReadonlyMap<string, string> = new Map([
   ["cleanup.policy", "delete"],
   ["retention.bytes", "-1"],
@@ -14,7 +17,9 @@ const KEPT_WHOLE: ReadonlyMap<string, string> = new Map([
 ]);
 
 export const SHARE_STATE_TOPIC = "__share_group_state";
-/** The schema registry's, as in protocol/schemas, which the controller does not import. It is not internal. */
+/**
+ * The schema registry's topic, which is not internal. Duplicated, as the controller does not import protocol/schemas.
+ */
 export const SCHEMAS_TOPIC = "_schemas";
 
 const INTERNAL: ReadonlyMap<string, Settings> = new Map([
@@ -24,19 +29,19 @@ const INTERNAL: ReadonlyMap<string, Settings> = new Map([
 ]);
 const NO_SETTINGS: ReadonlyMap<string, string> = new Map();
 
-/** What keeps the brokers' defaults from deleting the state of coordinators; empty for other topics. */
+/** Returns the settings that keep retention from deleting an internal topic's state. Empty for other topics. */
 export function internalTopicSettings(name: string): Settings {
   return INTERNAL.get(name) ?? NO_SETTINGS;
 }
 
-/** Belongs to coordinators: they keep their state in it, and make it with the settings that this needs. */
+/** Whether this is a topic that coordinators create to store their state. */
 export function isInternalTopic(name: string): boolean {
   return INTERNAL.has(name);
 }
 
 const LENGTH_MAX = 249;
 
-/** What is wrong with the name; null for a good one. */
+/** Returns the reason why the name is invalid, or null if it is valid. */
 export function topicNameFault(name: string): string | null {
   if (name === "") return "Topic name is invalid: the empty string is not allowed";
   if (name === "." || name === "..") return `Topic name is invalid: '${name}' is not allowed`;
@@ -48,8 +53,8 @@ export function topicNameFault(name: string): string | null {
 }
 
 /**
- * Names that differ in `.` and `_` alone would share the name of a metric: they fold into one. So do those that differ in letter case alone where a disk ignores
- * that: their records would share a folder.
+ * Normalizes a topic name to detect collisions. Names that differ only in `.` and `_` would share a metric name. On a
+ * case-insensitive file system, names that differ only in case would share a directory.
  */
 export function foldedTopicName(name: string, ignoresCase = false): string {
   const folded = name.replaceAll(".", "_");

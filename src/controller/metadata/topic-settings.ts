@@ -1,4 +1,4 @@
-/** Every setting of a topic (Apache Kafka 4.3, dead letters of 4.4, and our own), and the broker's settings that give its default. */
+/** All topic settings (Apache Kafka 4.3, Kafka 4.4's dead letters, and Kontiki's own), with their broker synonyms. */
 import type { MetadataImage } from "./image.js";
 import {
   brokerLayers,
@@ -13,15 +13,15 @@ import { internalTopicSettings } from "./topic-name.js";
 
 export interface TopicSetting extends LayeredSetting {
   readonly type: "int" | "long" | "double" | "boolean" | "string" | "list";
-  /** Broker settings that give the topic's default; the first one set wins. `unitMs`: its value counts such units, the topic's counts milliseconds. */
+  /** The broker settings that provide the default. The first one that is set applies. */
   readonly synonyms: readonly Synonym[];
-  /** It is kept and shown, and has no effect. */
+  /** The setting is stored and reported, but has no effect. */
   readonly use?: "none";
   /** Hidden from DescribeConfigs. */
   readonly internal?: boolean;
 }
 
-/** The only subject strategy that brokers follow: a topic's subjects are TOPIC-key and TOPIC-value. */
+/** The only supported subject name strategy: a topic's subjects are TOPIC-key and TOPIC-value. */
 const TOPIC_NAME_STRATEGY = "io.confluent.kafka.serializers.subject.TopicNameStrategy";
 
 // prettier-ignore
@@ -43,7 +43,8 @@ export const TOPIC_SETTINGS: readonly TopicSetting[] = [
   { name: "follower.replication.throttled.replicas", type: "list", default: "", pattern: /^(\*|\d+:\d+)$/, synonyms: [] },
   { name: "index.interval.bytes", type: "int", default: "4096", min: 0, synonyms: [{ name: "log.index.interval.bytes" }] },
   { name: "internal.segment.bytes", type: "int", default: null, synonyms: [], internal: true },
-  // True: a record is acknowledged once it is on the disk of every in-sync replica. False: Kafka's rule, see docs/concepts/guarantees.md.
+  // If true, a record is acknowledged once every in-sync replica has flushed it. If false, acknowledgements do not wait
+  // for a flush, as in Kafka. See docs/concepts/guarantees.md.
   { name: "kontiki.acks.durable", type: "boolean", default: "true", synonyms: [{ name: "kontiki.acks.durable" }] },
   { name: "kontiki.retention.under.pressure", type: "string", default: "keep", oneOf: ["delete", "keep"], synonyms: [{ name: "kontiki.retention.under.pressure" }] },
   { name: "leader.replication.throttled.replicas", type: "list", default: "", pattern: /^(\*|\d+:\d+)$/, synonyms: [] },
@@ -76,7 +77,7 @@ export function topicSetting(name: string): TopicSetting | null {
   return BY_NAME.get(name) ?? null;
 }
 
-/** Every value that is set for the setting, the one in force first; empty where not even a default exists. */
+/** Returns the setting's values from all sources, with the effective value first. Empty if there is no value at all. */
 export function topicSettingValues(
   image: MetadataImage,
   topic: string,
@@ -84,7 +85,7 @@ export function topicSettingValues(
   defaults: BrokerDefaults,
 ): readonly SettingValue[] {
   const own = image.config("topic", topic).get(setting.name);
-  // Some builds let a reader's question create a coordinators' topic without settings, and committed offsets would go with old records.
+  // Some builds auto-created internal topics without their settings, so retention would delete committed offsets.
   const needed = internalTopicSettings(topic).get(setting.name);
   if (own === undefined && needed !== undefined) return [{ name: setting.name, value: needed, source: "default" }];
   const inherited = layeredValues(setting, setting.synonyms, brokerLayers(image, defaults));
@@ -93,7 +94,7 @@ export function topicSettingValues(
     : [{ name: setting.name, value: normalised(setting, own), source: "topic" }, ...inherited];
 }
 
-/** The value in force, null where there is none. */
+/** Returns the setting's effective value, or null if it has none. */
 export function topicSettingText(
   image: MetadataImage,
   topic: string,
@@ -104,16 +105,16 @@ export function topicSettingText(
   return setting === null ? null : (topicSettingValues(image, topic, setting, defaults)[0]?.value ?? null);
 }
 
-/** All settings in force for a topic, read once. */
+/** A snapshot of all effective settings of a topic. */
 export class EffectiveTopicSettings {
   constructor(readonly values: ReadonlyMap<string, string>) {}
 
-  /** Null where nothing is set and there is no default. */
+  /** Returns null if the setting is unset and has no default. */
   text(name: string): string | null {
     return this.values.get(name) ?? null;
   }
 
-  /** Longs above 2^53 lose their last digits: they mean "no limit" anyway. NaN where there is no value. */
+  /** Returns NaN if there is no value. Values above 2^53 lose precision, but they mean "no limit" anyway. */
   number(name: string): number {
     return Number(this.text(name) ?? "NaN");
   }
@@ -127,7 +128,10 @@ export class EffectiveTopicSettings {
   }
 }
 
-/** Another strategy can only have come with another broker's metadata in ZooKeeper. Its subjects are not known here. */
+/**
+ * Whether schema validation applies. It is skipped for an unsupported subject name strategy, which can only come from
+ * ZooKeeper metadata written by another broker implementation.
+ */
 export function demandsSchema(settings: EffectiveTopicSettings, part: "key" | "value"): boolean {
   return (
     settings.flag(`confluent.${part}.schema.validation`) &&
@@ -140,7 +144,7 @@ export function effectiveTopicSettings(
   topic: string,
   defaults: BrokerDefaults,
 ): EffectiveTopicSettings {
-  const layers = brokerLayers(image, defaults); // looked up once: thousands of topics may be asked for in a row
+  const layers = brokerLayers(image, defaults); // computed once, since this may run for thousands of topics
   const own = image.config("topic", topic);
   const needed = internalTopicSettings(topic);
   const values = new Map<string, string>();
@@ -154,7 +158,7 @@ export function effectiveTopicSettings(
   return new EffectiveTopicSettings(values);
 }
 
-/** min.insync.replicas in force; above the replication factor it means that factor, as in Kafka. */
+/** The effective min.insync.replicas, capped at the replication factor as in Kafka. */
 export function effectiveMinIsr(
   image: MetadataImage,
   topic: string,

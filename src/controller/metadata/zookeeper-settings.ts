@@ -1,6 +1,6 @@
 /**
- * ZooKeeper settings of Apache Kafka 3.9, which Kafka 4 no longer has. A file for KRaft may still hold some of them. There they have no effect, those for security neither, since
- * no connection to ZooKeeper is made.
+ * The ZooKeeper settings of Apache Kafka 3.9, which Kafka 4 removed. A KRaft configuration may still contain them. In
+ * Raft mode even the security settings are ignored, since no ZooKeeper connection is made.
  */
 import type { BrokerSetting } from "./setting-layers.js";
 

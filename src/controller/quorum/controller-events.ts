@@ -1,4 +1,4 @@
-/** What a controller of the quorum records for operators: events, and figures for metrics. */
+/** The operator-facing events and statistics of a controller in Raft mode. */
 import type { NodeId } from "../../platform/base/ids.js";
 import { noteMetadata, type AppliedBatch } from "../coordination/events/metadata-events.js";
 import type { Leadership, QuorumStatus } from "../raft/quorum.js";
@@ -6,15 +6,15 @@ import type { World } from "../../platform/world/world.js";
 import type { ClusterImage } from "../metadata/cluster-image.js";
 
 /**
- * Notes leaders that come and go, and changes of the metadata. Followers note that too, so that it outlives the active
- * controller.
+ * Records quorum leader changes and metadata changes. Followers record them too, so that the events survive a failure
+ * of the active controller.
  */
 export class ControllerEvents {
   #known: { readonly leader: NodeId; readonly term: number } | null = null;
   #lostMs: number | null = null;
   /**
-   * Entries up to it are replayed after a start: they would get the wrong time. Null before this controller has caught
-   * up.
+   * The last index replayed at startup. Entries up to it produce no events, as their timestamps would be wrong. Null
+   * until this controller has caught up.
    */
   #oldIndex: number | null = null;
 
@@ -32,7 +32,8 @@ export class ControllerEvents {
     this.#known = leader === null ? null : { leader, term };
     if (leader === null || this.#lostMs === null) return;
     const afterMs = Math.round(clock.nowMs() - this.#lostMs);
-    if (!self) events.note({ kind: "quorum-leader-found", leader, term, afterMs }); // else "controller-elected" follows
+    // The new leader itself records "controller-elected".
+    if (!self) events.note({ kind: "quorum-leader-found", leader, term, afterMs });
     this.#lostMs = null;
   }
 
@@ -46,10 +47,10 @@ export class ControllerEvents {
   }
 }
 
-/** What this controller did while it was the active one, for metrics. */
+/** Metrics that cover only the periods in which this controller was active. */
 export class ActiveStats {
   active = false;
-  /** Leaders elected outside ISR and ELR meanwhile: each is counted by one controller. */
+  /** The unclean elections while this controller was active, so that each is counted by only one controller. */
   uncleanElections = 0;
   #seen = 0;
 

@@ -1,4 +1,4 @@
-/** How a broker finds the active controller: which one it dials next, and why it has found none yet, in a sentence. */
+/** A broker's search for the active controller: picks the next controller to try, and explains why none was found. */
 import type { NodeId } from "../../platform/base/ids.js";
 import { missingNodesText, type MissingNode } from "../../platform/world/missing-nodes.js";
 import type { RpcEnd } from "../../platform/world/rpc.js";
@@ -8,16 +8,18 @@ import type { ControllerAddress, ResponseOf } from "../coordination/wire.js";
 export class ControllerSearch {
   #turn: number;
   #hint: NodeId | null = null;
-  /** A leader that is not in the settings: another controller has sent its address. */
+  /** A leader whose address came from a redirect, and may be missing from the configuration. */
   #joined: ControllerAddress | null = null;
-  /** A controller that gave no answer is not gone back to before then: it may be frozen while the others have another one. */
+  /**
+   * An unresponsive controller to skip until `untilMs`. It may be frozen while the others have elected a new leader.
+   */
   #shunned: { readonly id: NodeId; readonly untilMs: number; readonly unlessNamed: boolean } | null = null;
-  /** Why a controller did not register this broker: there is no leader, or it refuses the broker. */
+  /** Why the last registration failed: the quorum has no leader, or the controller rejected this broker. */
   #rejection: { readonly by: NodeId; readonly what: "leaderless" | "refused"; readonly why: string } | null = null;
   readonly #silent = new Map<NodeId, MissingNode>();
   #controllers: readonly ControllerAddress[];
 
-  /** @param settings the controllers that this node was started with */
+  /** @param settings the controllers in this node's configuration */
   constructor(
     readonly settings: readonly ControllerAddress[],
     self: NodeId,
@@ -26,7 +28,7 @@ export class ControllerSearch {
     this.#turn = Math.max(
       0,
       settings.findIndex((one) => one.id === self),
-    ); // the controller of the same node is up by now, and knows the leader
+    ); // start with the local controller, which is already running and knows the leader
   }
 
   /** All controllers that may know the leader, voters first. */
@@ -34,7 +36,7 @@ export class ControllerSearch {
     return this.#controllers;
   }
 
-  /** Voters change while the settings of brokers stay. An address in the settings wins over one that was learned. */
+  /** Merges in the current voters, which may differ from the configuration. Configured addresses take precedence. */
   learn(voters: readonly ControllerAddress[] | undefined): void {
     if (!Array.isArray(voters) || voters.length === 0) return;
     const votes = (one: ControllerAddress) => voters.some((voter) => voter.id === one.id);
@@ -46,7 +48,7 @@ export class ControllerSearch {
     ];
   }
 
-  /** The controller that another one has named as active, else the next in turn. */
+  /** Returns the controller named by the last redirect, or else the next in round-robin order. */
   next(nowMs: number): ControllerAddress | undefined {
     const { controllers } = this;
     const shunned = this.#shunned !== null && nowMs < this.#shunned.untilMs ? this.#shunned.id : null;
@@ -59,22 +61,25 @@ export class ControllerSearch {
     return next?.id === shunned ? controllers[this.#turn++ % controllers.length] : next;
   }
 
-  /** Whether another one has named the active controller, which is then asked without a backoff. */
+  /** Whether a redirect has named the active controller, which is then tried without a backoff. */
   get isSent(): boolean {
     return this.#hint !== null && this.#hint !== this.#shunned?.id;
   }
 
-  /** The next one to ask is this one again. */
+  /** Makes `id` the next controller to try. */
   back(id: NodeId | null): void {
     this.#hint = id;
   }
 
-  /** @param unlessNamed it is dialled again as soon as a voter names it as the leader */
+  /**
+   * Skips a controller until `untilMs`.
+   * @param unlessNamed stop skipping it as soon as a voter names it as the leader
+   */
   shun(id: NodeId, untilMs: number, unlessNamed = false): void {
     this.#shunned = { id, untilMs, unlessNamed };
   }
 
-  /** The answer to a registration. */
+  /** Handles a "not-active" response to a registration. */
   notActive(by: NodeId, reply: ResponseOf<"not-active">): void {
     this.#silent.delete(by);
     this.learn(reply.controllers);
@@ -90,7 +95,7 @@ export class ControllerSearch {
     if (leader !== null && at !== undefined) this.#joined = { id: leader, ...at };
   }
 
-  /** @returns false when it has refused for the same reason before */
+  /** Records a rejected registration. @returns false if the previous rejection had the same reason */
   refused(by: NodeId, message: string): boolean {
     const why = `the active controller, node ${by}, rejected this broker: ${message}`;
     const isNews = this.#rejection?.why !== why;
@@ -114,7 +119,7 @@ export class ControllerSearch {
     return this.#rejection?.what === "leaderless";
   }
 
-  /** Half of the controllers or more refuse connections: their processes are gone, and the others elect nobody. */
+  /** Whether at least half of the controllers refuse connections, so that the rest cannot elect a leader. */
   get isQuorumDown(): boolean {
     const gone = this.#controllers.filter(({ id }) => this.#silent.get(id)?.end === "refused");
     return gone.length * 2 >= this.#controllers.length;

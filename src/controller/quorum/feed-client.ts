@@ -1,4 +1,4 @@
-/** Follows the metadata feed of any controller: a snapshot or what came since, applied in order into an image. Dials another one when a stream ends. */
+/** Builds the broker's image from any controller's metadata stream, and switches controllers when the stream ends. */
 import { backoffMs } from "../../platform/base/backoff.js";
 import type { ClusterImage } from "../metadata/cluster-image.js";
 import { FollowedImage } from "../metadata/followed-image.js";
@@ -13,8 +13,8 @@ import type { FeedMessage } from "../metadata/publisher.js";
 
 const REDIAL = { firstMs: 20, maxMs: 1_000 };
 /**
- * How long a feed may be silent while it lags, before another controller is asked. This doubles once all have
- * timed out: older builds send whole blocks, and one may take longer than that on a slow link.
+ * How long a lagging stream may deliver nothing before the next controller is tried. This doubles once all controllers
+ * have timed out, because older builds send whole blocks, which may take longer on a slow link.
  */
 const SILENCE = { firstMs: 2_000, maxMs: 32_000 };
 
@@ -26,7 +26,7 @@ export class FeedClient {
   #redial: Timer | null = null;
   /** When the feed was last current, or was replaced. */
   #currentMs: number | null = null;
-  /** Since the broker was last up to date. */
+  /** The number of stream timeouts since the broker was last up to date. */
   #timeouts = 0;
   /** The controller to follow once the snapshot in progress is complete. */
   #deferred: RpcAddress | null = null;
@@ -35,8 +35,8 @@ export class FeedClient {
   #source: RpcAddress | null = null;
 
   /**
-   * @param addresses controllers as they are known now, in order of preference, the own node's first
-   * @param local the one of them that is in this process: its feed crosses no link, so pacing would only delay it
+   * @param addresses returns the known controllers in order of preference, with the local one first
+   * @param local the controller in this process, whose stream needs no pacing because it does not cross the network
    */
   constructor(
     readonly world: World,
@@ -89,7 +89,9 @@ export class FeedClient {
     this.#follow(this.image.position);
   }
 
-  /** Follows that controller from now on. The stream of another is not waited for, since that one may be frozen. */
+  /**
+   * Switches to the given controller, without waiting for the previous one, which may be frozen, to close its stream.
+   */
   changeTo(address: RpcAddress): void {
     const isIt = (other: RpcAddress | null) => other?.host === address.host && other.port === address.port;
     const at = this.addresses().findIndex(isIt);
@@ -105,13 +107,13 @@ export class FeedClient {
     this.start();
   }
 
-  /** Asks for all of the metadata, whatever is known here. */
+  /** Requests a full snapshot, regardless of the local position. */
   takeWhole(): void {
     this.#followed.restart();
     this.#follow(-1n);
   }
 
-  /** For how long it has lacked metadata that the active controller has. */
+  /** How long the local image has been behind the active controller. */
   get lagMs(): number {
     const awaited = this.#awaited;
     return awaited === null || this.image.position >= awaited.position
@@ -120,9 +122,10 @@ export class FeedClient {
   }
 
   /**
-   * A feed whose controller hangs neither advances nor ends. The active controller's responses show how far this broker should be.
+   * Detects a stalled stream by comparing the local position with the active controller's. A frozen controller's stream
+   * neither advances nor closes.
    *
-   * @param position of the metadata there
+   * @param position the active controller's metadata position
    */
   watch(position: bigint): void {
     const now = this.world.clock.nowMs();
@@ -132,7 +135,7 @@ export class FeedClient {
     if (now - Math.max(this.#currentMs, this.receivedMs) <= this.#silenceMs) return;
     this.#currentMs = now;
     this.#timeouts++;
-    this.#stream?.close(); // the next one is asked
+    this.#stream?.close(); // this triggers a connection to the next controller
   }
 
   close(): void {
@@ -141,7 +144,7 @@ export class FeedClient {
     this.#stream?.close();
   }
 
-  /** Plain data: where the image stands, and which of the addresses it is from. */
+  /** Returns the image position and the connection state, as plain data. */
   inspect() {
     return {
       position: this.image.position,

@@ -1,4 +1,4 @@
-/** The metadata feed that every controller serves: what is committed and applied here, for the nodes of this cluster. */
+/** Streams committed metadata to the cluster's nodes. Every controller serves this stream. */
 import type { World } from "../../platform/world/world.js";
 import type { MetadataMachine } from "./machine.js";
 import { decodeCall, encodeCall, WireError } from "../coordination/calls/envelope.js";

@@ -1,6 +1,7 @@
 /**
- * The metadata as the quorum's state machine, and the newest image on the leader: decisions are made on what is proposed already, so that they pipeline; each
- * answer waits until the image it was decided on is committed. When leadership is lost what was not committed is dropped, and its outcomes are unknown.
+ * The Raft state machine for cluster metadata. The leader bases decisions on an image that includes uncommitted
+ * records, so that they are pipelined. Each response waits until the image that it is based on is committed. When
+ * leadership is lost, the uncommitted image is discarded, and pending outcomes are unknown.
  */
 import { assert } from "../../platform/base/assert.js";
 import { checkImage } from "../metadata/check-image.js";
@@ -16,7 +17,7 @@ import type { World } from "../../platform/world/world.js";
 import type { Decision } from "../coordination/decide/context.js";
 import type { DecisionLog, Outcome } from "../coordination/decision-log.js";
 
-/** A check of more partitions would hold up the event loop; tests and the simulator check images of any size. */
+/** Larger images skip the invariant check, which would block the event loop. Tests and the simulator check any size. */
 const CHECKED_MAX = 10_000;
 
 interface Pending {
@@ -28,9 +29,9 @@ interface Pending {
 export class MetadataMachine implements StateMachine, DecisionLog {
   readonly publisher = new Publisher();
   #quorum: Quorum | null = null;
-  /** Committed and applied. */
+  /** The committed and applied metadata. */
   #image = ClusterImage.empty;
-  /** With what is proposed; the leader's alone. */
+  /** The image including uncommitted proposals. Only the leader has one. */
   #newest: ClusterImage | null = null;
   #newestIndex = 0;
   #pending: Pending[] = [];
@@ -53,12 +54,12 @@ export class MetadataMachine implements StateMachine, DecisionLog {
     return this.#image;
   }
 
-  /** The image to decide on; null while this controller is not active. */
+  /** The image on which decisions are based, or null while this controller is not active. */
   get newest(): ClusterImage | null {
     return this.#newest;
   }
 
-  /** Decisions whose commit is awaited. */
+  /** The number of decisions that are waiting for a commit. */
   get unanswered(): number {
     return this.#pending.length;
   }
@@ -68,8 +69,9 @@ export class MetadataMachine implements StateMachine, DecisionLog {
   }
 
   /**
-   * Decides on the newest image and proposes what comes of it; resolves when all of it is committed, or cannot be known to be. A refusal or a read changes nothing, so
-   * nothing's commit would show that we still lead: a quorum is asked (readIndex), else a deposed leader would answer from the past.
+   * Runs `decision` on the newest image and proposes its records. Resolves once they are committed, or once the commit
+   * can no longer be confirmed. A rejection or a read commits nothing, so it confirms leadership with `readIndex`
+   * instead. Otherwise a deposed leader could return stale results.
    */
   async decide<Reply>(decision: (image: ClusterImage) => Decision<Reply>): Promise<Outcome<Reply>> {
     const image = this.#newest;
@@ -108,7 +110,7 @@ export class MetadataMachine implements StateMachine, DecisionLog {
     );
     this.onApplied(this.#image, changes, before);
     const waiting = this.#pending.findIndex((one) => one.index > entry.index);
-    const due = this.#pending.splice(0, waiting < 0 ? this.#pending.length : waiting); // in order of index
+    const due = this.#pending.splice(0, waiting < 0 ? this.#pending.length : waiting); // `#pending` is sorted by index
     for (const one of due) one.settle(one.term === entry.term);
   }
 
@@ -144,7 +146,7 @@ export class MetadataMachine implements StateMachine, DecisionLog {
     this.onLeadership(change);
   }
 
-  /** The first records of a cluster. */
+  /** Writes the initial records if the cluster is new. */
   #found(): void {
     const clusterId = this.#quorum?.status().clusterId ?? "";
     if (this.#image.clusterId !== "" || clusterId === "") return;

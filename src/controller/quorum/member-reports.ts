@@ -1,4 +1,6 @@
-/** Every controller reports its own role, term, vote and log, so that a broker can describe a quorum that has no leader. */
+/**
+ * Every controller reports its own role, term, vote and log, so that a broker can describe a quorum that has no leader.
+ */
 import { callOnce, serveCalls } from "../coordination/calls/single-call.js";
 import { REPORT_MS, type ReportScope } from "../coordination/report.js";
 import type { ControllerAddress } from "../coordination/wire.js";
@@ -10,7 +12,7 @@ import type { World } from "../../platform/world/world.js";
 
 const REPORT = "kontiki.controller.v1.Controller/Report";
 const CALL = { kind: "report" } as const;
-/** Controllers that are asked for one report. */
+/** The maximum number of controllers queried for one report. */
 const ASKED_MAX = 16;
 
 export function serveReports(world: World, quorum: () => Quorum | null): void {
@@ -20,7 +22,7 @@ export function serveReports(world: World, quorum: () => Quorum | null): void {
   });
 }
 
-/** Asks the known controllers, and the members that they name, all at once. */
+/** Concurrently queries the known controllers, and any further members that they list. */
 export async function quorumReport(
   world: World,
   known: readonly ControllerAddress[],
@@ -40,10 +42,10 @@ export async function quorumReport(
 }
 
 /**
- * Asks these controllers at once.
+ * Queries the controllers concurrently for the leader.
  *
- * @param position of the metadata that the caller has: a leader that has committed less has been replaced
- * @returns the first that says that it leads
+ * @param position the caller's metadata position. A leader with a lower commit index has been deposed.
+ * @returns the first controller that reports being the leader
  */
 export function findLeader(
   world: World,
@@ -65,7 +67,7 @@ export function findLeader(
   });
 }
 
-/** The voters are those of the most complete log. A node that is absent and no member has left for good. */
+/** Merges the reports, taking the voters from the most up-to-date log. Unreachable non-members are omitted. */
 export function joinReports(answers: ReadonlyMap<number, MemberReport | Absence>): QuorumReport {
   const byId = [...answers].sort(([a], [b]) => a - b);
   const reports = byId.flatMap(([id, one]) => (typeof one === "string" ? [] : [{ id, ...one }]));

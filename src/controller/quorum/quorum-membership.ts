@@ -1,6 +1,6 @@
 /**
- * A broker's membership in a cluster of our own quorum: it lives by its heartbeats to the active controller, and
- * follows the metadata of any controller.
+ * A broker's cluster membership in Raft mode. Heartbeats to the active controller renew its lease, and it can stream
+ * metadata from any controller.
  */
 import { backoffMs } from "../../platform/base/backoff.js";
 import type { NodeId } from "../../platform/base/ids.js";
@@ -31,16 +31,16 @@ export interface QuorumMembershipConfig {
   readonly nodeId: NodeId;
   readonly heartbeatMs: number;
   readonly leaseMs: number;
-  /** Controllers by id. The own node's, if it is one, is asked first. */
+  /** The configured controllers. The local controller, if any, is tried first. */
   readonly controllers: readonly ControllerAddress[];
 }
 
 const REDIAL = { firstMs: 20, maxMs: 200 };
-/** Two controllers that take each other for the active one must not make a tight loop. */
+/** The delay before following a redirect, which prevents a tight loop if two controllers redirect to each other. */
 const HINT_MS = 5;
-/** While a heartbeat is overdue, the other controllers are asked so often who leads, and have so long to answer. */
+/** The interval and timeout for querying the other controllers for a new leader while a heartbeat is overdue. */
 const SUCCESSOR = { everyMs: 100, withinMs: 500 };
-/** By then the feed has been asked of another controller, twice. */
+/** The metadata lag that is reported as a problem. By then, the stream has switched controllers twice. */
 const LAG_MAX_MS = 5_000;
 
 /** The session of a broker with the active controller of a quorum. */
@@ -65,19 +65,17 @@ export class QuorumMembership implements Membership {
   readonly #search: ControllerSearch;
   readonly #patienceMs: number | null;
   #session: SessionPort | null = null;
-  /** The stream to the controller that is asked, or that this broker has a session with. */
+  /** The stream to the controller that this broker is contacting or is registered with. */
   #call: CallStream | null = null;
   #target: ControllerAddress | null = null;
-  /** The broker is registered with it. */
+  /** The controller with which the broker is registered. */
   #controller: NodeId | null = null;
   #answeredMs = -Infinity;
-  /** The same, counting only confirmed responses that report this broker as unfenced. */
+  /** Like `#answeredMs`, but counts only quorum-confirmed responses that report this broker as unfenced. */
   #confirmedMs = -Infinity;
   #attempt = 0;
   #redial: Timer | null = null;
-  /**
-   * The backoff is cut short once for each lost session: a broker that is refused must not ask with each new image.
-   */
+  /** Allows skipping the backoff once per lost session. A rejected broker must not retry on every metadata update. */
   #mayHurry = false;
   /** The stream whose heartbeat is overdue. */
   #overdue: CallStream | null = null;
@@ -146,7 +144,7 @@ export class QuorumMembership implements Membership {
     return this.#search.isQuorumDown;
   }
 
-  /** The controller of this node logs that there is no leader. */
+  /** If the quorum has no leader, the local controller already logs that. */
   get isReported(): boolean {
     const { controllers, nodeId } = this.config;
     return this.#search.isLeaderless && controllers.some((controller) => controller.id === nodeId);
@@ -180,17 +178,17 @@ export class QuorumMembership implements Membership {
       this.#search.found();
       this.#answeredMs = sentMs;
       if (!response.fenced) this.#confirmedMs = sentMs;
-      // Any other controller could fall silent without this broker's noticing.
+      // Follow the local or the active controller, since any other could stall without this broker noticing.
       this.feed.changeTo(this.config.controllers.find((own) => own.id === this.config.nodeId) ?? target);
       this.#session?.epochChanged(BigInt(response.epoch ?? -1n));
       return;
     }
     if (response.kind === "not-active") {
       this.#search.notActive(id, response);
-      return this.#abandon(call); // in a failover the other side is busy, and may take long to end the stream
+      return this.#abandon(call); // during a failover, the busy controller may be slow to close the stream
     }
     if (response.kind === "refused" && response.error === "CLUSTER_AUTHORIZATION_FAILED")
-      // Another try would not help.
+      // Retrying would not help.
       return this.world.halt(`cannot bootstrap a cluster with these settings: ${response.message}`);
     if (
       response.kind === "refused" &&
@@ -217,7 +215,9 @@ export class QuorumMembership implements Membership {
     this.world.own(this.#seekSuccessor(call), "looking for another active controller");
   }
 
-  /** A slow controller is kept, so the session ends early only for one that has been replaced. */
+  /**
+   * Looks for a newly elected leader. The session ends early only if one exists, not if the controller is just slow.
+   */
   async #seekSuccessor(call: CallStream): Promise<void> {
     const sinceMs = call.stream.receivedMs;
     const isOverdue = () => this.#call === call && call.stream.receivedMs === sinceMs && !this.#closed;
@@ -226,7 +226,7 @@ export class QuorumMembership implements Membership {
       const leader = await findLeader(this.world, others, this.image.position, SUCCESSOR.withinMs);
       if (leader !== null && isOverdue()) {
         this.#search.back(leader.id);
-        return this.#abandon(call); // without shunning it: the other may be the one that has been replaced
+        return this.#abandon(call); // do not exclude the current controller, since the other may be the deposed one
       }
       await this.world.clock.sleep(SUCCESSOR.everyMs);
     }
@@ -234,11 +234,11 @@ export class QuorumMembership implements Membership {
   }
 
   /**
-   * A controller that hangs does not end the stream either, so its end is not waited for: the lease is as long as the
-   * successor waits for this broker, and everything from the first silence to a session there has to fit into it.
+   * Abandons an unresponsive controller without waiting for its stream to close. A successor waits only one lease for
+   * this broker, so detecting the failure and opening a new session must fit into that time.
    */
   onSilence(call: CallStream): void {
-    // One that leaves the next registration unanswered too cannot reach this broker, which should then be fenced.
+    // If the next registration also times out, the controller cannot reach this broker, which should then be fenced.
     const wasRegistered = this.#controller !== null;
     const untilMs = this.world.clock.nowMs() + this.config.leaseMs;
     if (this.#target !== null) this.#search.shun(this.#target.id, untilMs, wasRegistered);
@@ -263,7 +263,7 @@ export class QuorumMembership implements Membership {
   registerAgain(): void {
     if (this.#call === null) return;
     this.#search.back(this.#controller);
-    this.#abandon(this.#call); // no heartbeat may follow on it
+    this.#abandon(this.#call); // no more heartbeats may be sent on this stream
   }
 
   leave(): Promise<void> {
@@ -283,8 +283,8 @@ export class QuorumMembership implements Membership {
   }
 
   /**
-   * New metadata shows that a controller is active again. Coordinators on this broker answer nothing until it has a
-   * session there, so the backoff ends.
+   * Ends the backoff when new metadata shows that a controller is active again, because this broker's coordinators
+   * cannot respond until it has a session.
    */
   #hurry(): void {
     const session = this.#session;
@@ -297,7 +297,7 @@ export class QuorumMembership implements Membership {
     this.#dial(session);
   }
 
-  /** The controller of this node is asked without a connection, and knows the leader or waits for the election. */
+  /** Tries the local controller next. It needs no connection, and either knows the leader or waits for the election. */
   #askOwnNext(): void {
     const { nodeId } = this.config;
     if (!this.#search.isSent && this.servers.some(({ id }) => id === nodeId)) this.#search.back(nodeId);
@@ -324,7 +324,7 @@ export class QuorumMembership implements Membership {
 
 const RETRY_MS = 20;
 
-/** Voters are described and changed by the active controller: requests travel on the broker's session. */
+/** Describes and changes the voters by sending requests to the active controller over the broker's session. */
 export class QuorumAdministrator implements QuorumAdministration {
   constructor(
     readonly world: Pick<World, "clock">,
@@ -336,7 +336,7 @@ export class QuorumAdministrator implements QuorumAdministration {
     return this.session().admin(command, deadlineMs);
   }
 
-  /** This is retried as long as there is time, since it changes nothing. */
+  /** Retries until the deadline, which is safe because the request is read-only. */
   async describe(deadlineMs: number): Promise<QuorumDescription | Refusal> {
     const { clock } = this.world;
     const session = this.session();

@@ -1,4 +1,6 @@
-/** A controller of our own quorum: the active one while it leads, and on every controller the metadata feed. */
+/**
+ * A controller in Raft mode. It always serves metadata, and acts as the active controller while it is the Raft leader.
+ */
 import type { NodeId } from "../../platform/base/ids.js";
 import { ActiveController, logTopics } from "../coordination/active-controller.js";
 import { MIN_ISR } from "../coordination/decide/configs.js";
@@ -23,7 +25,7 @@ import { serveReports } from "./member-reports.js";
 
 type ControllerSettings = OwnSettings & RebalanceSettings;
 
-/** Longer than an election takes: after that a broker does better to ask another controller. */
+/** How long a registration waits for an election. Elections are faster, so the broker should then try elsewhere. */
 const ELECTION_WAIT_MS = 250;
 
 export class ControllerService {
@@ -33,11 +35,11 @@ export class ControllerService {
   readonly #detector: FailureDetector;
   readonly #addresses: ReachableAddresses;
   readonly #events: ControllerEvents;
-  /** The quorum has a leader, which brokers can be sent to. */
+  /** Signalled when the quorum has a leader to which brokers can be redirected. */
   readonly #elected: Signal;
   #quorum: Quorum | null = null;
 
-  /** @param blockPartitions partitions that are decided at once, when a broker comes or goes that has many */
+  /** @param blockPartitions the maximum number of partitions to update in one batch when a broker joins or leaves */
   constructor(
     readonly world: World,
     readonly settings: ControllerSettings,
@@ -82,7 +84,7 @@ export class ControllerService {
       onSuspect: ({ id }, how, isSilent) =>
         world.own(lifecycle.stop(id, how, isSilent, this.#detector.silentMs(id)), `moving the leaders of broker ${id}`),
       onDead: (id, epoch, how) => {
-        // A session that was opened while the port was dialled proves more than a refused dial.
+        // A session that was opened during the port probe overrides a refused connection.
         if (how === "silence" || !sessions.has(id)) lifecycle.fence(id, epoch, how, this.#detector.silentMs(id));
       },
     });
@@ -100,7 +102,7 @@ export class ControllerService {
     this.machine.attach(quorum);
   }
 
-  /** Plain data for simulators and tests; no effects. */
+  /** Returns internal state for simulators and tests, without side effects. */
   inspect() {
     const { image, newest } = this.machine;
     return {
@@ -108,7 +110,7 @@ export class ControllerService {
       position: image.position,
       /** Position of the newest image, committed or not; null while not active. */
       proposed: newest === null ? null : newest.position,
-      /** Decisions whose commit is awaited. */
+      /** The number of decisions that are waiting for a commit. */
       unanswered: this.machine.unanswered,
       ...this.#controller.inspect(),
       followers: this.machine.publisher.followerCount,
@@ -118,7 +120,8 @@ export class ControllerService {
 
   #host(): SessionHost {
     return {
-      elected: () => (isElecting(this.machine.standing) ? this.#elected.wait(ELECTION_WAIT_MS) : Promise.resolve()), // saves the broker a round through the other controllers
+      // Waiting for the election saves the broker from trying all other controllers.
+      elected: () => (isElecting(this.machine.standing) ? this.#elected.wait(ELECTION_WAIT_MS) : Promise.resolve()),
       mayRenew: () => this.#quorum?.mayRenew() === true,
       notActive: (leader) => notActive(this.#quorum, leader),
       voters: () => this.#quorum?.voters() ?? [],
@@ -166,7 +169,9 @@ export class ControllerService {
       );
   }
 
-  /** The voters, and learners that are there: those of a node that is gone for good stay in the list until they are removed. */
+  /**
+   * The voters, and the learners with recent contact. Decommissioned learners remain members until they are removed.
+   */
   #controllers(): readonly ControllerBuild[] {
     const status = this.#quorum?.status();
     if (status === undefined) return [];
@@ -179,7 +184,7 @@ export class ControllerService {
     return votes.length === 0 ? null : this.world.clock.wallMs() - Math.max(...votes.map((one) => one.lastSignMs));
   }
 
-  /** Two of a node that came back on another disk: the old one is silent for good. */
+  /** The node's Raft members. A node that rejoined with a new disk has two, and the old one never responds. */
   #votesOf(id: NodeId): readonly MemberStatus[] {
     const { voters, learners } = this.#quorum?.status() ?? { voters: [], learners: [] };
     return [...voters, ...learners].filter((one) => one.id === id);

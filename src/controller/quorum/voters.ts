@@ -1,10 +1,10 @@
 /**
- * An operator adds and removes voters (KIP-853). The quorum decides whether a change may be made; here a command
- * becomes the changes that it takes, one after another, and what stands against it is waited for as long as the
- * operator has time. The file also describes the quorum, as its members report it.
+ * Adds and removes voters on an operator's request (KIP-853), and describes the quorum. A command is translated into a
+ * sequence of membership changes, which the quorum validates. Temporary obstacles are retried until the command's
+ * deadline.
  *
- *     add      no member ──▶ learner ──caught up──▶ voter
- *     remove   leader ──hands over──▶ voter ──▶ learner
+ *     add      non-member ──▶ learner ──caught up──▶ voter
+ *     remove   leader ──transfers leadership──▶ voter ──▶ learner
  */
 import { NO_UUID, type NodeId } from "../../platform/base/ids.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
@@ -14,14 +14,14 @@ import type { VoterCommand, QuorumMember } from "../coordination/quorum-administ
 import { isNodeId, type ControllerResponse, type ControllerAddress } from "../coordination/wire.js";
 
 const LOOK_MS = 50;
-/** A learner that was silent for so long may be forgotten. */
+/** A learner that has not responded for this long may be removed. */
 export const GONE_MS = 10_000;
 const UUID = /^[A-Za-z0-9_-]{22}$/;
 const HOST = /^[A-Za-z0-9._:-]{1,253}$/;
 
 export type NextStep = { readonly change: VoterChange } | { readonly error: ErrorName; readonly message: string };
 
-/** @param introduced this command has made a learner of the node already */
+/** @param introduced whether this command has already added the node as a learner */
 export function nextStep(
   { clusterId, voters, learners }: QuorumStatus,
   command: VoterCommand,
@@ -42,17 +42,16 @@ export function nextStep(
   if (command.kind === "remove-voter") {
     if (votes && voters.length === 1)
       return refuse("INVALID_REQUEST", `node ${id} is the last voter: add another voter first`);
-    // A voter that is removed goes on as a learner. One whose node is gone altogether is forgotten when it is removed
-    // once more.
+    // A removed voter becomes a learner. Repeating the command after the node has shut down removes the learner too.
     const isGone = !votes && learner?.directoryId === directoryId && wallMs - learner.lastContactMs > GONE_MS;
     return { change: { kind: isGone ? "remove-learner" : "remove-voter", id, directoryId } };
   }
   const { host, port } = command.voter;
   if (typeof host !== "string" || !HOST.test(host) || !Number.isInteger(port) || port < 1 || port > 65_535)
     return refuse("INVALID_REQUEST", "invalid controller address: specify a host name or IP address, and a port");
-  // For a node that votes already this is refused, once its vote is committed.
+  // For an existing voter, the quorum rejects this change once its promotion is committed.
   if (votes || learner?.directoryId === directoryId) return { change: { kind: "promote", id, directoryId } };
-  // A learner that was added under a wrong directory id has come under its own since.
+  // The learner was added with a wrong directory id, and has since connected with its real one.
   if (introduced)
     return refuse(
       "INVALID_REQUEST",
@@ -94,7 +93,7 @@ export async function changeVoters(
       !command.whenCommitted &&
       quorum.status().voters.some((voter) => voter.id === change.id)
     ) {
-      world.own(changing, "adding a voter"); // in our log, which is all that was asked for
+      world.own(changing, "adding a voter"); // the caller waits only for the append, not for the commit
       return say("NONE", null);
     }
     const result = await changing;
@@ -118,7 +117,7 @@ export async function changeVoters(
         "the quorum leader changed before the voter change was confirmed: check the current voters, and retry if necessary",
       );
     if (result.error === "invalid" && (await quorum.readIndex()).ok) {
-      // This node still leads, and no change was under way, so the membership is as asked.
+      // This node is still the leader and no change is in progress, so the error is based on the current voters.
       const votes = quorum.status().voters.some((voter) => voter.id === command.voter.id);
       return say(
         command.kind === "remove-voter" ? "VOTER_NOT_FOUND" : votes ? "DUPLICATE_VOTER" : "INVALID_REQUEST",
@@ -139,9 +138,9 @@ export async function changeVoters(
 const IN_STEP_MS = 1_000;
 
 /**
- * A leader that removes itself goes on leading by the others' majority until that is committed, and then they elect.
- * Handing over takes one round. It does so only where a majority of the others is in step: otherwise the removal would
- * be refused.
+ * Whether the leader should transfer leadership before it is removed. A transfer takes one round trip, whereas a leader
+ * that removes itself must commit the removal before an election can start. A majority of the other voters must be
+ * caught up, or else the removal would be rejected.
  */
 export function handsOverFirst(
   { nodeId, directoryId, leader, voters }: QuorumStatus,
@@ -159,7 +158,7 @@ export function handsOverFirst(
   return others.filter((voter) => wallMs - voter.lastCaughtUpMs < IN_STEP_MS).length * 2 > others.length;
 }
 
-// The rest describes the quorum, for operators who ask and for brokers that look for the active controller.
+// The remaining functions describe the quorum, for operators and for brokers that search for the active controller.
 
 export function describeQuorum(quorum: Quorum | null): ControllerResponse {
   const status = quorum?.status();
@@ -186,7 +185,7 @@ export function describeQuorum(quorum: Quorum | null): ControllerResponse {
   };
 }
 
-/** The response of a controller that is not the active one. @param leader null where none is known */
+/** Builds the redirect response of an inactive controller. @param leader null if unknown */
 export function notActive(quorum: Quorum | null, leader: NodeId | null): ControllerResponse {
   const status = quorum?.status();
   const found = status?.voters.find((voter) => voter.id === leader);

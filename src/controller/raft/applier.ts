@@ -1,6 +1,6 @@
 /**
- * Applies committed entries to the state machine, in order, and takes snapshots of it at intervals. This is synchronous, unless there are many entries, large ones, or a
- * snapshot to load.
+ * Applies committed entries to the state machine, in order, and takes snapshots of it at intervals. This is
+ * synchronous, unless there are many entries, large ones, or a snapshot to load.
  */
 import { assert } from "../../platform/base/assert.js";
 import type { World } from "../../platform/world/world.js";
@@ -12,7 +12,7 @@ import { SLOW_TO_APPLY_BYTES, type Entry, type Index, type LogPoint, type Member
 /** Effects for the state machine, and for calls that wait for it. */
 export type Delivery = Extract<Effect, { do: "apply" | "restore" | "lead" | "read-ready" | "read-failed" }>;
 
-/** Those that do not go to the state machine. */
+/** The deliveries that go to `onNotice` instead of the state machine. */
 export type Notice = Exclude<Delivery, { do: "apply" | "restore" }>;
 
 export interface ApplierHooks {
@@ -20,7 +20,7 @@ export interface ApplierHooks {
   onApplied(entry: Entry): void;
   onRestored(point: LogPoint): void;
   onNotice(notice: Notice): void;
-  /** Resolves once all writes so far are durable: a snapshot's term must be on the disk before it. */
+  /** Resolves once all writes so far are durable. A snapshot's term must be persisted before the snapshot. */
   written(): Promise<void>;
   snapshots(): SnapshotFiles;
   membersAt(index: Index): Membership;
@@ -33,7 +33,7 @@ export interface SnapshotEvery {
   readonly bytes: number;
 }
 
-/** Limits of one turn of the event loop: entries, and time for large ones. */
+/** The maximum number of entries, and the maximum time, per event loop iteration. */
 const APPLY_AT_ONCE = 256;
 const APPLY_MS = 10;
 
@@ -58,7 +58,7 @@ export class Applier {
     return this.#applied.index;
   }
 
-  /** Deliveries that are waiting. */
+  /** The number of queued deliveries. */
   get queued(): number {
     return this.#queue.length;
   }
@@ -67,7 +67,7 @@ export class Applier {
     this.#queue.push(delivery);
   }
 
-  /** Starts the waiting deliveries. Never called from within a step of the core, since a delivery may cause the next one. */
+  /** Processes the queue. Must not be called during a Raft step, since a delivery may trigger another step. */
   begin(): void {
     if (this.#running !== null || this.#queue.length === 0 || this.#closed) return;
     this.#running = Promise.resolve(); // set before the first delivery, which may push more
@@ -83,7 +83,7 @@ export class Applier {
   }
 
   async #run(): Promise<void> {
-    if (this.#queue.some(isSlow)) await this.world.clock.yield(); // messages leave at the end of a turn
+    if (this.#queue.some(isSlow)) await this.world.clock.yield(); // let pending messages be sent first
     for (let next = this.#queue.shift(); next !== undefined && !this.#closed; next = this.#queue.shift()) {
       if (next.do === "restore") await this.#restore(next.snapshot);
       else if (next.do === "apply") await this.#applyAll(next.entries);

@@ -1,7 +1,7 @@
 /**
- * Bootstraps a quorum without a format step. A node with an empty disk asks its expected peers. If one belongs to a cluster, it joins that. Only when all of them
- * respond that they belong to none, and expect the same voters, does the lowest id bootstrap a cluster, which the others join. This is the decision, by the hellos
- * of connected nodes.
+ * Decides how to bootstrap a quorum without a format step, based on the handshakes of connected peers. A node with an
+ * empty disk joins the cluster of any peer that has one. Only if all expected peers report no cluster and the same
+ * voter list does the node with the lowest id bootstrap a cluster, which the others then join.
  */
 import type { NodeId } from "../../platform/base/ids.js";
 import type { Hello } from "./wire.js";
@@ -10,21 +10,21 @@ export type BootstrapDecision =
   | { readonly do: "wait"; readonly missing: readonly NodeId[] }
   | { readonly do: "join"; readonly clusterId: string }
   | { readonly do: "bootstrap" }
-  /** Keeps checking, since an operator may correct it. */
+  /** A configuration conflict. The node keeps checking, since an operator may correct it. */
   | { readonly do: "refuse"; readonly reason: string };
 
 export interface BootstrapRules {
-  /** False if a cluster exists, or did: this node waits for it. */
+  /** False if this node must wait for an existing cluster instead of creating one. */
   readonly mayBootstrap: boolean;
-  /** Nodes that are not expected but may know a cluster: the quorum may have been larger, or be larger by now. */
+  /** Nodes outside the expected voters that may belong to a cluster, because the quorum is or was larger. */
   readonly others: readonly NodeId[];
-  /** Those of them that have neither responded nor failed yet. */
+  /** The nodes outside the expected voters whose first connection attempt is still pending. */
   readonly unasked: readonly NodeId[];
 }
 
 const BY_NAME: BootstrapRules = { mayBootstrap: true, others: [], unasked: [] };
 
-/** @param heard hellos of connected nodes */
+/** @param heard the handshakes of connected nodes */
 export function decideBootstrap(
   self: Hello,
   peers: readonly NodeId[],

@@ -15,7 +15,7 @@ export class Bootstrap {
   #refusal: string | null = null;
   #closed = false;
 
-  /** @param onOpened the disk belongs to a cluster now; `founder`: this node bootstrapped it */
+  /** @param onOpened called once the disk belongs to a cluster. `founder` is true if this node bootstrapped it. */
   constructor(
     readonly world: World,
     readonly place: DiskOptions,
@@ -23,12 +23,12 @@ export class Bootstrap {
     readonly onOpened: (opened: OpenedDisk, founder: boolean) => void,
   ) {}
 
-  /** For people: why no cluster can be bootstrapped or joined. */
+  /** A message that explains why no cluster can be bootstrapped or joined. */
   get refusal(): string | null {
     return this.#refusal;
   }
 
-  /** @param heard hellos of connected nodes */
+  /** @param heard the handshakes of connected nodes */
   consider(identity: Identity, hello: Hello, heard: ReadonlyMap<NodeId, Hello>, rules: BootstrapRules): void {
     if (this.#joining || this.#closed) return;
     const decision = decideBootstrap(

@@ -1,6 +1,6 @@
 /**
- * The loop around the core: one event, its effects in order, the next event. Two things take time and have a queue each: the disk, which makes all waiting writes
- * durable as one group, and the state machine, which gets committed entries in order.
+ * Drives the Raft core: processes one event at a time, and performs its effects in order. Slow work goes to two queues:
+ * disk writes, which are synced in groups, and committed entries, which the state machine applies in order.
  */
 import { unreachable } from "../../platform/base/assert.js";
 import { RoleHistory } from "../../platform/base/role-history.js";
@@ -21,11 +21,16 @@ import type { RaftStore } from "./store/raft-store.js";
 import { WriteLane } from "./store/write-lane.js";
 import type { Index, Member, MemberKey } from "./types.js";
 
-/** After a chunk of a snapshot has found no room, others are dropped for so long: each response would bring the next at once. */
+/**
+ * After a snapshot chunk hits a full disk, chunks are dropped for this long, as each response would trigger a resend.
+ */
 const NO_CHUNKS_MS = 500;
-/** A timer that is so late shows that this thread did not run. */
+/** A timer this late means that the thread was paused. */
 const HELD_UP_MS = 100;
-/** On a fast disk, a sync counts as stalled after so many election timeouts. Until then the followers' disks commit without the leader's. */
+/**
+ * On a fast disk, an fsync counts as stalled after this many election timeouts. Until then, entries are committed by
+ * the followers' disks alone.
+ */
 const STALLED_TIMEOUTS = 1.5;
 
 export interface CoreLoopHooks extends Pick<ApplierHooks, "onApplied" | "onRestored" | "onNotice"> {
@@ -74,7 +79,8 @@ export class CoreLoop {
         if (notice.do === "lead") this.#toldTerm = notice.term;
         hooks.onNotice(notice);
       },
-      written: () => this.#writes.written(), // a snapshot with a term that is not on the disk yet would look like a lost vote at the next start
+      // A snapshot with a term that is not on the disk yet would look like a lost vote at the next start.
+      written: () => this.#writes.written(),
       snapshots: () => store.snapshots,
       membersAt: (index) => this.raft.log.membersAt(index),
       onSnapshot: (snapshot) => this.event({ kind: "compacted", snapshot }),
@@ -82,12 +88,12 @@ export class CoreLoop {
     if (restored.snapshot !== null) this.#applier.push({ do: "restore", snapshot: restored.snapshot });
   }
 
-  /** Events are queued meanwhile. */
+  /** Whether a Raft step is running, during which new events are queued. */
   get isStepping(): boolean {
     return this.#stepping;
   }
 
-  /** Until the state machine is told of this term, it may decide as the leader of an earlier one. */
+  /** Whether the state machine has been notified of the current term. Until then, it may act on an earlier term. */
   get isTermTold(): boolean {
     return this.#toldTerm === this.raft.term;
   }
@@ -127,7 +133,7 @@ export class CoreLoop {
     this.wake();
   }
 
-  /** Starts the work that the steps have queued: writes, deliveries, the timer of the next tick. */
+  /** Starts the queued disk writes and state machine deliveries, and schedules the next tick. */
   wake(): void {
     this.roles.note(roleOf(this.raft), this.raft.term);
     this.hooks.onStepped();
@@ -169,7 +175,10 @@ export class CoreLoop {
     }
   }
 
-  /** A timer that fires early costs one idle tick, so it is kept when the deadline moves away, as with each append from the leader. It fires at least once a heartbeat, to show when this thread is held up. */
+  /**
+   * Schedules the next tick. The timer is not reset when the deadline moves later, as it does with every append,
+   * because an early tick is harmless. It fires at least once per heartbeat interval, to detect process pauses.
+   */
   #arm(): void {
     if (this.#closed) return;
     const atMs = Math.min(nextTickMs(this.raft), this.world.clock.nowMs() + this.raft.timing.heartbeatMs);
@@ -190,7 +199,8 @@ export class CoreLoop {
   async #sendChunk(chunk: Extract<Effect, { do: "send-chunk" }>): Promise<void> {
     const { snapshot, position, term, round } = chunk;
     const bytes = await this.#store.snapshots.readChunk(snapshot, position, chunk.bytes);
-    if (bytes === null) return this.event({ kind: "connected", peer: chunk.to }); // replaced meanwhile: starting over with that follower sends the newer one
+    // The snapshot was replaced, so reset the follower's progress to send the newer one.
+    if (bytes === null) return this.event({ kind: "connected", peer: chunk.to });
     const message = {
       kind: "snapshot",
       term,

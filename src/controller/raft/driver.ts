@@ -1,6 +1,7 @@
 /**
- * Implements the Quorum. Until the disk belongs to a cluster there is no core, and this node looks for a cluster to join (bootstrap.ts). From then on the core loop
- * decides; this file has the pending calls, the streams to the members, and membership changes.
+ * Implements `Quorum`. Until its disk belongs to a cluster, the node only tries to join or bootstrap one
+ * (bootstrap.ts). After that, `CoreLoop` runs Raft, and this file manages pending calls, peer streams and membership
+ * changes.
  */
 import { assert, unreachable } from "../../platform/base/assert.js";
 import type { NodeId } from "../../platform/base/ids.js";
@@ -51,7 +52,11 @@ const SNAPSHOT_ENTRIES = 20_000;
 const SNAPSHOT_BYTES = 32 << 20;
 const SEGMENT_BYTES = 8 << 20;
 
-/** Opens the disk, then joins, bootstraps or resumes a cluster. Resolves before there is a leader: `leadership` reports it. @throws IdentityError for a disk of another node */
+/**
+ * Opens the disk, then joins, bootstraps or resumes a cluster. Resolves before there is a leader: `leadership` reports
+ * it.
+ * @throws IdentityError for a disk of another node
+ */
 export async function startQuorum(world: World, config: QuorumConfig, machine: StateMachine): Promise<Quorum> {
   const { directory, nodeId, segmentBytes = SEGMENT_BYTES } = config;
   const room = new QuorumRoom(world, directory);
@@ -78,7 +83,7 @@ class Driver implements Quorum {
   #identity: Identity;
   readonly #bootstrap: Bootstrap;
 
-  #linkedAt = -1; // index of the membership whose members are linked
+  #linkedAt = -1; // the log index of the membership that the peer connections reflect
 
   readonly #reads = new PendingReads();
   readonly #changes = new PendingChanges();
@@ -168,7 +173,7 @@ class Driver implements Quorum {
     this.#core?.event(event);
   }
 
-  // ------------------------------------------------------------------------------------------------ for the controller
+  // ---- Quorum interface
 
   propose(payload: Uint8Array): Proposal {
     const raft = this.#raft;
@@ -177,7 +182,8 @@ class Driver implements Quorum {
     if (this.#core?.isTermTold !== true || !maySubmit(raft, payload.length))
       return { ok: false, error: "busy", leader: this.config.nodeId };
     assert(!this.#core.isStepping, "no proposals from within a step");
-    const place = { index: raft.log.last.index + 1, term: raft.term }; // taken now: a membership change may follow at once
+    // Captured first, since a membership change may be appended immediately.
+    const place = { index: raft.log.last.index + 1, term: raft.term };
     this.#event({ kind: "propose", entry: { kind: "data", payload } });
     return { ok: true, ...place };
   }
@@ -374,19 +380,23 @@ class Driver implements Quorum {
     this.#core?.wake();
   }
 
-  /** Adds a node of this cluster as a learner if its disk is not a member. It stays one, unless it was a voter with another disk: core/voter-replacement.ts. */
+  /**
+   * Adds connected nodes with an unknown directory id as learners. A learner is promoted automatically only if it
+   * replaces a voter's disk (core/voter-replacement.ts).
+   */
   #considerLearners(): void {
     const raft = this.#raft;
     if (raft === null || raft.role.name !== "leader" || this.#core?.isStepping === true) return;
     for (;;) {
       const { members } = raft.log;
       const who = this.#registry.joiningMember(members, this.#identity.clusterId);
-      if (who === null || this.#proposeMembers(withNewLearner(members, who)) === null) return; // retried when a membership change, or this term's first entry, is applied
+      // Retried when a membership change, or this term's first entry, is applied.
+      if (who === null || this.#proposeMembers(withNewLearner(members, who)) === null) return;
       logNewLearner(this.world.logger, members, who);
     }
   }
 
-  /** Called after each step: heartbeat responses of the learner make sure of that, so no timer is needed. */
+  /** Runs after each Raft step. The learner's heartbeat responses cause regular steps, so no timer is needed. */
   #considerReplacements(): void {
     const raft = this.#raft;
     if (raft === null || this.#closing || this.#core?.isStepping === true) return;

@@ -1,4 +1,4 @@
-/** The log line about each change of the quorum's leadership. */
+/** Logs changes of the quorum's leader. */
 import type { Logger } from "../../platform/world/logger.js";
 import type { Leadership } from "./quorum.js";
 

@@ -1,4 +1,4 @@
-/** Log lines about learners: nodes whose disk is not a member yet, and wiped voters that get their vote back. */
+/** Logs the addition of learners, and the steps that replace a voter whose disk was wiped. */
 import type { Logger } from "../../platform/world/logger.js";
 import type { VoterReplacement } from "./core/voter-replacement.js";
 import type { Member, Membership } from "./types.js";

@@ -6,7 +6,7 @@ export interface LogTotals {
   /** Entries appended as leader, and entries fetched as follower. */
   readonly appended: number;
   readonly fetched: number;
-  /** Entries are timed one at a time: their number and total time. */
+  /** The count and total commit latency of sampled entries. Only one entry is timed at a time. */
   readonly commits: number;
   readonly commitMs: number;
 }
@@ -23,7 +23,8 @@ export class LogCounters {
   update(raft: Raft, nowMs: number): void {
     const last = raft.log.last.index;
     const leads = raft.role.name === "leader";
-    const more = this.#last === null || raft.log.base.index > this.#last ? 0 : Math.max(0, last - this.#last); // entries in a snapshot do not count
+    // Entries in a snapshot do not count.
+    const more = this.#last === null || raft.log.base.index > this.#last ? 0 : Math.max(0, last - this.#last);
     this.#last = last;
     if (leads) this.#totals.appended += more;
     else this.#totals.fetched += more;

@@ -27,7 +27,7 @@ export function isLearner(members: Membership, key: MemberKey): boolean {
   return members.learners.some((one) => memberKey(one) === key);
 }
 
-/** Voters and learners by id, the order in which messages are sent. */
+/** Returns all voters and learners sorted by id, which is the order in which messages are sent. */
 export function everyone(members: Membership): readonly Member[] {
   return [...members.voters, ...members.learners].sort((a, b) => a.id - b.id);
 }

@@ -1,4 +1,6 @@
-/** Metrics of the quorum, by our names and by Kafka's. Rates and averages cover the last minute, between scrapes. */
+/**
+ * Quorum metrics, under both Kontiki's and Kafka's names. Rates and averages are based on the last minute's scrapes.
+ */
 import { Recent } from "../../platform/base/recent.js";
 import type { World } from "../../platform/world/world.js";
 import type { Raft } from "./core/state.js";

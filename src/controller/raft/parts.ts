@@ -1,6 +1,6 @@
 /**
- * Sends a long message in parts, with heartbeats in between. On a slow connection an entry of a MiB may take longer than an election timeout: without heartbeats each such entry
- * could start an election.
+ * Sends a long message in parts, with heartbeats in between. On a slow connection an entry of a MiB may take longer
+ * than an election timeout: without heartbeats each such entry could start an election.
  *
  *     append, 1 MiB ──▶ part ── heartbeat ── part ── heartbeat ── … ── last part ──▶ append, 1 MiB
  */

@@ -1,6 +1,6 @@
 /**
- * The nodes that may connect to this one: those in its settings, the members, and, if nodes are found by their number, any with an address. While they are
- * connected, their hellos count for bootstrap and for new learners.
+ * Tracks the nodes that may connect: configured peers, quorum members and, with an address template, any node that has
+ * an address. The handshakes of connected nodes drive bootstrapping and the addition of learners.
  */
 import { nodeId, type NodeId, type Uuid } from "../../platform/base/ids.js";
 import type { MissingNode } from "../../platform/world/missing-nodes.js";
@@ -13,17 +13,19 @@ import type { Member, Membership } from "./types.js";
 import { joiningMember } from "./voter-change.js";
 import type { Hello } from "./wire.js";
 
-/** Nodes beyond the expected ones that are asked before bootstrap: after the settings shrink a quorum from 3 to 1 or from 5 to 3, they are still members. */
+/**
+ * How many node ids beyond the expected voters are contacted before bootstrapping. If the configured quorum size was
+ * reduced from 3 to 1 or from 5 to 3, those nodes are still members.
+ */
 const ASKED_BEYOND = 2;
-/** Bounds the hellos in memory: any client that reaches the port can send them. */
+/** Limits the stored handshakes, since any client that reaches the port can send one. */
 const HEARD_MAX = 64;
 
 export class PeerRegistry {
   readonly #heard = new Map<NodeId, Hello>();
-  /** Each is asked once before bootstrap. */
+  /** The nodes beyond the expected voters, each of which is contacted once before bootstrapping. */
   readonly #beyond: readonly ExpectedPeer[];
 
-  /** @param isConnected whether that node is connected */
   constructor(
     readonly config: Pick<QuorumConfig, "nodeId" | "peers" | "controllerAt" | "reads">,
     readonly isConnected: (id: NodeId) => boolean,
@@ -34,17 +36,17 @@ export class PeerRegistry {
     );
   }
 
-  /** The newest hello of each node, connected or not. */
+  /** The latest handshake of each node, whether or not it is still connected. */
   get heard(): ReadonlyMap<NodeId, Hello> {
     return this.#heard;
   }
 
-  /** Hellos of connected nodes. */
+  /** The handshakes of connected nodes. */
   present(): ReadonlyMap<NodeId, Hello> {
     return new Map([...this.#heard].filter(([id]) => this.isConnected(id)));
   }
 
-  /** Nodes to ask before bootstrap that have neither responded nor failed yet. */
+  /** The nodes beyond the expected voters whose first connection attempt is still pending. */
   unasked(absent: readonly MissingNode[]): readonly NodeId[] {
     return this.#beyond.map((one) => one.id).filter((id) => absent.some((one) => one.id === id && one.end === null));
   }
@@ -60,13 +62,12 @@ export class PeerRegistry {
     return { clusterId, nodeId, directoryId, starts, expected: expectedVoters(peers), reads, parts: true };
   }
 
-  /** Whether this node may connect. */
   mayConnect(id: NodeId, members: Membership): boolean {
     if ([...this.config.peers, ...everyone(members)].some((one) => one.id === id)) return true;
     return this.#at(id) !== null && (this.#heard.has(id) || this.#heard.size < HEARD_MAX);
   }
 
-  /** @returns false for an outdated hello. Of two processes on one disk the later start counts; with another disk, the newest hello does. */
+  /** Stores a handshake. @returns false if a later process on the same disk has already sent one */
   note(hello: Hello): boolean {
     const known = this.#heard.get(hello.nodeId);
     if (known !== undefined && known.directoryId === hello.directoryId && known.starts > hello.starts) return false;
@@ -74,7 +75,10 @@ export class PeerRegistry {
     return true;
   }
 
-  /** The nodes to keep a stream to. If settings and log have different addresses, both are tried. @param members null before this node belongs to a cluster */
+  /**
+   * The nodes to stay connected to. If the configuration and the log have different addresses, both are tried.
+   * @param members null before this node belongs to a cluster
+   */
   addresses(members: Membership | null): ReadonlyMap<NodeId, readonly RpcAddress[]> {
     const found = new Map<NodeId, RpcAddress[]>();
     for (const { id, host, port } of [...this.config.peers, ...(members === null ? this.#beyond : everyone(members))]) {

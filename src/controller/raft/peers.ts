@@ -1,7 +1,8 @@
 /**
- * Streams to the other members. Each node opens one to every other, for its own messages, and reconnects for ever, with a new DNS lookup each time. If a member can reach this
- * node but not the other way round, for instance because its DNS name is published only once it is ready, messages go over the stream that it opened. Both sides start with a
- * hello. Streams of other clusters, unexpected nodes and outdated processes are refused.
+ * Manages the streams to other quorum members. Each node opens a stream to every peer for its own messages, and
+ * reconnects indefinitely, with a fresh DNS lookup each time. If only the peer can connect, for example because its DNS
+ * name is not published until it is ready, messages use the peer's stream. Both sides start with a handshake (`Hello`).
+ * Other clusters, unexpected nodes and outdated processes are rejected.
  */
 import { backoffMs } from "../../platform/base/backoff.js";
 import type { NodeId } from "../../platform/base/ids.js";
@@ -16,18 +17,21 @@ import { memberKey, type MemberKey } from "./types.js";
 import { encodeEnvelope, METHOD, WireError, type Hello } from "./wire.js";
 
 const REDIAL = { firstMs: 25, maxMs: 500 };
-/** During bootstrap all nodes wait for the last one to start. */
+/** A shorter backoff during bootstrap, when all nodes are waiting for the last one to start. */
 const REDIAL_FOUNDING = { firstMs: 25, maxMs: 60 };
-/** A process that has ended dials this node when it is back. Dials before that would only slow down the failover: each takes milliseconds. */
+/**
+ * The reconnect delay after a peer's process has exited. The peer connects by itself when it restarts, and earlier
+ * attempts, at milliseconds each, would only slow down the failover.
+ */
 const REDIAL_ENDED_MS = 250;
-/** Queued to one peer; beyond it messages are dropped, and Raft retries. */
+/** The send queue limit per peer. Further messages are dropped, and Raft retries them. */
 const QUEUE_MAX_BYTES = 32 << 20;
 const INCOMING_MAX = 64;
 const REFUSALS_MAX = 100;
 
 export interface PeerEvents {
   hello(): Hello;
-  /** Of this node; empty before it belongs to a cluster. */
+  /** This node's cluster id, or empty before it belongs to a cluster. */
   clusterId(): string;
   /** Whether that node may connect. */
   isExpected(id: NodeId): boolean;
@@ -35,26 +39,26 @@ export interface PeerEvents {
   onMessage(from: MemberKey, message: Message): void;
   onConnected(peer: MemberKey): void;
   onDisconnected(peer: MemberKey, refused: boolean): void;
-  /** A connection attempt has failed: `absent` returns the node. */
+  /** Called after a failed connection attempt. `absent` then includes the node. */
   onUnreached?(): void;
 }
 
 interface Link {
   readonly id: NodeId;
-  /** Tried in turn: from the settings, and from the log. */
+  /** The addresses from the configuration and from the log, which are tried in turn. */
   addresses: readonly RpcAddress[];
   stream: RpcStream | null;
   redial: Timer | null;
-  /** The latest from the other side on this stream. */
+  /** The peer's latest handshake on this stream. */
   hello: Hello | null;
-  /** Known once both nodes belong to the same cluster. */
+  /** The peer's member key, once both nodes belong to the same cluster. */
   peer: MemberKey | null;
-  /** The address of its last hello. Only there does a refused connection mean that the process has ended. */
+  /** The address of the last successful handshake. Only there does a refused connection prove that the peer exited. */
   answeredAt: RpcAddress | null;
   /** The member whose stream broke, until the next connection attempt shows whether its process has ended. */
   lost: MemberKey | null;
   attempt: number;
-  /** For people: why the node at this address is not the member. */
+  /** A message that explains why the node at this address is not the expected member. */
   conflict: string | null;
   /** The last failed connection attempt. */
   failed: Pick<MissingNode, "address" | "end" | "conflict"> | null;
@@ -112,7 +116,7 @@ export class Peers {
     }
   }
 
-  /** Sends a new hello on every stream, after this node joined a cluster. */
+  /** Repeats the handshake on every stream, after this node has joined a cluster. */
   sendHello(): void {
     const bytes = encodeEnvelope({ hello: this.events.hello() });
     for (const link of this.#links.values()) link.stream?.send(bytes);
@@ -122,9 +126,9 @@ export class Peers {
   }
 
   /**
-   * Lost unless that member is connected.
+   * Sends a message, or drops it if the member is not connected.
    *
-   * @param heartbeat  a heartbeat to send between the parts of a long message; null: none
+   * @param heartbeat returns a heartbeat to send between the parts of a large message, or null for none
    */
   send(to: MemberKey, message: Message, heartbeat: () => Message | null = () => null): void {
     const stream = this.#paths.get(to);
@@ -137,22 +141,22 @@ export class Peers {
     else for (const one of inParts(bytes, encodeEnvelope({ message: between }))) stream.send(one);
   }
 
-  /** Whether an open stream has a hello from it. */
+  /** Whether the node has completed a handshake on any open stream. */
   isConnected(id: NodeId): boolean {
     return (this.#links.get(id)?.hello ?? null) !== null || this.hasDialed(id);
   }
 
-  /** Whether it is connected to this node by a stream of its own. */
+  /** Whether the node has an incoming stream to this node. */
   hasDialed(id: NodeId): boolean {
     return [...this.#incoming.values()].some((hello) => hello?.nodeId === id);
   }
 
-  /** Whether this node is connected to it by a stream of its own. */
+  /** Whether this node has an outgoing stream to the node. */
   isReachable(id: NodeId): boolean {
     return (this.#links.get(id)?.peer ?? null) !== null;
   }
 
-  /** Nodes without a hello on any open stream. */
+  /** The nodes that have not completed a handshake on any open stream. */
   absent(): readonly MissingNode[] {
     const speaking = new Set([...this.#incoming.values()].map((hello) => hello?.nodeId));
     const silent = [...this.#links.values()].filter((link) => link.hello === null && !speaking.has(link.id));
@@ -219,7 +223,9 @@ export class Peers {
     this.#identify(link);
   }
 
-  /** Called after each hello: either side may have joined the cluster meanwhile. */
+  /**
+   * Identifies the peer as a member. Called after each handshake, since either side may have just joined the cluster.
+   */
   #identify(link: Link): void {
     const peer = this.#memberOf(link.hello);
     if (peer === null) return;
@@ -242,12 +248,13 @@ export class Peers {
     if (peer !== null) {
       link.lost = peer;
       this.#route(peer);
-      return this.#dial(link); // at once: a refused connection means that the process has ended
+      return this.#dial(link); // reconnect immediately, since a refused connection proves that the process has exited
     }
     const speaks = lost !== null && this.#paths.has(lost);
     const hasEnded = end === "refused" && lost !== null && !speaks;
     if (hasEnded) this.events.onDisconnected(lost, true);
-    // A process closes its sockets one by one as it ends: its port, or the stream that it opened, may last a moment longer. Then the next attempt shows it.
+    // An exiting process closes its sockets one by one, so its listener or its outgoing stream may briefly remain open.
+    // In that case, the next attempt detects the exit.
     const mayBeEnding = speaks || end === "hung-up" || end === "reset";
     link.lost = mayBeEnding && link.attempt === 0 ? lost : null;
     const limits = this.events.clusterId() === "" ? REDIAL_FOUNDING : REDIAL;
@@ -309,11 +316,11 @@ export class Peers {
     if (!this.#closed) this.#routeTo(hello);
   }
 
-  // ------------------------------------------------------------------------------------------------ both
+  // ---- both directions
 
   #onMessage(from: Hello, message: Message): void {
     if (message.kind.endsWith("answer")) this.traffic.answered++;
-    const member = this.#memberOf(from); // null: it will send another hello once it belongs to this cluster
+    const member = this.#memberOf(from); // if null, the peer repeats its handshake after joining this cluster
     if (member !== null && from.starts >= (this.#newest.get(member)?.starts ?? 0))
       this.events.onMessage(member, message);
   }
@@ -380,7 +387,7 @@ export class Peers {
     }
   }
 
-  /** Each refusal is logged once, since the other side keeps reconnecting. */
+  /** Closes a stream. Each distinct reason is logged only once, since the peer keeps reconnecting. */
   #refuse(stream: RpcStream | null, fields: { readonly [name: string]: unknown }, reason: string): void {
     const line = `${reason} ${JSON.stringify(fields)}`;
     if (!this.#refusals.has(line)) {

@@ -2,7 +2,7 @@
 import type { ChangeResult, ReadPoint } from "./quorum.js";
 import type { Index, LogPoint, Term } from "./types.js";
 
-/** Reads by their id in the core, which limits their number. */
+/** The pending linearizable reads, by id. The Raft core limits their number. */
 export class PendingReads {
   readonly #waiting = new Map<number, (point: ReadPoint) => void>();
   #confirmed: { readonly id: number; readonly index: Index }[] = [];
@@ -46,7 +46,7 @@ export class PendingReads {
   }
 }
 
-/** Membership changes. Raft allows one at a time, so they are few. */
+/** The pending membership changes. There are few, because Raft allows only one at a time. */
 export class PendingChanges {
   #waiting: { readonly index: Index; readonly term: Term; readonly resolve: (result: ChangeResult) => void }[] = [];
 
@@ -58,7 +58,9 @@ export class PendingChanges {
     this.#waiting.push({ index, term, resolve });
   }
 
-  /** If an entry of another term has its index, the change may have been lost. */
+  /**
+   * Resolves the changes up to `applied`. If the entry at a change's index has another term, its outcome is unknown.
+   */
   reached(applied: LogPoint): void {
     if (this.#waiting.length === 0) return;
     const due = this.#waiting.filter((one) => one.index <= applied.index);
@@ -67,7 +69,7 @@ export class PendingChanges {
       resolve(index === applied.index && term === applied.term ? { ok: true, index } : UNKNOWN);
   }
 
-  /** Leadership was lost, and with it the outcome. */
+  /** Resolves all changes with an unknown outcome, after leadership was lost. */
   giveUp(): void {
     const all = this.#waiting;
     this.#waiting = [];

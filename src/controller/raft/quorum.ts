@@ -1,6 +1,6 @@
 /**
- * A log that Raft replicates among the controllers, and the way into `raft/`. `startQuorum` (driver.ts) starts it; this file has the interfaces between
- * the quorum and its user, the controller.
+ * The public interfaces of `raft/`, the log that is replicated among the controllers. `startQuorum` (driver.ts) creates
+ * the implementation.
  *
  *     controller ──propose, readIndex──▶ Quorum ── driver ──▶ core (pure: step(state, event, now) → effects)
  *                ◀──apply, leadership── StateMachine  │ ▲
@@ -15,22 +15,26 @@ import type { Entry, Index, LogPoint, Member, Term, Membership } from "./types.j
 
 export interface QuorumConfig {
   readonly nodeId: NodeId;
-  /** The quorum's folder, with its `meta.properties`; created if missing. */
+  /** The quorum's directory, which contains `meta.properties`. It is created if missing. */
   readonly directory: string;
-  /** Expected members with their addresses, including this node: `controller.quorum.voters`. After the cluster is bootstrapped, the log has the voters, and these are addresses only. */
+  /**
+   * The expected voters, including this node (`controller.quorum.voters`). After bootstrap, the log defines the voters,
+   * and this list only provides addresses.
+   */
   readonly peers: readonly ExpectedPeer[];
   /**
-   * For nodes that are found by their number: the address of a node's controller, expected or not; null for an impossible id. A node with an address may join. This node itself
-   * need not be expected: then it follows, and never bootstraps. By default only `peers` and members are known.
+   * Derives a controller's address from its node id, or returns null for an invalid id. Any node with an address may
+   * join. This node may then be missing from `peers`, in which case it only follows and never bootstraps. Without this
+   * function, only `peers` and existing members are known.
    */
   readonly controllerAt?: (id: NodeId) => { readonly host: string; readonly port: number } | null;
   /** Whether this node may bootstrap a cluster, or waits for an existing one. Default true. */
   readonly mayBootstrap?: boolean;
-  /** An election starts after a silence of half to twice as long: core/timeouts.ts. Default 1000. */
+  /** The base election timeout. The effective value is half to twice as long (core/timeouts.ts). Default 1000. */
   readonly electionMs?: number;
   /** Default: a quarter of `electionMs` at most. */
   readonly heartbeatMs?: number;
-  /** Entries applied between two snapshots, unless they have 32 MiB before. Default 20,000. */
+  /** A snapshot is written after this many entries, or after 32 MiB of entries. Default 20,000. */
   readonly snapshotEntries?: number;
   /** Size at which the log continues in a new file. Default 8 MiB. */
   readonly segmentBytes?: number;
@@ -48,38 +52,43 @@ export interface ExpectedPeer {
 
 export interface Quorum {
   status(): QuorumStatus;
-  /** Its vote, the end of its log and its last roles, for pictures; no effects. */
+  /** Returns this member's vote, latest entries and recent roles, for diagrams. Has no side effects. */
   report(): MemberReport;
-  /** The voters and their addresses, by this node's log. Free of cost: it returns the same array until the voters change. */
+  /** The voters and their addresses according to the local log. Returns the same array until the voters change. */
   voters(): readonly ExpectedPeer[];
   /**
-   * Appends an entry if this node leads. It is committed when `apply` is called with the same index and term; if leadership is lost before that, the outcome is unknown.
-   * "busy": too many bytes are uncommitted; retry later.
+   * Appends an entry if this node leads. It is committed when `apply` is called with the same index and term; if
+   * leadership is lost before that, the outcome is unknown. "busy": too many bytes are uncommitted; retry later.
    */
   propose(payload: Uint8Array): Proposal;
   /**
-   * A linearizable read point: resolves when this node's state machine has applied everything that was committed at the call.
-   * Not ok if this node does not lead, or stops leading before a quorum has confirmed it.
+   * A linearizable read point: resolves when this node's state machine has applied everything that was committed at the
+   * call. Not ok if this node does not lead, or stops leading before a quorum has confirmed it.
    */
   readIndex(): Promise<ReadPoint>;
-  /** Whether this node leads, and a majority has confirmed that so lately that it may renew a lease without `readIndex`. */
+  /** Whether a majority has confirmed this node's leadership recently enough to renew a lease without `readIndex`. */
   mayRenew(): boolean;
-  /** On a leader: for how much longer earlier leaders may renew leases; 0 or less once none does. */
+  /** On a leader, how much longer previous leaders may renew leases. 0 or less once none can. */
   earlierRenewalMs(): number;
-  /** Membership changes, one at a time; resolves when committed. A wiped voter is replaced without one: core/voter-replacement.ts. */
+  /**
+   * Makes one membership change, and resolves when it is committed. A voter with a wiped disk is replaced automatically
+   * (core/voter-replacement.ts).
+   */
   changeVoters(change: VoterChange): Promise<ChangeResult>;
-  /** Transfers leadership to that voter, or to any reachable one that has caught up; true if this node no longer leads. */
+  /**
+   * Transfers leadership to that voter, or to any reachable one that has caught up; true if this node no longer leads.
+   */
   transferLeadership(to?: NodeId): Promise<boolean>;
-  /** Clean stop: transfers leadership first, ends the streams and closes the files. */
+  /** Shuts down cleanly: transfers leadership, then closes the streams and files. */
   close(): Promise<void>;
   /** Plain data for the simulator and tests. */
   inspect(): QuorumInspection;
 }
 
 export interface Electorate {
-  /** The voters; before this node belongs to a cluster, the expected ones. */
+  /** The number of voters, or of expected voters before this node belongs to a cluster. */
   readonly count: number;
-  /** Voters that this node does not hear from. */
+  /** The voters that are not connected to this node. */
   readonly missing: readonly MissingNode[];
   readonly isFounded: boolean;
 }
@@ -95,7 +104,7 @@ export type VoterChange =
   | { readonly kind: "remove-learner"; readonly id: NodeId; readonly directoryId: Uuid }
   /** A learner that has caught up becomes a voter. */
   | { readonly kind: "promote"; readonly id: NodeId; readonly directoryId: Uuid }
-  /** It becomes a learner, and stays one. */
+  /** Demotes a voter to a learner, which is not promoted again automatically. */
   | { readonly kind: "remove-voter"; readonly id: NodeId; readonly directoryId: Uuid };
 
 export type ChangeResult =
@@ -108,9 +117,11 @@ export type ChangeResult =
 
 /** The replicated state. Calls come in order, one at a time, never from within `propose`. */
 export interface StateMachine {
-  /** Called with each committed entry, in order, once in the life of a process. No-ops and membership changes have an empty payload. */
+  /**
+   * Called once per process for each committed entry, in order. No-ops and membership changes have an empty payload.
+   */
   apply(entry: Entry): void;
-  /** The state at the time of the call, as blocks of any bytes, at most 1 MiB each. They are read one per turn of the event loop. */
+  /** Returns the current state as opaque blocks of at most 1 MiB. One block is read per event loop iteration. */
   snapshot(): Iterator<Uint8Array>;
   /** Replaces the state by a snapshot's, block by block. Nothing is applied before it resolves. */
   restore(point: LogPoint, blocks: AsyncIterable<Uint8Array>): Promise<void>;
@@ -121,9 +132,9 @@ export interface Leadership {
   readonly leader: NodeId | null;
   readonly term: Term;
   readonly self: boolean;
-  /** Leads, with this term's no-op committed and applied: only then may it decide and serve reads. */
+  /** This node is the leader and has applied its term's no-op. Only then may it make decisions and serve reads. */
   readonly ready: boolean;
-  /** Why the leader before is no longer this node's. */
+  /** Why this node no longer recognises the previous leader. */
   readonly cause?: LeaderLossCause;
 }
 
@@ -133,7 +144,7 @@ export interface QuorumStatus {
   readonly nodeId: NodeId;
   readonly directoryId: Uuid;
   readonly role: "founding" | "follower" | "candidate" | "leader";
-  /** "learner" also for a wiped voter that came back; "none" if unknown. */
+  /** A voter that rejoined with a wiped disk is a "learner". "none" means that this node is not a known member. */
   readonly standing: "voter" | "learner" | "none";
   readonly term: Term;
   readonly leader: NodeId | null;
@@ -143,15 +154,18 @@ export interface QuorumStatus {
   readonly logStart: Index;
   readonly voters: readonly MemberStatus[];
   readonly learners: readonly MemberStatus[];
-  /** The log was damaged: this node does not vote until it is repaired. */
+  /** The log was corrupt, so this node does not vote until it is repaired. */
   readonly repairing: boolean;
-  /** For how long this node has been behind the leader's commit index; Infinity if it never caught up. Left out before there is a log. */
+  /**
+   * For how long this node has been behind the leader's commit index; Infinity if it never caught up. Left out before
+   * there is a log.
+   */
   readonly behindMs?: number;
-  /** For people: why the cluster cannot be bootstrapped, expected peers that are not voters, and the like. */
+  /** Messages for operators, such as why bootstrap is blocked, or which expected peers are not voters. */
   readonly notes: readonly string[];
-  /** The voters that have to elect a leader, while there is none. */
+  /** The voters' connectivity. Set only while there is no leader. */
   readonly electorate?: Electorate;
-  /** For people: what is missing to elect a leader. Null while there is one. */
+  /** A message that explains why there is no leader, or null if there is one. */
   readonly awaits: string | null;
 }
 
@@ -160,18 +174,18 @@ export interface MemberStatus {
   readonly directoryId: Uuid;
   readonly host: string;
   readonly port: number;
-  /** Replicated to its disk. Only the leader knows it for other members: 0 elsewhere. */
+  /** The highest index that is durable on the member. Non-leaders report 0 for other members. */
   readonly matchIndex: Index;
-  /** The same as last reported, but kept after it disconnects or reconnects. */
+  /** The last reported `matchIndex`, which is not reset on a disconnect or reconnect. */
   readonly reportedIndex: Index;
   /** Wall time in ms; -1 unknown. */
   readonly lastContactMs: number;
-  /** When any message other than a pre-vote came from it. */
+  /** When the last message other than a pre-vote arrived from the member. */
   readonly lastSignMs: number;
   readonly lastCaughtUpMs: number;
-  /** The newest version of entries that it can read, as last reported to this process. */
+  /** The newest entry version that the member can read, as last reported to this process. */
   readonly reads?: number;
-  /** Its process has ended: its streams broke, and a new connection was refused. */
+  /** The member's process has exited: its streams broke, and a new connection was refused. */
   readonly gone?: true;
 }
 
@@ -188,7 +202,7 @@ export interface QuorumInspection extends QuorumStatus {
   readonly pendingChanges: number;
   readonly openStreams: number;
   readonly queuedEvents: number;
-  /** Writes that no group commit has taken yet. */
+  /** The number of writes that are waiting for the next group commit. */
   readonly queuedWrites: number;
   /** Entries and events that the state machine has not received yet. */
   readonly queuedDeliveries: number;

@@ -1,11 +1,11 @@
-/** What a member says of itself, with or without a leader, for the pictures of the quorum. */
+/** A member's report of its own Raft state, for quorum diagrams. It is available even without a leader. */
 import type { RaftRole, Span } from "../../protocol/reports/quorum.js";
 import type { Raft } from "./core/state.js";
 import { idOf } from "./status.js";
 import { NO_MEMBERS, type Index } from "./types.js";
 import type { MemberReport } from "./quorum.js";
 
-/** As many as a picture has room for. */
+/** The number of log entries that fit into a diagram. */
 const NEWEST_ENTRIES = 24;
 
 interface Running {

@@ -1,4 +1,4 @@
-/** This node's view of the quorum as plain data, with the reason, for people, why it has no leader. */
+/** This node's view of the quorum as plain data, including an explanation if there is no leader. */
 import { nodeId, type NodeId } from "../../platform/base/ids.js";
 import { type MissingNode, missingNodesText } from "../../platform/world/missing-nodes.js";
 import { NO_CLUSTER_PREFIX, NO_CLUSTER_YET, QUORUM_PREFIX, WAITING_FOR } from "../../platform/base/wire-phrases.js";
@@ -106,7 +106,7 @@ function notesOf(
       );
   }
   if (voters.length > 0 && controllerAt === undefined) {
-    // if nodes are found by number, voters change without the settings
+    // With an address template, the voters are expected to differ from the configuration.
     const differing = [
       ...peers.filter((peer) => !voters.some((voter) => voter.id === peer.id)),
       ...voters.filter((voter) => !peers.some((peer) => peer.id === voter.id)),
@@ -127,7 +127,7 @@ export function idOf(key: MemberKey | null): NodeId | null {
   return key === null ? null : nodeId(Number(key.split("/")[0]));
 }
 
-/** All expected nodes are connected, and their disks are empty. */
+/** The message for when all expected nodes are connected, but their disks are empty. */
 const NO_KNOWN_CLUSTER =
   'no reachable node belongs to a cluster. For a new cluster, start with kontiki.quorum.found=true. For an existing cluster, the disk with its metadata is missing: reattach that disk to a node, or see "kontiki quorum recover"';
 
@@ -161,7 +161,7 @@ export function missingLeaderReason({ raft, identity, config, refusal, heard, ab
 
 function electorateOf({ raft, config: { peers }, absent }: Pick<Seen, "raft" | "config" | "absent">): Electorate {
   const voters = raft?.log.members.voters ?? [];
-  // A new node goes by the expected peers until it has fetched the log.
+  // A new node uses the expected peers until it has fetched the log.
   const electing: readonly { readonly id: number }[] = voters.length > 0 ? voters : peers;
   return {
     count: electing.length,

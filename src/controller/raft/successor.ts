@@ -1,16 +1,22 @@
-/** To which voter a leader hands over, and when it does so unasked. Raft works over a stream that either side has opened, but a broker has to dial the active controller. */
+/**
+ * Chooses the target of a leadership transfer, and triggers a transfer if the leader is unreachable. Raft works over a
+ * stream opened by either side, but brokers must be able to connect to the active controller.
+ */
 import type { NodeId } from "../../platform/base/ids.js";
 import type { Raft } from "./core/state.js";
 import type { Peers } from "./peers.js";
 import { memberKey, type Member } from "./types.js";
 import { isCaughtUp } from "./voter-change.js";
 
-/** This is far longer than a voter waits between two dials. */
+/** How long a voter may fail to connect to the leader before a transfer. This far exceeds the reconnect backoff. */
 export const UNDIALED_MS = 10_000;
 
 type Streams = Pick<Peers, "isReachable" | "hasDialed">;
 
-/** Brokers could not connect to a successor that this node cannot reach, such as one whose DNS name is not published yet. */
+/**
+ * Brokers could not connect to a successor that this node cannot reach, such as one whose DNS name is not published
+ * yet.
+ */
 function couldSucceed(raft: Raft, streams: Streams, voter: Member, nowMs: number): boolean {
   return streams.isReachable(voter.id) && isCaughtUp(raft, memberKey(voter), nowMs);
 }
@@ -22,13 +28,19 @@ export function chooseSuccessor(raft: Raft, streams: Streams, nowMs: number, wan
   return raft.log.members.voters.find(isSuccessor) ?? null;
 }
 
-/** A leader that a voter cannot dial keeps that node's broker out of the cluster. So it hands over to that voter, which it can dial itself. */
+/**
+ * Detects a voter that the leader can connect to, but that cannot connect to the leader. That node's broker cannot join
+ * the cluster, so leadership is transferred to the voter.
+ */
 export class UndialedLeader {
   readonly #sinceMs = new Map<NodeId, number>();
-  /** A voter gets one turn until it has dialed again. Otherwise leadership would circle among nodes that each cannot dial the next. */
+  /**
+   * Voters that were already chosen and have not connected since. Skipping them keeps leadership from cycling among
+   * nodes with one-way connectivity.
+   */
   readonly #tried = new Set<NodeId>();
 
-  /** @returns the voter to hand over to now, if there is one. Only a leader knows voters that have caught up */
+  /** @returns the voter to transfer leadership to now, if any. Only a leader knows which voters have caught up. */
   successor(raft: Raft, streams: Streams, nowMs: number): NodeId | null {
     for (const voter of raft.log.members.voters) {
       const { id } = voter;

@@ -1,16 +1,19 @@
-/** Terms of the quorum. A *term* has at most one leader, an *index* is an entry's position in the log, from 1 up; index 0 and term 0 come before all. */
+/**
+ * Basic Raft types. A *term* has at most one leader. An *index* is an entry's position in the log, starting at 1. Index
+ * 0 and term 0 precede all entries.
+ */
 import type { NodeId, Uuid } from "../../platform/base/ids.js";
 
 export type Term = number;
 export type Index = number;
 
-/** A node with a certain disk: after a wipe it is another member. */
+/** A node together with its metadata directory. After its disk is wiped, the node is a different member. */
 export interface Member {
   readonly id: NodeId;
   readonly directoryId: Uuid;
   readonly host: string;
   readonly port: number;
-  /** For a learner that was a voter with another disk: the disk that it replaces. */
+  /** For a learner that was a voter on another disk, the directory id that it replaces. */
   readonly replaces?: Uuid;
 }
 
@@ -28,7 +31,10 @@ export function memberKey(member: { readonly id: NodeId; readonly directoryId: U
   return `${member.id}/${member.directoryId}`;
 }
 
-/** noop opens a term; members holds a Membership; data belongs to the state machine. In messages and files each is a number: its place here. */
+/**
+ * "noop" opens a term, "members" holds a `Membership`, and "data" belongs to the state machine. Messages and files
+ * encode a kind as its index in this list.
+ */
 export const ENTRY_KINDS = ["noop", "data", "members"] as const;
 
 export interface Entry {
@@ -59,7 +65,10 @@ export interface HardState {
   readonly votedFor: MemberKey | null;
 }
 
-/** Largest payload of an entry. Messages and records on disk have limits by it. */
+/** The maximum payload of an entry, from which the limits for messages and disk records are derived. */
 export const PAYLOAD_MAX_BYTES = 16 << 20;
-/** So much takes milliseconds to apply, as when the leaders of a dead broker move. All members do that side by side, not the leader first. */
+/**
+ * An entry of this size, such as a broker failover, takes milliseconds to apply. Its commit is announced first, so that
+ * all members apply it in parallel.
+ */
 export const SLOW_TO_APPLY_BYTES = 512;

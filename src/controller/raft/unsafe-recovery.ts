@@ -1,9 +1,11 @@
 /**
- * Recovers a quorum whose majority is lost for good: a remaining voter becomes the only one, with the log on its disk. Only an operator can know that the others will
- * never come back, so this is a command for a node that does not run (`kontiki quorum recover`).
+ * Recovers a quorum that has permanently lost its majority, by making one surviving voter the only voter. Only an
+ * operator can know that the others will never return, so this is a command for a stopped node (`kontiki quorum
+ * recover`).
  *
- * The new membership is a normal entry, in a term far above all earlier ones: nodes that follow later, even with an old disk, adopt this log, and truncate what they have
- * beyond it. So use the most recent of the remaining disks.
+ * The new membership is a normal entry in a term far above all earlier terms. Nodes that join later, even with an old
+ * disk, adopt this log and truncate any additional entries. The most up-to-date surviving disk should therefore be
+ * used.
  */
 import { makeDirectoryDurably, writeFileAtomically } from "../../platform/world/atomic-file.js";
 import type { World } from "../../platform/world/world.js";
@@ -14,26 +16,26 @@ import { RaftStore, readVote, writeVote } from "./store/raft-store.js";
 import { decodeSegmentHead, recordsOf, SEGMENT_HEAD_BYTES } from "./store/store-format.js";
 import { ORIGIN, type Index, type LogPoint, type Member, type Membership, NO_MEMBERS, type Term } from "./types.js";
 
-/** More terms than the lost voters can have used without this one. */
+/** More terms than the lost voters can have used without this voter. */
 const TERM_LEAP = 1_000_000;
 
 export interface Survivor {
-  /** The quorum's. */
+  /** The quorum's directory. */
   readonly directory: string;
   readonly identity: Identity;
-  /** Of several disks, the most recent has the highest term, then the highest index. */
+  /** The last log entry. The most up-to-date disk has the highest term, then the highest index. */
   readonly last: LogPoint;
-  /** Certainly committed. Entries after it may not have been, and will be. */
+  /** The highest index known to be committed. Recovery also commits all later entries. */
   readonly committed: Index;
-  /** The newest in its log. */
+  /** The newest membership in the log. */
   readonly members: Membership;
-  /** Null if its record is corrupt. */
+  /** The persisted term, or null if the vote file is corrupt. */
   readonly term: Term | null;
-  /** For people: where the log is damaged; null if it is intact. */
+  /** A description of the log's corruption, or null if the log is intact. */
   readonly damage: string | null;
 }
 
-/** Reads a disk of the quorum, and writes nothing. @returns null if there is none. @throws IdentityError */
+/** Reads a quorum directory without modifying it. @returns null if it belongs to no cluster @throws IdentityError */
 export async function readSurvivor(world: World, directory: string): Promise<Survivor | null> {
   const identity = await readIdentity(world, directory);
   if (identity === null || identity.clusterId === "") return null;
@@ -75,13 +77,13 @@ export async function readSurvivor(world: World, directory: string): Promise<Sur
   };
 }
 
-/** Its controller's address by the membership. */
+/** The surviving controller's address, according to the stored membership. */
 export function addressIn({ identity, members }: Survivor): { readonly host: string; readonly port: number } | null {
   return everyone(members).find((one) => one.id === identity.nodeId && one.host !== "") ?? null;
 }
 
 /**
- * Makes this disk the only voter, whatever the others may have decided. Run it again if it was interrupted.
+ * Makes this disk the only voter, regardless of what other voters have committed. Safe to repeat if interrupted.
  *
  * @returns the path of a copy of the old log
  */
@@ -97,7 +99,7 @@ export async function becomeOnlyVoter(
   const term = Math.max(survivor.term ?? 0, last.term) + TERM_LEAP;
   const self: Member = { id: identity.nodeId, directoryId: identity.directoryId, host: at.host, port: at.port };
   const payload = encodeMembership({ voters: [self], learners: [] });
-  await writeVote(world, folder, { term, votedFor: null }); // first: no entry is durable before its term is
+  await writeVote(world, folder, { term, votedFor: null }); // a term must be durable before its entries
   const { store, restored } = await RaftStore.open(world, { folder, segmentBytes });
   const index = restored.log.last.index + 1;
   await store.write([{ do: "append", entries: [{ index, term, kind: "members", payload }] }]);

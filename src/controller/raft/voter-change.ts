@@ -1,4 +1,4 @@
-/** Computes the membership after a change, or why it is refused, and finds nodes to add as learners. KIP-853. */
+/** Validates a voter change and computes the resulting membership, and finds nodes to add as learners (KIP-853). */
 import type { NodeId } from "../../platform/base/ids.js";
 import { isSettled } from "./core/membership.js";
 import type { Raft } from "./core/state.js";
@@ -15,7 +15,8 @@ export type NextMembership =
 export function nextMembership(raft: Raft, change: VoterChange, nowMs: number): NextMembership {
   const { voters, learners } = raft.log.members;
   const invalid = (message: string): NextMembership => ({ ok: false, error: "invalid", message });
-  if (!isSettled(raft)) return { ok: false, error: "in-progress", message: IN_PROGRESS }; // first: an uncommitted membership may be undone, so no other check can rely on it
+  // Checked first, because an uncommitted membership may be rolled back, so no other check can rely on it.
+  if (!isSettled(raft)) return { ok: false, error: "in-progress", message: IN_PROGRESS };
   if (change.kind === "add-learner") {
     if ([...voters, ...learners].some((one) => memberKey(one) === memberKey(change.member)))
       return invalid(`node ${change.member.id} is already a quorum member`);
@@ -50,8 +51,8 @@ export function nextMembership(raft: Raft, change: VoterChange, nowMs: number): 
 }
 
 /**
- * A removed voter becomes a learner, so that it learns of its removal. It votes again only if an administrator adds it: a learner that would replace its wiped disk
- * (core/voter-replacement.ts) loses that right too.
+ * Demotes a voter to a learner, so that it still receives the entry that removes it. Only an administrator can promote
+ * it again: any automatic replacement of its wiped disk (core/voter-replacement.ts) is cancelled too.
  */
 function withoutVoter(
   raft: Raft,
@@ -87,16 +88,16 @@ function withoutClaim({ id, directoryId, host, port }: Member): Member {
   return { id, directoryId, host, port };
 }
 
-/** Whether it had all committed entries within the last election timeout. */
+/** Whether the member had all committed entries at some point within the last election timeout. */
 export function isCaughtUp(raft: Raft, key: MemberKey, nowMs: number): boolean {
   const progress = raft.role.name === "leader" ? raft.role.progress.get(key) : undefined;
   return key === raft.key || (progress !== undefined && nowMs - progress.caughtUpMs < raft.timing.electionMs);
 }
 
 /**
- * A connected node that belongs to this cluster, with a disk that is not a member: the one with the lowest id, or null.
+ * Returns the lowest-id connected node of this cluster whose directory id is not in the membership, or null.
  *
- * @param heard hellos of connected nodes: a member that was removed after it had gone is not added again
+ * @param heard the handshakes of connected nodes only, so that a member removed after its shutdown is not added again
  */
 export function joiningMember(
   members: Membership,

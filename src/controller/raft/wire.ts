@@ -1,6 +1,7 @@
 /**
- * Messages as protobuf. The tables below match proto/raft.proto, which a test verifies, so that nothing is read from disk or generated at run time. Incoming messages are
- * checked for everything that the core relies on, since any client that reaches the port can send them.
+ * Messages as protobuf. The tables below match proto/raft.proto, which a test verifies, so that nothing is read from
+ * disk or generated at run time. Incoming messages are checked for everything that the core relies on, since any client
+ * that reaches the port can send them.
  */
 import { Reader, Writer } from "protobufjs/minimal";
 import { nodeId, uuid, type NodeId, type Uuid } from "../../platform/base/ids.js";
@@ -16,9 +17,9 @@ export interface Hello {
   readonly directoryId: Uuid;
   readonly starts: number;
   readonly expected: string;
-  /** The newest version of entries that its state machine can read; 0 if unknown. */
+  /** The newest entry version that the sender's state machine can read, or 0 if unknown. */
   readonly reads: number;
-  /** It can reassemble messages that are sent in parts. */
+  /** Whether the sender can reassemble messages that are sent in parts. */
   readonly parts: boolean;
 }
 
@@ -44,7 +45,7 @@ const ENTRY: readonly Field[] = [
   [4, "payload", "bytes"],
 ];
 
-/** Field of the envelope, name in the proto file, fields. */
+/** For each message kind: its field number in the envelope, its name in the proto file, and its fields. */
 export const BODIES = {
   hello: [
     1,
@@ -124,13 +125,13 @@ const KIND_OF: ReadonlyMap<number, Kind> = new Map(
 );
 type Plain = { readonly [name: string]: unknown };
 
-/** What a field is that is left out. */
+/** The default values of omitted fields. */
 const ABSENT = { uint64: 0, uint32: 0, bool: false, string: "", bytes: new Uint8Array(0) } as const;
 /** Larger than any valid message: an append has one entry, or a smaller batch. */
 export const MESSAGE_MAX_BYTES = PAYLOAD_MAX_BYTES + (1 << 20);
 const ENTRIES_MAX = 100_000;
 
-// ---------------------------------------------------------------------------------------------------------------- out
+// ---- encoding
 
 export function encodeEnvelope(envelope: Envelope): Uint8Array {
   const [kind, plain]: readonly [Kind, Plain] =
@@ -146,7 +147,7 @@ export function encodeEnvelope(envelope: Envelope): Uint8Array {
   return writer.ldelim().finish();
 }
 
-/** Flattened for the table. The frequent messages of an idle cluster avoid a spread. */
+/** Flattens a message to the fields in `BODIES`. The most frequent messages avoid the cost of an object spread. */
 function plainOf(message: Message): Plain {
   switch (message.kind) {
     case "pre-vote":
@@ -190,7 +191,7 @@ function write(writer: Writer, fields: readonly Field[], plain: Plain): void {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------- in
+// ---- decoding
 
 /** @throws WireError for invalid bytes */
 export function decodeEnvelope(bytes: Uint8Array): Envelope {
@@ -328,5 +329,6 @@ function entryOf(plain: Plain, index: number): Entry {
   if (kind === undefined) throw new WireError("unknown kind of entry");
   if (Number(plain["index"]) !== index) throw new WireError("entries are not consecutive");
   if (payload.length > PAYLOAD_MAX_BYTES) throw new WireError("an entry that is too large");
-  return { index, term: Number(plain["term"]), kind, payload: new Uint8Array(payload) }; // copied, since it outlives the message
+  // Copied, since it outlives the message.
+  return { index, term: Number(plain["term"]), kind, payload: new Uint8Array(payload) };
 }

@@ -1,19 +1,22 @@
-/** Sends commands to the active controller, also where that changes meanwhile, and waits until their effect is in this broker's own metadata. */
+/**
+ * Sends admin commands to the active controller, retrying across failovers, and waits until the local metadata image
+ * reflects them.
+ */
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { Signal } from "../../../platform/world/signal.js";
 import type { World } from "../../../platform/world/world.js";
 import type { AdminReply, Refusal } from "../admin.js";
 
-/** Waiting a moment for this broker's image to have the change saves clients a retry. */
+/** How long to wait for the local image to reflect a change. Waiting briefly saves clients a retry. */
 const CAUGHT_UP_MS = 500;
 const RETRY_MS = 20;
-/** No controller was active, or this broker's registration was not valid at that moment: nothing was decided. */
+/** Errors that guarantee that the command had no effect: no active controller, or a stale broker registration. */
 const UNDECIDED: ReadonlySet<ErrorName> = new Set(["NOT_CONTROLLER", "STALE_BROKER_EPOCH"]);
 
 export interface AdminAnswer {
   readonly reply: AdminReply;
-  /** Where the metadata stands that shows it. */
+  /** The metadata position at which the command's effect is visible. */
   readonly position: bigint;
 }
 
@@ -32,12 +35,12 @@ export class AdminCaller {
     return this.#newImage.waiting;
   }
 
-  /** There is a new image, or no more will come. */
+  /** Wakes waiting callers after the image has changed or the session has closed. */
   notify(): void {
     this.#newImage.notify();
   }
 
-  /** Retried within the deadline for as long as nothing was decided. */
+  /** Sends a command, and retries until the deadline as long as it is known to have had no effect. */
   async admin(ask: (leftMs: number) => Promise<AdminAnswer | Refusal>, deadlineMs: number): Promise<AdminReply> {
     const { clock } = this.world;
     const deadline = clock.nowMs() + deadlineMs;
@@ -58,7 +61,7 @@ export class AdminCaller {
     }
   }
 
-  /** Until our own image shows what is committed there, or the deadline. */
+  /** Waits until the local image reaches `position`. Returns false on timeout or shutdown. */
   async caughtUp(position: bigint, deadline: number): Promise<boolean> {
     const { clock } = this.world;
     for (

@@ -1,4 +1,7 @@
-/** Requests to a controller and its responses over one stream: matched by number, ended by deadlines or with the stream. */
+/**
+ * Multiplexes controller requests over one stream. Responses are matched by request id, and a request fails on timeout
+ * or when the stream ends.
+ */
 import type { RpcEnd, RpcStream } from "../../../platform/world/rpc.js";
 import type { World } from "../../../platform/world/world.js";
 import type { BrokerRequest, ControllerResponse, Push } from "../wire.js";
@@ -30,7 +33,7 @@ export class CallStream {
       try {
         const { id, message } = decodeCall<ControllerResponse | Push>(bytes);
         if (id === 0) this.onPush(message as Push);
-        else this.#settle(id, message as ControllerResponse); // responses carry the number of their request
+        else this.#settle(id, message as ControllerResponse); // a response carries its request's id
       } catch (error) {
         if (!(error instanceof WireError)) throw error;
         stream.close();
@@ -44,7 +47,7 @@ export class CallStream {
     });
   }
 
-  /** Null: no response came, and what was asked for may have happened. */
+  /** Sends a request. Resolves with null if no response arrived, in which case the outcome is unknown. */
   ask(request: BrokerRequest, timeoutMs: number, kind: TimeoutKind = "total"): Promise<ControllerResponse | null> {
     if (this.#ended || this.#open.size >= OPEN_MAX) return Promise.resolve(null);
     const id = this.#next;
@@ -67,12 +70,12 @@ export class CallStream {
     });
   }
 
-  /** Requests without a response yet. */
+  /** The number of in-flight requests. */
   get open(): number {
     return this.#open.size;
   }
 
-  /** For requests without a response. */
+  /** Sends a one-way request, which gets no response. */
   send(request: BrokerRequest): void {
     if (!this.#ended) this.stream.sendUrgent(encodeCall(0, request));
   }
@@ -81,7 +84,7 @@ export class CallStream {
     this.stream.close();
   }
 
-  /** Ends it without waiting for the other side: open requests get no response. */
+  /** Closes the stream without waiting for the peer. In-flight requests resolve with null. */
   abandon(): void {
     this.#ended = true;
     this.stream.close();

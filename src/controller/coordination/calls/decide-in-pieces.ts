@@ -1,4 +1,4 @@
-/** Decides a command with thousands of items without holding up the controller. */
+/** Processes an admin command with thousands of items in pieces, so that it does not block the controller. */
 import type { Clock } from "../../../platform/world/clock.js";
 import type { AdminCommand, AdminReply } from "../admin.js";
 import { decideAdmin } from "../decide/admin.js";
@@ -7,7 +7,7 @@ import { joined, piecesOf } from "../decide/pieces.js";
 import { PARTITIONS_MAX } from "../decide/topics.js";
 import type { DecisionLog, Outcome } from "../decision-log.js";
 
-/** Other work has its turn between two pieces, and no piece waits for the commit of the one before. */
+/** Yields to the event loop between pieces. A piece does not wait for the previous piece to commit. */
 export async function decideInPieces(
   log: DecisionLog,
   clock: Pick<Clock, "yield">,
@@ -28,7 +28,8 @@ export async function decideInPieces(
   }
   const outcomes = await Promise.all(answers);
   const lost = outcomes.find((one) => !one.ok);
-  if (lost !== undefined && !lost.ok) return { ...lost, unknown: outcomes.some((one) => one.ok || one.unknown) }; // what is committed already must not be retried
+  // If any piece was committed, the command must not be retried.
+  if (lost !== undefined && !lost.ok) return { ...lost, unknown: outcomes.some((one) => one.ok || one.unknown) };
   const done = outcomes.flatMap((one) => (one.ok ? [one] : []));
   const replies = done.map(({ reply }) => reply);
   return { ok: true, reply: joined(pieces, replies), position: done.at(-1)?.position ?? log.image.position };

@@ -1,4 +1,4 @@
-/** Calls between brokers and a controller: a protobuf envelope, that of proto/controller.proto, around msgpack bodies. */
+/** Encodes broker-controller messages as a protobuf envelope (proto/controller.proto) around a msgpack body. */
 import { Packr } from "msgpackr";
 import { Reader, Writer } from "protobufjs/minimal";
 
@@ -6,7 +6,7 @@ export class WireError extends Error {
   override readonly name = "WireError";
 }
 
-/** Fields of the envelope as its bytes name them: number and wire type. */
+/** The protobuf tags of the envelope's fields: field number and wire type. */
 const ID = (1 << 3) | 0;
 const KIND = (2 << 3) | 2;
 const BODY = (3 << 3) | 2;
@@ -17,7 +17,7 @@ export function encodeCall<T extends { readonly kind: string }>(id: number, mess
   return Writer.create().uint32(ID).uint32(id).uint32(KIND).string(kind).uint32(BODY).bytes(packr.pack(body)).finish();
 }
 
-/** @throws WireError. The shape of the body is what our own nodes send; what it means is checked where it is decided. */
+/** Assumes that the body has the expected shape. The message's handler validates the content. @throws WireError */
 export function decodeCall<T extends { readonly kind: string }>(
   bytes: Uint8Array,
 ): { readonly id: number; readonly message: T } {

@@ -22,7 +22,7 @@ const MESSAGE_MAX_BYTES = 64 << 20;
 export class PacedStream implements RpcStream {
   /** Whether the peer supports parts. */
   isPaced = false;
-  /** When anything last arrived. */
+  /** When the last message of any kind arrived. */
   receivedMs = -Infinity;
   /** When a part or its acknowledgement last arrived. */
   transferredMs = -Infinity;
@@ -74,7 +74,7 @@ export class PacedStream implements RpcStream {
     return this.#queuedBytes < HIGH_WATERMARK_BYTES;
   }
 
-  /** Overtakes queued messages, unless it is large itself. */
+  /** Sends a small message ahead of the queue. A large message is queued normally. */
   sendUrgent(message: Uint8Array): void {
     if (message.length <= PART_BYTES.min) this.stream.send(message);
     else this.send(message);
@@ -121,7 +121,7 @@ export class PacedStream implements RpcStream {
     if (wasFull && this.#queuedBytes < HIGH_WATERMARK_BYTES) this.#onDrain();
   }
 
-  /** @returns the message, with its last part */
+  /** @returns the reassembled message if this was its last part, otherwise null */
   #onPart(encoded: Uint8Array): Uint8Array | null {
     try {
       const { position, bytes, last } = decodeCall<Extract<PartMessage, { kind: "part" }>>(encoded).message;

@@ -1,4 +1,7 @@
-/** One request to any controller and its response, on a stream of their own: this needs no session, and no quorum. A build that does not serve the method ends the stream. */
+/**
+ * Sends a single request to any controller on a dedicated stream, which requires neither a session nor a quorum. A
+ * build that does not support the method closes the stream.
+ */
 import type { RpcAddress, RpcEnd } from "../../../platform/world/rpc.js";
 import type { World } from "../../../platform/world/world.js";
 import { decodeCall, encodeCall, WireError } from "./envelope.js";
@@ -8,8 +11,8 @@ interface Call {
 }
 
 /**
- * @param onEnd called if the stream ends, with the reason
- * @returns null without a response in time
+ * @param onEnd called with the reason if the stream ends
+ * @returns the response, or null if none arrives in time
  */
 export function callOnce<Response extends Call>(
   world: World,
@@ -36,7 +39,7 @@ export function callOnce<Response extends Call>(
   });
 }
 
-/** @param answer checks the request, which is only known to be an object; null refuses it */
+/** @param answer must validate the request, which is only known to be an object, and returns null to reject it */
 export function serveCalls<Request extends Call>(
   world: World,
   method: string,

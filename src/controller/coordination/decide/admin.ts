@@ -1,4 +1,4 @@
-/** The door of decide/ for admin commands: each goes to the file that decides its subject. */
+/** Dispatches each admin command to the module in decide/ that handles it. */
 import { unreachable } from "../../../platform/base/assert.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { AdminCommand, AdminReply } from "../admin.js";
@@ -12,7 +12,7 @@ import { decideAlterSecurity } from "./security.js";
 import { decideCreatePartitions, decideCreateTopics, decideDeleteTopics } from "./topics.js";
 import { decideUnregister } from "./brokers.js";
 
-/** @param partitionsMax how many may be made */
+/** @param partitionsMax the maximum number of partitions that the command may create */
 export function decideAdmin(
   image: ClusterImage,
   command: AdminCommand,

@@ -1,6 +1,6 @@
 /**
- * Brokers register, are unfenced, stop, are fenced and are unregistered (KIP-631, KIP-841), and what that means for
- * the partitions that they hold.
+ * Builds the records for registering, unfencing, stopping, fencing and unregistering a broker (KIP-631, KIP-841),
+ * including the resulting changes to its partitions.
  */
 import { NO_UUID, type NodeId } from "../../../platform/base/ids.js";
 import type { BrokerRegistration, TopicIdPartition } from "../coordination.js";
@@ -27,22 +27,22 @@ import {
   type Turn,
 } from "./partition-change.js";
 
-/** `again`: where the registration goes on; null: it is complete. */
+/** `again` is where the next step of the registration resumes, or null if the registration is complete. */
 export type RegisterReply = { readonly ok: true; readonly again: RegisterAt | null } | Refusal;
 
 export interface Registering extends BrokerRegistration {
   /** Feature levels that the broker's build can read. */
   readonly features: { readonly min: number; readonly max: number };
   readonly lost: readonly TopicIdPartition[];
-  /** A registration of this incarnation with other directories must be replaced. Older builds ignore the field. */
+  /** Replace this incarnation's registration if its log directories differ. Older builds ignore the field. */
   readonly updatesDirectories?: true;
-  /** This is given where ZooKeeper numbers the registrations. */
+  /** The broker epoch. Set only in ZooKeeper mode, where ZooKeeper assigns it. */
   readonly epoch?: bigint;
-  /** How long it may be silent before others lead in its place. */
+  /** How long the broker may go without a heartbeat before leadership moves to other brokers. */
   readonly patienceMs?: number;
 }
 
-/** Why this registration is refused; null when it may go on. */
+/** Returns the reason to reject the registration, or null if it is acceptable. */
 function refusalOf(image: ClusterImage, ask: Registering): Refusal | null {
   const refuse = (error: ErrorName, message: string): Refusal => ({ ok: false, error, message });
   if (ask.clusterId !== "" && ask.clusterId !== image.clusterId)
@@ -63,13 +63,14 @@ function refusalOf(image: ClusterImage, ask: Registering): Refusal | null {
   )
     return refuse("INVALID_REGISTRATION", "directory ids are missing, reserved or duplicated");
   if (ask.exposed !== undefined && image.brokers().length === 0)
-    return refuse("CLUSTER_AUTHORIZATION_FAILED", ask.exposed); // a cluster that runs like this goes on
+    return refuse("CLUSTER_AUTHORIZATION_FAILED", ask.exposed); // an existing cluster may keep running this way
   const owner = image
     .brokers()
     .find((broker) => broker.id !== ask.nodeId && broker.directories.some((id) => ask.directories.includes(id)));
   if (owner !== undefined) return refuse("INVALID_REGISTRATION", `the directory belongs to broker ${owner.id}`);
   const old = image.broker(ask.nodeId);
-  // Only a takeover registers a broker without folders: one that it has left out. It builds folders with the epoch 0.
+  // A registration without directories marks a broker that was excluded from a takeover of Kafka. Directories that a
+  // takeover has just built have broker epoch 0.
   if (old?.directories.length === 0 && ask.clusterId !== "" && ask.previousBrokerEpoch !== 0n)
     return refuse(
       "INCONSISTENT_CLUSTER_ID",
@@ -80,8 +81,8 @@ function refusalOf(image: ClusterImage, ask: Registering): Refusal | null {
       "STALE_BROKER_EPOCH",
       `broker ${ask.nodeId} was unregistered while running: restart it to register it again`,
     );
-  // The lock on the directory proves the old process gone. Without it a second process with the same id may be the one
-  // that asks.
+  // With the same disk, the directory lock proves that the old process has exited. With a different disk, the request
+  // may come from a second process that uses the same broker id.
   if (old !== null && !old.fenced && !isSameDisk(old, ask) && old.incarnation !== ask.incarnation) {
     return refuse(
       "DUPLICATE_BROKER_REGISTRATION",
@@ -95,24 +96,24 @@ function isSameDisk(old: BrokerState, ask: Registering): boolean {
   return old.directories.some((id) => ask.directories.includes(id));
 }
 
-/** The same incarnation that comes again keeps its registration: it has lost the controller, not itself. */
+/** Whether the existing registration remains valid, because the same broker incarnation is merely reconnecting. */
 export function keepsRegistration(known: BrokerState | null, ask: Registering): known is BrokerState {
   if (known?.incarnation !== ask.incarnation || known.unregistered === true || ask.lost.length > 0) return false;
   return ask.updatesDirectories !== true || same(known.directories, ask.directories);
 }
 
 /**
- * How far a registration has come: first whatever an earlier incarnation led ends, then what was lost leaves ISR and
- * ELR.
+ * The progress of a registration. The "fence" phase ends the previous incarnation's leadership, and the "loss" phase
+ * removes replicas that lost data from the ISR and ELR.
  */
 export type RegisterAt = { readonly phase: "fence" | "loss"; readonly cursor: Cursor };
 
 export const REGISTER_START: RegisterAt = { phase: "fence", cursor: START };
 
 /**
- * One turn of a registration, over at most `limit` partitions: `again` is where the next one begins. The position of
- * the record that the last one makes is the broker's epoch, and stands after the end of everything that an earlier
- * incarnation led; where little is to be done all of it is one batch.
+ * Performs one step of a registration, which covers at most `limit` partitions. `again` is where the next step resumes.
+ * The last step writes the registration record, whose position becomes the broker epoch. That record thus follows all
+ * changes that end the previous incarnation's leadership. With few partitions, one batch suffices.
  */
 export function decideRegister(
   image: ClusterImage,
@@ -125,7 +126,7 @@ export function decideRegister(
   const refusal = refusalOf(image, ask);
   if (refusal !== null) return { records: [], reply: refusal };
   const old = image.broker(ask.nodeId);
-  // Another incarnation may have come in between.
+  // Another incarnation may have registered since the previous step.
   if (at.phase === "loss" && old?.fenced === false) return { records: [], reply: { ok: true, again: REGISTER_START } };
   const records: MetadataRecord[] = [];
   if (at.phase === "fence" && old !== null) {
@@ -164,7 +165,7 @@ export function decideRegister(
   return { records, reply: { ok: true, again: null } };
 }
 
-/** Has a replica of this cluster ever been reported as full or offline? */
+/** Whether a disk condition, such as full or offline, has ever been reported for any replica. */
 function hasConditions(image: ClusterImage): boolean {
   return image.directories.ids.some(isConditionId);
 }
@@ -174,9 +175,9 @@ function rowCount(records: readonly MetadataRecord[]): number {
 }
 
 /**
- * A new disk leaves every ISR and ELR, and so does each partition whose recovery lost something. Where no replica is
- * left eligible the partition waits until all replicas have reported their log ends (elections.ts): the first to
- * return may have less than another.
+ * Removes the broker from the ISR and ELR of each partition that lost data in recovery, or of all partitions if its
+ * disk is new. A partition with no eligible replica left waits until all replicas have reported their log end offsets
+ * (elections.ts), because the first replica to return may not have the longest log.
  */
 function lossBlock(
   image: ClusterImage,
@@ -214,7 +215,7 @@ function lossBlock(
   );
 }
 
-/** The broker's own state changes before its partitions do, so that no other node relies on the old one. */
+/** Puts the broker's state change before the partition changes, so that no node relies on its old state. */
 function inState(broker: BrokerState, state: Pick<BrokerState, "fenced" | "stopping">, block: Block): Block {
   if (broker.fenced === state.fenced && broker.stopping === state.stopping) return block;
   const change = { kind: "broker-changed", id: broker.id, epoch: broker.epoch, ...state } as const;
@@ -222,9 +223,9 @@ function inState(broker: BrokerState, state: Pick<BrokerState, "fenced" | "stopp
 }
 
 /**
- * Fences the broker first, so that no other node relies on it; then, block by block, takes it out of every ISR that
- * has others, and moves its leaders. The last in-sync replica stays, without a leader. A walk from the start over a
- * broker that is fenced already finishes what another controller began.
+ * Fences the broker first, so that no node relies on it. Then removes it from ISRs and moves its leadership, one block
+ * of partitions per call. The last ISR member is never removed, and its partition becomes leaderless. Repeating this
+ * for a fenced broker completes a previous controller's unfinished work.
  */
 export function fenceBlock(image: ClusterImage, id: NodeId, turn: Turn, context: DecideContext): Block {
   const broker = image.broker(id);
@@ -239,12 +240,12 @@ export function fenceBlock(image: ClusterImage, id: NodeId, turn: Turn, context:
 }
 
 /**
- * Unfences a broker that has caught up with its own registration, or whose disk responds again. Then the partitions
- * that waited for it get their leader.
+ * Unfences a broker that has caught up with its own registration, or whose disk has recovered. Then elects leaders for
+ * its leaderless partitions.
  */
 export function unfenceBlock(image: ClusterImage, id: NodeId, turn: Turn, context: DecideContext): Block {
   const broker = image.broker(id);
-  // The broker may have been unregistered while its partitions got their leaders.
+  // The broker may have been unregistered since the previous block of partitions.
   if (broker === null || broker.unregistered === true) return { records: [], next: null };
   const alive = (other: NodeId) => other === id || isAlive(image, other);
   const block = changeBlock(
@@ -258,11 +259,11 @@ export function unfenceBlock(image: ClusterImage, id: NodeId, turn: Turn, contex
 }
 
 /**
- * Controlled shutdown: leaders move to others that have everything. What only this broker can lead stays with it until
- * it goes.
+ * Controlled shutdown: moves leadership to replicas that have all committed records. The broker keeps leading the
+ * partitions that have no other eligible replica.
  *
- * @param of "ordinary" leaves it the coordinators too: it reads out what they know for as long as it takes its lease
- * to stand
+ * @param of with "ordinary", the broker also keeps leading internal topics, because its coordinators serve reads for as
+ *   long as it considers its lease valid
  */
 export function stopBlock(
   image: ClusterImage,
@@ -285,8 +286,9 @@ export function stopBlock(
 }
 
 /**
- * May others lead in place of this broker, which is silent or whose disk hangs? Only while most brokers that are up go
- * on: where one storage is behind all disks, moving leaders around and shrinking ISRs is worse than waiting.
+ * Whether leadership may move off a broker that misses heartbeats or has a stalled disk. A majority of the unfenced
+ * brokers must remain: if storage shared by all brokers stalls, moving leaders and shrinking ISRs is worse than
+ * waiting.
  */
 export function majorityRemainsWithout(image: ClusterImage, id: NodeId): boolean {
   const up = image.brokers().filter((broker) => !broker.fenced);
@@ -296,26 +298,26 @@ export function majorityRemainsWithout(image: ClusterImage, id: NodeId): boolean
   );
 }
 
-/** Resumes what an earlier controller may have left half done for this broker, by the state that it is in. */
+/** Completes the partition changes for the broker's current state, in case a previous controller was interrupted. */
 export function resumeInterrupted(image: ClusterImage, id: NodeId, turn: Turn, context: DecideContext): Block {
   const broker = image.broker(id);
   if (broker === null) return { records: [], next: null };
-  // A broker that asked others to lead asks again. One that was silent may still rely on its lease.
+  // Leave coordinators in place, since an unresponsive broker may still rely on its lease. A broker that requested the
+  // move will repeat its request.
   if (broker.stopping && !broker.fenced) return stopBlock(image, id, turn, context, "ordinary");
   return (broker.fenced ? fenceBlock : unfenceBlock)(image, id, turn, context);
 }
 
 /**
- * The most partitions that may be in sync on a broker that is up and is unregistered. They lose it in one batch with
- * its registration, which must not hold the controller up.
+ * A running broker can be unregistered only if it is in at most this many ISRs. It leaves them all in the batch that
+ * unregisters it, and that batch must not block the controller.
  */
 const PARTITIONS_MAX = 10_000;
 
 /**
- * A broker that is gone for good is unregistered, as in Kafka: it is listed no more and gets no new replicas, while
- * its partitions go on naming it until they are
- * reassigned. What it alone has in sync stays its own: should it come back with that disk, it leads again; with
- * another one it does not.
+ * Unregisters a permanently removed broker. As in Kafka, the broker is no longer listed and gets no new replicas, but
+ * stays in replica assignments until the partitions are reassigned. If it is a partition's only in-sync replica, it can
+ * lead again only by returning with the same disk.
  */
 export function decideUnregister(image: ClusterImage, id: NodeId, context: DecideContext): Decision<AdminReply> {
   const answer = (
@@ -328,7 +330,7 @@ export function decideUnregister(image: ClusterImage, id: NodeId, context: Decid
   const broker = image.broker(id);
   if (broker === null || broker.unregistered === true)
     return answer({ error: "BROKER_ID_NOT_REGISTERED", message: `Broker ID ${id} is not currently registered` });
-  // The partitions of a broker that is fenced already have gone elsewhere, or are on their way.
+  // If the broker is already fenced, its leadership has moved or is being moved.
   const { records, next } = broker.fenced
     ? { records: [], next: null }
     : fenceBlock(image, id, { from: START, limit: PARTITIONS_MAX }, context);
@@ -344,7 +346,7 @@ export function decideUnregister(image: ClusterImage, id: NodeId, context: Decid
   ]);
 }
 
-/** The cordon of a drain would otherwise apply to the next broker with this id. */
+/** Removes the broker's `cordoned.log.dirs` setting, which would otherwise apply to the next broker with this id. */
 function cordonRemoval(image: ClusterImage, name: string): readonly MetadataRecord[] {
   if (!image.config("broker", name).has(CORDONED)) return [];
   return [{ kind: "config-changed", type: "broker", name, changes: [{ name: CORDONED, value: null }] }];

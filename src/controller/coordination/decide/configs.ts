@@ -1,4 +1,7 @@
-/** Dynamic settings of topics, groups, brokers and subscriptions to client metrics: checked by name, type and range; each resource on its own. KIP-226, KIP-339. */
+/**
+ * Alters the dynamic settings of topics, groups, brokers and client metrics subscriptions (KIP-226, KIP-339). Names,
+ * types and ranges are validated separately for each resource.
+ */
 import type { AdminReply, AdminResult, CommandOf, ConfigAlteration, ConfigReplacement } from "../admin.js";
 import { brokerSetting } from "../../metadata/broker-settings.js";
 import { droppedText } from "../../metadata/dropped-settings.js";
@@ -82,8 +85,11 @@ function replayed(image: ClusterImage, records: readonly MetadataRecord[]): Clus
 }
 
 /**
- * The metadata of a cluster always has these settings, from its first record on. min.insync.replicas: controller and leaders must count by the same number, or the controller
- * would hold replicas eligible that the leader no longer waits for (KIP-966). Who may log in by PLAIN: clusters without this entry are older, and accept users as before.
+ * The cluster-wide settings that are written at bootstrap and are never removed.
+ *
+ * - min.insync.replicas: the controller and the leaders must use the same value. Otherwise the controller could
+ *   consider a replica eligible that the leader no longer waits for (KIP-966).
+ * - kontiki.plain.stored.users: its absence identifies an older cluster, which keeps its SASL/PLAIN behaviour.
  */
 export function firstSettings(context: Pick<DecideContext, "setting">): ReadonlyMap<string, string> {
   return new Map([
@@ -95,11 +101,15 @@ export function firstSettings(context: Pick<DecideContext, "setting">): Readonly
 function keptFromTheFirst(changes: readonly Change[], context: DecideContext): readonly Change[] {
   const first = firstSettings(context);
   return changes
-    .filter(({ name }) => name !== UNDER_PRESSURE_DEFAULT) // AlterConfigs removes all that it does not name
+    .filter(({ name }) => name !== UNDER_PRESSURE_DEFAULT) // AlterConfigs would remove this setting by omitting it
     .map((one) => (one.value === null ? { ...one, value: first.get(one.name) ?? null } : one));
 }
 
-/** What a change of these two settings means for partitions, in the same batch: the ELR is emptied where the ISR suffices, and replicas that may lead from now on do. */
+/**
+ * Returns the partition changes to commit together with a change of min.insync.replicas or
+ * unclean.leader.election.enable: the ELR is cleared if the ISR is large enough, and newly eligible leaders are
+ * elected.
+ */
 function consequences(
   image: ClusterImage,
   records: readonly MetadataRecord[],
@@ -111,7 +121,7 @@ function consequences(
   );
   if (!weighty) return [];
   const next = replayed(image, records);
-  // Enabling unclean elections for one topic is how an operator gives up a replica that will not return.
+  // An operator enables unclean elections on a topic to stop waiting for a replica that will not return.
   const requested = new Set(
     records.flatMap((record) =>
       record.kind === "config-changed" && record.type === "topic" && record.changes.some(({ name }) => name === UNCLEAN)
@@ -158,7 +168,7 @@ function conflictIn(
   }
 }
 
-/** What contradicts each other among the settings of a topic, its own and its brokers' defaults. */
+/** Describes a conflict among a topic's effective settings, including inherited defaults, or returns null. */
 export function topicConflict(image: ClusterImage, topic: string, context: DecideContext): string | null {
   const inForce = (name: string) => topicSettingText(image, topic, name, context.defaults);
   const [least, most] = [inForce("min.compaction.lag.ms"), inForce("max.compaction.lag.ms")];
@@ -174,7 +184,7 @@ export function topicConflict(image: ClusterImage, topic: string, context: Decid
 }
 
 const PER_IP = "max.connections.per.ip";
-/** As in Kafka, these can be 0 only in a node's file, which an operator can edit without a connection. */
+/** As in Kafka, these limits can be 0 only in the configuration file, which can be edited without a connection. */
 const NEVER_ZERO = /^(listener\.name\..+\.)?max\.(connections|connection\.creation\.rate)$/;
 
 /** A limit of 0 connections without exceptions would lock out every client, the administrator's too. */
@@ -270,7 +280,8 @@ const SETTINGS: { readonly [type in ConfigType]: (name: string) => ValueRule | n
 };
 
 /**
- * Kafka's brokers take these from clients; here they are read at the start. A change that would have no effect is refused, unless it asks for the default that is in force.
+ * Settings that are dynamic in Kafka, but that Kontiki reads only at startup. A change would have no effect, so it is
+ * rejected unless it sets the default value that is already in effect.
  */
 const AT_THE_START =
   /^((listener\.name\..+\.)?(ssl|sasl)\..+|listeners|listener\.security\.protocol\.map|config\.providers)$/;
@@ -280,7 +291,10 @@ function isInForce(name: string, value: string, context: DecideContext): boolean
   return value.trim() === standard && (context.setting(name) ?? standard) === standard;
 }
 
-/** A null value goes back to the default, whatever the name: MirrorMaker and kafka-reassign-partitions remove settings that were never set. */
+/**
+ * Validates one change. A null value resets the setting and is accepted for any name, because MirrorMaker and
+ * kafka-reassign-partitions remove settings that were never set.
+ */
 function wrongChange(
   { type, name: resource }: Resource,
   name: string,
@@ -313,7 +327,7 @@ function wrongChange(
   return said(invalidReason(setting, value));
 }
 
-/** With Kafka's errors, which differ between a value of the wrong type and one out of range. */
+/** Validates a client metrics setting. As in Kafka, a wrong type and an out-of-range value have different errors. */
 function wrongSubscription(name: string, value: string): Verdict | null {
   const setting = clientMetricsSetting(name);
   if (setting === null) return refuse(`Unknown client metrics configuration: ${name}`);

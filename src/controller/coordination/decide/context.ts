@@ -1,4 +1,4 @@
-/** What a decision may look at besides the image. */
+/** The inputs of a controller decision, other than the metadata image. */
 import type { NodeId, Uuid } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { MetadataRecord } from "../../metadata/records.js";
@@ -7,27 +7,27 @@ import type { Disk } from "../../../platform/world/disk.js";
 import type { Random } from "../../../platform/world/random.js";
 
 export interface DecideContext {
-  /** The controller's own file and environment, under the cluster-wide dynamic settings. */
+  /** The controller's static configuration, which cluster-wide dynamic settings override. */
   readonly defaults: BrokerDefaults;
-  /** A broker setting in force without dynamic ones. */
+  /** Returns a broker setting's value, ignoring dynamic settings. */
   setting(name: string): string | null;
-  /** A draw from 0 to below `end`. */
+  /** Returns a random integer in [0, `end`). */
   below(end: number): number;
   uuid(): Uuid;
-  /** The disks take topics whose names differ in letter case alone for one. The controller's own speaks for all. */
+  /** Whether the controller's file system is case-insensitive. The same is assumed for all brokers. */
   readonly ignoresCase?: boolean;
-  /** The controllers, where they are nodes of their own kind: they apply the metadata too. */
+  /** The quorum's controllers, which must also be able to read the metadata. Empty in ZooKeeper mode. */
   controllers(): readonly ControllerBuild[];
 }
 
-/** What a controller says of its build. */
+/** The version information that a controller has reported. */
 export interface ControllerBuild {
   readonly id: NodeId;
-  /** The newest feature level that it reads; left out where it has not said so. */
+  /** The highest feature level that the controller supports. Absent if it has not reported one. */
   readonly reads?: number;
 }
 
-/** A controller's own file and environment, by Kafka's names. */
+/** A controller's static configuration from its file and environment, keyed by Kafka's setting names. */
 export interface OwnSettings {
   has(name: string): boolean;
   text(name: string): string | null;
@@ -48,7 +48,10 @@ export function decideContext(
   };
 }
 
-/** Records to commit, none for a refusal or a read; and what to answer once they, and all that was decided before, are committed. */
+/**
+ * The records to commit (none for a rejection or a read), and the reply to send once these and all earlier records are
+ * committed.
+ */
 export interface Decision<Reply> {
   readonly records: readonly MetadataRecord[];
   readonly reply: Reply;
@@ -59,7 +62,7 @@ export function isAlive(image: ClusterImage, id: NodeId): boolean {
   return broker !== null && !broker.fenced && !broker.stopping;
 }
 
-/** A broker setting as the whole cluster has it: the dynamic default, then the controller's own file. */
+/** Returns a setting's cluster-wide dynamic value, or else the controller's static value. */
 export function clusterSetting(image: ClusterImage, name: string, context: DecideContext): string | null {
   return image.config("broker", "").get(name) ?? context.setting(name);
 }

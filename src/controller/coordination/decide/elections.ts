@@ -1,4 +1,4 @@
-/** Elections on request, and the return of leaders to their preferred replicas. */
+/** Partition leader elections: on request, to restore preferred leaders, and when no replica is eligible. */
 import type { Epoch, NodeId } from "../../../platform/base/ids.js";
 import type { AdminReply, AdminResult, CommandOf } from "../admin.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
@@ -21,7 +21,7 @@ export function decideElections(
   const asked = command.partitions ?? needing(image, command.type);
   for (const one of asked) {
     const key = `${one.topic}/${one.partition}`;
-    if (seen.has(key)) continue; // decided once: two changes of one partition would both start from the same epoch
+    if (seen.has(key)) continue; // two changes of one partition would start from the same epoch
     seen.add(key);
     const topic = image.topic(one.topic);
     const p = topic?.partition(one.partition) ?? null;
@@ -46,7 +46,7 @@ export function decideElections(
   return { records, reply: { error: null, message: null, results } };
 }
 
-/** Partitions that an election could change, or that it must be refused for. No object is allocated for the others. */
+/** Yields the partitions that need an election of this type, without allocating objects for the other partitions. */
 function* needing(
   image: ClusterImage,
   type: "preferred" | "unclean",
@@ -89,7 +89,9 @@ export function isDisplaced(image: ClusterImage, broker: NodeId): boolean {
   return false;
 }
 
-/** Whether a replica of the broker has yet to rejoin an ISR. Reassignments and slow, full or failed disks do not count. */
+/**
+ * Whether a replica of the broker has yet to rejoin an ISR. Reassignments and slow, full or failed disks do not count.
+ */
 export function isCatchingUp(image: ClusterImage, broker: NodeId): boolean {
   const wanted = (row: RowFacts): boolean => row.holds && !row.inIsr && row.leader >= 0 && !row.reassigning;
   for (const topic of image.topics())
@@ -101,8 +103,8 @@ export function isCatchingUp(image: ClusterImage, broker: NodeId): boolean {
 }
 
 /**
- * Leaders that can go back to their preferred replica, at most `limit` at a time; with `to`, only to that broker. A
- * replica to which the leader cannot connect stays a follower, where it can be in sync.
+ * Moves the leadership of at most `limit` partitions back to their preferred replicas, or only to broker `to` if given.
+ * Skips a preferred replica that the current leader cannot connect to, so that both can stay in sync.
  */
 export function rebalanceRecords(
   image: ClusterImage,
@@ -111,7 +113,7 @@ export function rebalanceRecords(
   to: NodeId | null = null,
   cannotConnect: (from: NodeId, to: NodeId) => boolean = () => false,
 ): readonly MetadataRecord[] {
-  // The preferred replica is the first of the row, so bit 0 of its ISR.
+  // The preferred replica is first in the assignment, so it is bit 0 of the ISR bitmask.
   const movable = (row: RowFacts): boolean =>
     row.leader >= 0 &&
     row.leader !== row.preferred &&
@@ -125,25 +127,28 @@ export function rebalanceRecords(
 }
 
 export interface ReportedEnd {
-  /** Of the incarnation that has reported: the next one may have lost records. */
+  /** The reporting broker's epoch. A later incarnation may have lost records. */
   readonly brokerEpoch: bigint;
-  /** Of the partition at the time of the report: a log may have grown since an earlier one. */
+  /** The leader epoch at the time of the report. The log may grow in a later epoch. */
   readonly leaderEpoch: Epoch;
   readonly lastEpoch: number;
   readonly end: number;
 }
 
-/** There is no leader, and no replica is eligible. */
+/** Whether the partition has neither a leader nor an eligible replica, so that log end offsets must be compared. */
 export function waitsForEnds(p: PartitionImage): boolean {
   return p.leader === null && p.isr.length === 0 && p.elr.length === 0;
 }
 
-/** No replica is eligible, and this one was the last: only its former log is known to have all committed records. */
+/** Whether no replica is eligible and `id` was the last. Only its former log is known to have all committed records. */
 export function wasLastEligible(p: Pick<PartitionImage, "isr" | "elr" | "lastKnownElr">, id: NodeId): boolean {
   return p.isr.length === 0 && p.elr.length === 0 && p.lastKnownElr.includes(id);
 }
 
-/** No replica is eligible: once all have reported their log ends, the one with the largest (epoch, end) leads, never the first to return. */
+/**
+ * Elects a leader for a partition without eligible replicas. Waits until all replicas have reported their log ends, and
+ * then picks the largest (epoch, end offset).
+ */
 export function recoverRecords(
   image: ClusterImage,
   topicId: PartitionImage["topicId"],
@@ -155,7 +160,8 @@ export function recoverRecords(
   const isNew = (end: ReportedEnd | undefined, id: NodeId) =>
     end?.brokerEpoch === image.broker(id)?.epoch && end?.leaderEpoch === p.leaderEpoch;
   if (!p.replicas.every((id) => isAlive(image, id) && isNew(ends.get(id), id))) return [];
-  // The longest log may be incomplete if this one is outdated. The simulated operator accepts that with a negative end.
+  // Even the longest log may be incomplete while the last eligible replica is missing a log directory. In simulations,
+  // a negative end offset means that the operator accepts the loss.
   if (p.lastKnownElr.some((id) => lacksAwaitedDirectory(image, p, id) && (ends.get(id)?.end ?? 0) >= 0)) return [];
   const best = [...p.replicas].sort((a, b) => {
     const [x, y] = [ends.get(a) as ReportedEnd, ends.get(b) as ReportedEnd];

@@ -1,6 +1,6 @@
 /**
- * The feature level rises when every node reads the newest one, and never falls: what is written from then on stops an older build. So the controller waits a while after an upgrade,
- * in which the cluster can go back, unless a client needs what a level brings.
+ * Raises the feature level once all nodes support it. This is irreversible, because older builds cannot read the new
+ * records. The controller therefore waits for a rollback window after an upgrade, unless a client needs a new feature.
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
@@ -10,7 +10,10 @@ import { clusterSetting, type ControllerBuild, type DecideContext, type Decision
 
 const UNDO_MS = "kontiki.upgrade.undo.ms";
 
-/** Nodes whose build does not know this level, or that have not reported whether it does: ascending. A broker counts while it is registered, up or not. */
+/**
+ * Returns the sorted ids of nodes that do not support the level or have not reported their version. Registered brokers
+ * count even if they are down.
+ */
 export function olderNodes(
   image: Pick<ClusterImage, "brokers">,
   controllers: readonly ControllerBuild[],
@@ -21,7 +24,7 @@ export function olderNodes(
   return [...new Set([...brokers, ...voters].map((one) => one.id))].sort((a, b) => a - b);
 }
 
-/** On request: at once, or not at all. Then there is one result for each node that is too old, by its id. */
+/** Raises the level immediately on request. On failure, the reply has one result for each node that is too old. */
 export function decideFeatureUpgrade(image: ClusterImage, level: number, context: DecideContext): Decision<AdminReply> {
   const older = olderNodes(image, context.controllers(), level);
   if (image.featureLevel >= level || (older.length === 0 && level <= FEATURE_LEVEL))
@@ -37,7 +40,7 @@ export function decideFeatureUpgrade(image: ClusterImage, level: number, context
   return { records: [], reply: { error: null, message: null, results } };
 }
 
-/** Since when all nodes have been new enough, by the active controller's clock; null while one is not. */
+/** When the active controller first saw that all nodes were upgraded, or null while any node is too old. */
 export type ReadySince = number | null;
 
 export interface Look {
@@ -45,7 +48,7 @@ export interface Look {
   readonly records: readonly MetadataRecord[];
 }
 
-/** Without a request: once the time is over in which the upgrade can be undone. */
+/** The periodic check, which raises the level once the rollback window has ended. */
 export function lookAtUpgrade(
   image: ClusterImage,
   readySinceMs: ReadySince,

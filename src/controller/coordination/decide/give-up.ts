@@ -1,9 +1,12 @@
 /**
- * Gives up what only lost replicas of a partition had. A surviving replica leads, or a new and empty one. Brokers that are gone leave the replicas, so that a disk which comes
- * back after all is set aside as a stray, and neither leads nor is truncated.
+ * Implements `kontiki topics give-up`, which accepts the loss of records that only lost replicas had. A surviving
+ * replica or a new, empty one becomes the leader. Unregistered brokers are removed from the assignment, so a log that
+ * reappears later is set aside as a stray, and is neither elected nor truncated. There are two cases:
  *
- *     no leader, every replica up, unregistered or on a failed disk    ──▶  an unclean election, and the first new offset (metadata/given-up.ts)
- *     a leader alone in the ISR, which has rewritten its damaged log   ──▶  a new leader epoch, in which a coordinator loads the partition again
+ * - The partition has no leader, and every replica is up, unregistered or on a failed disk. The result is an unclean
+ *   election, and a first new offset (metadata/given-up.ts).
+ * - The leader is alone in the ISR and has rewritten its corrupt log. The result is a new leader epoch, which makes a
+ *   coordinator reload the partition.
  */
 import { epoch, NO_UUID, type NodeId } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
@@ -21,7 +24,7 @@ import { changed } from "./partition-change.js";
 import { Racks } from "../../../platform/base/racks.js";
 import { place } from "./placement.js";
 
-/** "down" may come back; "gone" was unregistered. */
+/** The availability of a replica. A broker that is "down" may return, while "gone" means unregistered. */
 export type CopyState = "up" | "down" | "gone" | "failed disk";
 
 export function copyStateOf(image: MetadataImage, p: PartitionImage, id: NodeId): CopyState {
@@ -31,7 +34,7 @@ export function copyStateOf(image: MetadataImage, p: PartitionImage, id: NodeId)
   return conditionOf(p, id) === "offline" ? "failed disk" : "up";
 }
 
-/** Why nothing of this partition may be given up now, as far as the metadata shows; null if it may. */
+/** Returns the reason why the metadata does not allow accepting data loss for this partition, or null if it does. */
 export function obstacleOf(image: MetadataImage, p: PartitionImage): string | null {
   if (p.leader !== null && p.isr.length > 1)
     return `the partition has a leader (broker ${p.leader}) and other in-sync replicas, so replication repairs any corruption`;
@@ -102,8 +105,10 @@ export function decideGiveUp(
 }
 
 /**
- * As many as before, where there are brokers for them: survivors, then other brokers, then those whose disk has failed.
- * @returns no leader if only such a broker is left: it begins an empty log on another disk, and is elected once it reports that (elections.ts)
+ * Chooses the new assignment, keeping the replication factor if there are enough brokers. Surviving replicas come
+ * first, then other brokers, then brokers whose disk has failed.
+ * @returns a null leader if only a broker with a failed disk is left. That broker creates an empty log on another disk,
+ *   and is elected once it reports its log end (elections.ts).
  */
 function replicasAfter(
   image: ClusterImage,

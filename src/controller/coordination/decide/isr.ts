@@ -1,4 +1,7 @@
-/** The ISR changes by compare-and-set (KIP-497). A replica that is fenced or of another incarnation cannot join it (KIP-841, KIP-903). A change may complete a reassignment. */
+/**
+ * The ISR changes by compare-and-set (KIP-497). A replica that is fenced or of another incarnation cannot join it
+ * (KIP-841, KIP-903). A change may complete a reassignment.
+ */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { IsrChange, IsrOutcome } from "../coordination.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
@@ -10,7 +13,7 @@ import { changed, eligibleBeside, elected, topicRules, withoutMember, type Topic
 import { finished } from "./reassign.js";
 import { mayJoin } from "./replica-conditions.js";
 
-/** A leader that is stopping, or whose disk hangs, has kept the partition as no other replica could lead. Now there is one. */
+/** Moves leadership off a broker that is stopping or has a stalled disk, once another live replica is in the ISR. */
 function handedOver(image: ClusterImage, p: PartitionImage, rules: TopicRules): PartitionChange | null {
   const alive = (id: NodeId) => isAlive(image, id);
   if (p.leader === null || alive(p.leader) || !p.isr.some(alive)) return null;
@@ -20,8 +23,9 @@ function handedOver(image: ClusterImage, p: PartitionImage, rules: TopicRules): 
 }
 
 /**
- * Elects the replica that a leader has named as its successor, if that has all committed records: it is in the ISR, or
- * in the ELR while nothing can be committed (KIP-966). The former leader remains eligible. Null if it cannot lead.
+ * Elects the successor that a resigning leader has named, or returns null if it cannot lead. The successor must have
+ * all committed records: it is in the ISR, or in the ELR while nothing can be committed (KIP-966). The former leader
+ * remains eligible.
  */
 function resigned(image: ClusterImage, p: PartitionImage, successor: NodeId, minIsr: number): PartitionChange | null {
   if (successor === p.leader || p.recovering) return null;

@@ -23,16 +23,19 @@ import { wasLastEligible } from "./elections.js";
 type Eligible = Parameters<typeof wasLastEligible>[0];
 type Registering = BrokerRegistration & { readonly features: { readonly max: number } };
 
-/** A partition that awaits an older set of directories resumes only with exactly that set, or with data loss accepted. */
+/**
+ * How many former sets of log directories are kept per broker. A partition that waits for an older set resumes only
+ * with exactly that set, or after data loss is accepted.
+ */
 const FORMER_SETS_MAX = 16;
 
 /** How a registration's directories differ from those of the broker's previous one. */
 export class DirectoryChange {
-  /** No previous directory remains. */
+  /** Whether all of the previous directories are missing. */
   readonly isWiped: boolean;
   /** The digest of the previous directories if one has disappeared; null if none has, or below feature level 6. */
   readonly gone: Uuid | null;
-  /** For `BrokerImage.formerDirectories`. */
+  /** The new value of `BrokerImage.formerDirectories`. */
   readonly former: readonly (readonly Uuid[])[];
   readonly #marksOffline: boolean;
 
@@ -48,14 +51,15 @@ export class DirectoryChange {
     this.gone = isRecorded && gone.length > 0 ? digestOf(before) : null;
     const sets = isRecorded ? [before, ...(old?.formerDirectories ?? [])] : [];
     this.former = sets.filter((set) => digestOf(set) !== digestOf(ask.directories)).slice(0, FORMER_SETS_MAX);
-    // A broker that a takeover excluded has never had a directory, and its loss was accepted then.
+    // A broker excluded from a takeover of Kafka has never had a directory, and its data loss was already accepted.
     this.#marksOffline = ask.features.max >= MISSING_LOGS_LEVEL && before.length > 0;
   }
 
   /**
-   * The row's directories after the registration. Conditions that the broker has reported end: it may run an older
-   * build now, which would never withdraw them. The exception is the last eligible replica. A new disk may be an empty
-   * mount point or a mistyped path, so that replica is offline until the broker finds a log or the loss is accepted.
+   * Returns the partition's directory ids after the registration. Disk conditions that the broker reported are cleared,
+   * since it may now run an older build that would never clear them. The exception is the last eligible replica: a new
+   * disk may be an empty mount point or a mistyped path, so that replica is offline until the broker finds a log or the
+   * loss is accepted.
    */
   directoriesOf(p: PartitionImage, next: Eligible): readonly Uuid[] {
     const id = this.ask.nodeId;
@@ -70,7 +74,10 @@ export class DirectoryChange {
     return withCondition({ replicas: p.replicas, directories }, id, condition, own);
   }
 
-  /** Each eligible replica is marked, because it becomes the last one if the others lose their logs first. */
+  /**
+   * Returns the digest of the missing directories that the replica must wait for. Every eligible replica is marked,
+   * because it becomes the last eligible one if the others lose their logs first.
+   */
   #awaited(p: PartitionImage, next: Eligible): Uuid | null {
     const id = this.ask.nodeId;
     const isComplete = next.isr.includes(id) || next.elr.includes(id) || wasLastEligible(next, id);

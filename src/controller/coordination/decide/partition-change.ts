@@ -1,4 +1,4 @@
-/** Changes of one partition, and who may lead it. Pure; KIP-497, 841, 903, 966. */
+/** Pure functions that compute a partition's next leader, ISR and ELR (KIP-497, KIP-841, KIP-903, KIP-966). */
 import { epoch, NO_UUID, type NodeId, type Uuid } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import { awaitsFirstStart, replicationFactor, type PartitionImage } from "../../metadata/image.js";
@@ -15,11 +15,11 @@ export interface NextPartition {
   readonly leader: NodeId | null;
   readonly recovering?: boolean;
   readonly unclean?: boolean;
-  /** One per replica, when one of them was given another directory. */
+  /** One directory id per replica. Set only if a replica's directory changes. */
   readonly directories?: readonly Uuid[];
 }
 
-/** The record of a change; null where nothing changes. The leader epoch rises exactly when the leader changes. */
+/** Builds the change record, or returns null if nothing changes. The leader epoch increases only with a new leader. */
 export function changed(p: PartitionImage, next: NextPartition): PartitionChange | null {
   const recovering = next.recovering ?? p.recovering;
   const lastKnownElr = next.lastKnownElr ?? (next.isr.length + next.elr.length === 0 ? p.lastKnownElr : []);
@@ -60,14 +60,17 @@ export function same<T>(a: readonly T[], b: readonly T[]): boolean {
 }
 
 export interface LeaderRules {
-  /** May this broker lead now? */
+  /** Whether the broker may currently lead. */
   readonly alive: (id: NodeId) => boolean;
   readonly minIsr: number;
-  /** May one outside ISR and ELR lead? */
+  /** Whether a replica outside the ISR and ELR may be elected. */
   readonly unclean: boolean;
 }
 
-/** The next leader, with its ISR and ELR: a replica of the ISR first, then of the ELR; no other one, unless an unclean election is asked for. Never one whose disk has failed. */
+/**
+ * Returns the next leader, ISR and ELR. Candidates come from the ISR, then from the ELR, and from other replicas only
+ * in an unclean election. A replica on a failed disk is never elected.
+ */
 export function elected(
   p: PartitionImage,
   isr: readonly NodeId[],
@@ -81,18 +84,22 @@ export function elected(
   if (fromIsr !== undefined) return { isr, elr, leader: fromIsr };
   const fromElr = p.replicas.find((id) => elr.includes(id) && rules.alive(id));
   if (fromElr !== undefined) {
-    // The last of the ISR has everything too: it stays eligible while it is away.
+    // The last ISR member also has all committed records, so it stays eligible while it is down.
     const eligible = p.replicas.filter((id) => id !== fromElr && (elr.includes(id) || isr.includes(id)));
     return { isr: [fromElr], elr: rules.minIsr <= 1 ? [] : eligible, leader: fromElr };
   }
   if (rules.unclean) {
-    const any = p.replicas.find((id) => rules.alive(id) && !p.adding.includes(id)) ?? p.replicas.find(rules.alive); // a replica that is still being added has least
+    // A replica that is still being added has the fewest records.
+    const any = p.replicas.find((id) => rules.alive(id) && !p.adding.includes(id)) ?? p.replicas.find(rules.alive);
     if (any !== undefined) return { isr: [any], elr: [], leader: any, recovering: true, unclean: true };
   }
   return { isr, elr, leader: null };
 }
 
-/** The ISR without one member: the last one stays. Below the minimum who leaves remains eligible (KIP-966). */
+/**
+ * Removes a replica from the ISR, unless it is the last member. If the ISR falls below `minIsr`, the replica moves to
+ * the ELR (KIP-966).
+ */
 export function withoutMember(
   p: PartitionImage,
   id: NodeId,
@@ -103,13 +110,13 @@ export function withoutMember(
   return { isr, elr: eligibleBeside(p, isr, minIsr) };
 }
 
-/** The ELR beside this ISR: replicas that left it while it was below the minimum. */
+/** Returns the ELR for a new ISR: the replicas that left the ISR while it was below `minIsr`. */
 export function eligibleBeside(p: PartitionImage, isr: readonly NodeId[], minIsr: number): readonly NodeId[] {
   if (isr.length >= minIsr) return [];
   return p.replicas.filter((id) => !isr.includes(id) && (p.isr.includes(id) || p.elr.includes(id)));
 }
 
-/** Where a walk over all partitions goes on: topics in order of name, partitions in order of index. */
+/** The position at which a scan of all partitions resumes. Scans are ordered by topic name and partition index. */
 export interface Cursor {
   readonly topic: string;
   readonly index: number;
@@ -117,32 +124,32 @@ export interface Cursor {
 
 export const START: Cursor = { topic: "", index: 0 };
 
-/** What one turn of a walk decided; `next` is null at the end. */
+/** The records from one step of a partition scan. `next` is null when the scan is complete. */
 export interface Block {
   readonly records: readonly MetadataRecord[];
   readonly next: Cursor | null;
 }
 
-/** Topics that one block passes by: what it does not want costs little, but not nothing. */
+/** The maximum number of topics scanned per block. Even topics without matching partitions take some time. */
 const TOPICS_MAX = 5_000;
 const TOPIC_COST = 9;
 
-/** One turn of a walk, which makes one block. */
+/** The range of one step of a partition scan, which produces one `Block`. */
 export interface Turn {
   readonly from: Cursor;
-  /** Work of one block: a partition is one, and a topic that is looked into some more, since it is replaced in the image. */
+  /** The work budget. A partition costs 1, and a matching topic costs extra, because it is replaced in the image. */
   readonly limit: number;
 }
 
 export interface Walk extends Turn {
-  /** `wanted` gets this broker's place in the row. */
+  /** The broker to which the per-replica flags passed to `wanted` refer. */
   readonly broker: NodeId | null;
   readonly wanted: (row: RowFacts) => boolean;
 }
 
 /**
- * Decides over the next partitions that `wanted` picks by their rows alone, without making an object for the others: there may be a hundred thousand, and a
- * decision over all of them would hold the loop for a second.
+ * Computes changes for the next block of partitions that match `wanted`, without allocating objects for the others.
+ * Processing 100,000 partitions in one step would block the event loop for a second.
  */
 export function changeBlock(
   image: ClusterImage,
@@ -175,7 +182,7 @@ export function changeBlock(
   return { records, next: null };
 }
 
-/** The same over all of them, or the first `limit`, at once. */
+/** Like `changeBlock`, but processes all matching partitions, or the first `limit`, in one step. */
 export function changeEach(
   image: ClusterImage,
   which: { readonly broker: NodeId | null; readonly wanted: (row: RowFacts) => boolean; readonly limit?: number },
@@ -185,13 +192,13 @@ export function changeEach(
   return changeBlock(image, { limit: Infinity, ...which, from: START }, context, decide, 0).records;
 }
 
-/** A topic's settings that elections look at, read once. */
+/** The topic settings that affect leader elections, read once per topic. */
 export interface TopicRules {
   readonly minIsr: (p: Parameters<typeof replicationFactor>[0]) => number;
   readonly unclean: boolean;
   /**
-   * `unclean`, except while an eligible replica has yet to start after a takeover. The takeover forces a cold start and
-   * has just seen that replica's log, so the order in which brokers start must not lose records.
+   * Equals `unclean`, except while an eligible replica has yet to start after a takeover of Kafka. The takeover forces
+   * a cold start and has just seen that replica's log, so the order in which brokers start must not lose records.
    */
   readonly electsUnclean: (p: Pick<PartitionImage, "isr" | "elr">) => boolean;
 }

@@ -1,21 +1,22 @@
 /**
- * A command with thousands of items, cut in pieces that are decided one after the other: each is a short turn of the event loop and a small entry of the log, so that
- * heartbeats pass between them. Each item of a command is answered on its own, so pieces answer as the whole would.
+ * Splits an admin command with thousands of items into pieces that are processed sequentially. Each piece takes little
+ * event loop time and produces a small log entry, so heartbeats are not delayed. Items have independent results, so
+ * splitting does not change the reply.
  */
 import type { AdminCommand, AdminReply, AdminResult } from "../admin.js";
 
-/** A piece takes some ten milliseconds. */
+/** A piece of this many items takes tens of milliseconds to process. */
 const PIECE_ITEMS = 200;
-/** What a new partition of a topic, or a rule of a resource, weighs beside an item. */
+/** The cost of one new partition or one ACL, relative to a command item. */
 const PART = 1 / 10;
 
 export interface Piece {
   readonly command: AdminCommand;
-  /** Where its items stand in the whole command. */
+  /** The indexes of this piece's items in the original command. */
   readonly places: readonly number[];
 }
 
-/** The whole command as its only piece where it is small. */
+/** Splits the command. A small command results in a single piece. */
 export function piecesOf(command: AdminCommand): readonly Piece[] {
   switch (command.kind) {
     case "create-topics":
@@ -67,7 +68,7 @@ const resourceKey = ({ type, name }: { readonly type: string; readonly name: str
 const partitionKey = ({ topic, partition }: { readonly topic: string; readonly partition: number }) =>
   `${partition} ${topic}`;
 
-/** Items of one name stay in one piece, where the duplicate is found. */
+/** Items with the same key go into the same piece, so that duplicates are still detected. */
 function cut<Item>(
   items: readonly Item[],
   keyOf: (item: Item) => string,
@@ -85,16 +86,17 @@ function cut<Item>(
         pieces.push([]);
         weight = 0;
       }
-      piece = pieces.at(-1) as number[]; // there is one from the start
+      piece = pieces.at(-1) as number[]; // `pieces` is never empty
       pieceOf.set(key, piece);
       weight += weightOf(item);
     }
     piece.push(place);
   }
-  return pieces.map((places) => ({ places, command: command(places.map((place) => items[place] as Item)) })); // places are within the items
+  // All indexes are within `items`.
+  return pieces.map((places) => ({ places, command: command(places.map((place) => items[place] as Item)) }));
 }
 
-/** @param replies one for each piece */
+/** Merges the pieces' replies in the original item order. @param replies one for each piece */
 export function joined(pieces: readonly Piece[], replies: readonly AdminReply[]): AdminReply {
   const refused = replies.find((reply) => reply.error !== null);
   const [only] = replies;

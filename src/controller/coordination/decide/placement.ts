@@ -1,4 +1,4 @@
-/** Where the replicas of a partition go: chosen here, or assigned by a client and checked. */
+/** Assigns replicas to brokers, and validates manual assignments. */
 import { groupBy } from "../../../platform/base/group-by.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
@@ -14,10 +14,10 @@ export interface Placeable {
 }
 
 /**
- * Spreads replicas over racks first, then over brokers, with leaders in turn. It is pure but for the draw of where to
- * begin.
- * @param brokers those that may hold replicas now; at least `replicas` of them
- * @returns for each partition its replicas, the preferred leader first
+ * Spreads replicas over racks first, then over brokers, and assigns leaders round-robin. Only the starting point is
+ * random.
+ * @param brokers the eligible brokers, of which there must be at least `replicas`
+ * @returns the replicas of each partition, with the preferred leader first
  */
 export function place(
   brokers: readonly Placeable[],
@@ -34,7 +34,7 @@ export function place(
     const chosen: NodeId[] = [];
     const first = (start + index) % ring.length;
     for (let step = 0; chosen.length < want.replicas && step < ring.length; step++) {
-      // Followers begin elsewhere in each lap, so that one broker's partitions do not all share the same followers.
+      // Shift the followers on each pass over the ring, so that a leader's partitions have different followers.
       const at =
         step === 0 || ring.length === 1
           ? first
@@ -70,7 +70,7 @@ export function placeWithFenced(
   return held.map((ids, i) => [...ids, ...(rest[i] ?? [])]);
 }
 
-/** Brokers so ordered that neighbours are in different racks where that can be. */
+/** Orders the brokers so that neighbours are in different racks where possible. */
 function interleaved(brokers: readonly Placeable[]): readonly Placeable[] {
   const ordered = [...brokers].sort((a, b) => a.id - b.id);
   const racks = [...groupBy(ordered, ({ rack }) => rack ?? "").values()].sort((a, b) => b.length - a.length);
@@ -80,7 +80,7 @@ function interleaved(brokers: readonly Placeable[]): readonly Placeable[] {
   return out;
 }
 
-/** One item of an admin command is refused; the others go on. */
+/** Rejects one item of an admin command, without affecting the other items. */
 export class Refused extends Error {
   constructor(
     readonly error: ErrorName,
@@ -90,7 +90,7 @@ export class Refused extends Error {
   }
 }
 
-/** Checks replicas that a client assigns by hand. @throws Refused */
+/** Validates a manual replica assignment. @throws Refused */
 export function checkReplicas(image: ClusterImage, brokers: readonly NodeId[]): void {
   if (brokers.length === 0 || brokers.length > REPLICAS_MAX || new Set(brokers).size !== brokers.length)
     throw new Refused(
@@ -102,7 +102,7 @@ export function checkReplicas(image: ClusterImage, brokers: readonly NodeId[]): 
       throw new Refused("INVALID_REPLICA_ASSIGNMENT", `broker ${id} is not registered`);
 }
 
-/** Checks the replicas of a new partition, which needs a leader at once. @throws Refused */
+/** Validates the assignment of a new partition, which needs a live broker as its leader. @throws Refused */
 export function checkAssignment(image: ClusterImage, brokers: readonly NodeId[], width: number): void {
   checkReplicas(image, brokers);
   if (brokers.length !== width)

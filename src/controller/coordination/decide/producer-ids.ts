@@ -1,4 +1,4 @@
-/** Producer ids are given to brokers by the block, so that a producer is not kept waiting for the controller (KIP-730). */
+/** Allocates producer ids to brokers in blocks, so that producers do not wait for the controller (KIP-730). */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { Decision } from "./context.js";

@@ -1,10 +1,10 @@
 /**
- * Partitions get other replicas while they are written and read (KIP-455): the new ones come first, and the old ones leave once all of those are in sync and
- * enough of what stays is. Each change of replicas begins a leader epoch of its own, so that no leader counts by the old ones, and none goes on with what a broker said
- * of a log that it has deleted since.
+ * Partition reassignment (KIP-455). New replicas are added first. Old replicas are removed once all new replicas, and
+ * enough of the target replicas overall, are in sync. Every assignment change starts a new leader epoch, so that the
+ * leader uses neither the old assignment nor the progress of a follower that has since deleted its log.
  *
- *     replicas 1 2 3 ──ask for 4 2 1──▶ 4 2 1 3 (adding 4, removing 3) ──4 in the ISR──▶ 4 2 1
- *                    ◀───take back───
+ *     replicas 1 2 3 ──request 4 2 1──▶ 4 2 1 3 (adding 4, removing 3) ──4 in the ISR──▶ 4 2 1
+ *                    ◀─────cancel──────
  */
 import { epoch, NO_UUID, type NodeId } from "../../../platform/base/ids.js";
 import type { AdminReply, AdminResult, CommandOf } from "../admin.js";
@@ -46,7 +46,10 @@ export function decideReassignments(
   return { records, reply: { error: null, message: null, results } };
 }
 
-/** @param wanted null: what it had before; @returns null where it is so already */
+/**
+ * @param wanted the target replicas, or null to cancel the reassignment
+ * @returns null if nothing changes
+ */
 function begun(
   image: ClusterImage,
   p: PartitionImage,
@@ -63,7 +66,8 @@ function begun(
       "INVALID_REPLICATION_FACTOR",
       `the partition has ${before.length} replicas, and the request does not allow changing the replication factor`,
     );
-  // A replica of an earlier reassignment that is not wanted any more may hold what few others do: it counts as adding and as removing, and leaves with the rest.
+  // A replica added by a superseded reassignment may hold records that few others have. It is listed as both adding and
+  // removing, and is removed when this reassignment completes.
   const noneEligible = p.isr.length + p.elr.length === 0;
   const passing = without(p.adding, target).filter((id) => noneEligible || p.isr.includes(id) || p.elr.includes(id));
   const removing = [...without(before, target), ...passing];
@@ -85,8 +89,9 @@ function begun(
 }
 
 /**
- * The end of a reassignment, if this partition is ready for it: every added replica is in sync, and of those that stay as many as acknowledge a record. Two at least, where there
- * are two: what several held is not left to one alone, also if min.insync.replicas is 1.
+ * Completes a reassignment if all added replicas are in sync and the target replicas satisfy min.insync.replicas. If
+ * the target has two or more replicas, at least two must be in sync, so that records are never left with a single copy
+ * even if min.insync.replicas is 1.
  */
 export function finished(image: ClusterImage, p: PartitionImage, rules: TopicRules): ReassignedRow | null {
   if (p.adding.length + p.removing.length === 0 || !without(p.adding, p.removing).every((id) => p.isr.includes(id)))
@@ -98,7 +103,7 @@ export function finished(image: ClusterImage, p: PartitionImage, rules: TopicRul
   return next.leader === null ? null : next;
 }
 
-/** Reassignments that wait for nothing any more, as after a change of min.insync.replicas. */
+/** Completes all reassignments that have become ready, for example after a change of min.insync.replicas. */
 export function finishedRecords(image: ClusterImage, context: DecideContext): readonly MetadataRecord[] {
   const records: MetadataRecord[] = [];
   for (const topic of image.topics()) {
@@ -116,8 +121,9 @@ function withMembers(image: ClusterImage, p: PartitionImage, members: Members, r
   const minIsr = rules.minIsr(members);
   const isr = replicas.filter((id) => p.isr.includes(id));
   const elr = isr.length >= minIsr ? [] : replicas.filter((id) => p.elr.includes(id));
-  const alive = (id: NodeId) => (id === p.leader ? image.broker(id)?.fenced === false : isAlive(image, id)); // a stopping broker keeps what no other one can lead
-  // A replica's condition is read from the directory at its place, so the election needs both in the new order.
+  // A stopping broker keeps leading the partitions that no other replica can lead.
+  const alive = (id: NodeId) => (id === p.leader ? image.broker(id)?.fenced === false : isAlive(image, id));
+  // A replica's disk condition is encoded in `directories` at its index, so the election needs both lists reordered.
   const directories = replicas.map(
     (id) => p.directories[p.replicas.indexOf(id)] ?? image.broker(id)?.directories[0] ?? NO_UUID,
   );

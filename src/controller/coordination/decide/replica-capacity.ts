@@ -4,12 +4,12 @@ import { replicasMax } from "../../../platform/world/memory-shares.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import { Refused } from "./placement.js";
 
-/** Lasts for one decision. */
+/** Counts the replicas that one admin command adds to each broker. */
 export class ReplicaCapacity {
   readonly #stored = new Map<NodeId, number>();
   #added = new Map<NodeId, number>();
 
-  /** @param stateBytes producer and coordinator state on the broker that forwarded the request; it stands for all */
+  /** @param stateBytes the size of producer and coordinator state on the forwarding broker, assumed for all brokers */
   constructor(
     private readonly image: ClusterImage,
     private readonly stateBytes = 0,
@@ -22,7 +22,7 @@ export class ReplicaCapacity {
     for (const [id, count] of added) {
       const heapBytes = this.image.broker(id)?.heapBytes;
       const max = heapBytes === undefined ? Infinity : replicasMax(heapBytes, this.stateBytes);
-      if (this.image.partitionCount + count <= max) continue; // no need to count
+      if (this.image.partitionCount + count <= max) continue; // fits even if the broker hosts every partition
       const total = this.#storedOn(id) + count;
       if (total > max)
         throw new Refused(

@@ -1,10 +1,11 @@
 /**
- * A broker reports replicas whose disk is slow, is full or has failed, or is well again. They leave the ISR, and other replicas lead. Full replicas stay if the others are fewer than
- * min.insync.replicas: nothing could be written without them either, and below that minimum a new leader cannot show what is committed. So disks that fill up together change nothing
- * for readers.
+ * Handles a broker's report that replicas are on a slow, full, failed or recovered disk. Affected replicas leave the
+ * ISR and lose leadership. A full replica stays if fewer than min.insync.replicas would remain: writes would fail
+ * anyway, and below that minimum a new leader cannot advance the high watermark. Consumers are thus unaffected if all
+ * disks fill up together.
  *
- * Slow replicas leave in the same way, but lower latency never justifies a single in-sync copy: two others must remain. A slow leader first resigns by itself (successor.ts),
- * because only it knows which follower has its acks=1 records.
+ * A slow replica leaves only if at least two others remain, because lower latency never justifies a single in-sync
+ * copy. A slow leader must first resign (successor.ts), because only it knows which follower has its acks=1 records.
  */
 import { NO_UUID, type NodeId } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
@@ -31,7 +32,10 @@ import {
   type Turn,
 } from "./partition-change.js";
 
-/** Is this replica in the ISR, or its leader, although its disk says otherwise? Its broker reports again for as long as that is so. */
+/**
+ * Whether the replica's disk condition requires it to leave the ISR or lose leadership. The broker repeats its report
+ * while this is true.
+ */
 export function mustLeave(image: ClusterImage, p: PartitionImage, id: NodeId, minIsr: () => number): boolean {
   const condition = conditionOf(p, id);
   if (condition === "online" || !p.isr.includes(id)) return false;
@@ -40,13 +44,15 @@ export function mustLeave(image: ClusterImage, p: PartitionImage, id: NodeId, mi
   return isDispensable(image, p, condition, minIsr());
 }
 
-/** A slow or full replica joins an ISR that it would not have to leave. */
+/** A slow or full replica may join the ISR only if it would not have to leave again immediately. */
 export function mayJoin(image: ClusterImage, p: PartitionImage, id: NodeId, minIsr: number): boolean {
   const condition = conditionOf(p, id);
   return condition === "online" || (condition !== "offline" && !isDispensable(image, p, condition, minIsr));
 }
 
-/** Whether the ISR has enough members in a better condition. A full replica blocks writes, while a slow one delays them. */
+/**
+ * Whether the ISR has enough members in a better condition. A full replica blocks writes, while a slow one delays them.
+ */
 function isDispensable(image: ClusterImage, p: PartitionImage, condition: "slow" | "full", minIsr: number): boolean {
   const better: readonly ReplicaCondition[] = condition === "slow" ? ["online"] : ["online", "slow"];
   const count = p.isr.filter((id) => better.includes(conditionOf(p, id)) && isAlive(image, id)).length;
@@ -73,7 +79,7 @@ export function decideConditions(
   return records;
 }
 
-/** Clears a broker's "slow" conditions. An older build cannot withdraw those that it finds after a rollback. */
+/** Clears a broker's "slow" conditions, which an older build cannot clear itself after a rollback. */
 export function clearSlowBlock(image: ClusterImage, id: NodeId, turn: Turn, context: DecideContext): Block {
   const own = image.broker(id)?.directories[0] ?? NO_UUID;
   return changeBlock(image, { ...turn, broker: id, wanted: (row) => row.holds }, context, (p) =>
@@ -97,8 +103,9 @@ function reported(
   const minIsr = rules.minIsr(before);
   let p = { ...before, directories };
   for (const id of before.isr) if (mustLeave(image, p, id, () => minIsr)) p = { ...p, ...withoutMember(p, id, minIsr) };
+  // A stopping leader keeps the partition if no other replica can lead.
   const alive = (id: NodeId) =>
-    isAlive(image, id) || (id === p.leader && !p.isr.some((other) => isAlive(image, other))); // a leader that is stopping keeps what no other can lead
+    isAlive(image, id) || (id === p.leader && !p.isr.some((other) => isAlive(image, other)));
   const next = elected(p, p.isr, p.elr, { alive, minIsr, unclean: rules.electsUnclean(p) });
   return changed(before, directories === before.directories ? next : { ...next, directories });
 }

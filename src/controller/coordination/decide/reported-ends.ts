@@ -1,6 +1,6 @@
 /**
- * Log ends of partitions without an eligible leader, as their replicas report them. The active controller keeps them in memory: replicas repeat them with each heartbeat, also to
- * the next controller.
+ * The log end offsets that replicas report for partitions without an eligible leader. They are kept only in memory,
+ * because brokers repeat them in every heartbeat, including to a new controller.
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
@@ -10,7 +10,7 @@ import { waitsForEnds, type ReportedEnd } from "./elections.js";
 export class ReportedEnds {
   readonly #ends = new Map<string, Map<NodeId, ReportedEnd>>();
 
-  /** Partitions that wait for more reports. */
+  /** The number of partitions that are waiting for more reports. */
   get size(): number {
     return this.#ends.size;
   }
@@ -19,7 +19,7 @@ export class ReportedEnds {
     this.#ends.clear();
   }
 
-  /** @returns all reports of that partition, for recoverRecords; null where a replica is eligible to lead */
+  /** @returns all reports for the partition, as input to `recoverRecords`, or null if it has an eligible replica */
   note(
     image: ClusterImage | null,
     from: { readonly id: NodeId; readonly brokerEpoch: bigint },

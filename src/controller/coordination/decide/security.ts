@@ -1,15 +1,18 @@
-/** Rules of access, users and quotas. The broker that sends them has validated their values (broker/api); here it is decided what exists and what fits. */
+/**
+ * Alters ACLs, users and quotas. The forwarding broker has validated the values, so this module checks only existence
+ * and size limits.
+ */
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { MetadataRecord } from "../../metadata/records.js";
 import type { AdminReply, AdminResult, CommandOf, SecurityAlteration } from "../admin.js";
 import type { DecideContext, Decision } from "./context.js";
 import { olderNodes } from "./feature-upgrade.js";
 
-/** Builds that know it keep rules, users and quotas. */
+/** The feature level from which builds support ACLs, users and quotas. */
 const SECURITY_LEVEL = 2;
-/** In all. */
+/** The maximum number of ACLs in a cluster. */
 export const RULES_MAX = 100_000;
-/** Of one resource or user, as text: a node of ZooKeeper holds a mebibyte, and every change rewrites it. */
+/** The size limit for the entries of one resource or user. A znode holds 1 MiB, and every change rewrites it. */
 export const ENTRY_MAX_CHARACTERS = 500_000;
 
 export function decideAlterSecurity(
@@ -59,10 +62,10 @@ export function decideSecurity(
 }
 
 /**
- * Where the controllers are no nodes of their own kind, with ZooKeeper, every broker may come to control the cluster. One of an older build would find no rules and no users there,
- * and all others would go by that.
+ * In ZooKeeper mode, any broker can become the controller. A broker of an older build would then load no ACLs or users,
+ * and all other brokers would adopt that state.
  *
- * @returns what is answered while there is such a broker; null: there is none
+ * @returns an error while such a broker is registered, otherwise null
  */
 function upgradeFirst(
   image: ClusterImage,

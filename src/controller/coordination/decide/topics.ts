@@ -1,4 +1,7 @@
-/** Topics are created, deleted and given more partitions. Each item of a request is decided on its own, and refused with the error that Kafka gives for it. */
+/**
+ * Creates topics, deletes topics and adds partitions. Each item of a request succeeds or fails independently, with the
+ * same errors as in Kafka.
+ */
 import { epoch, NO_UUID, type NodeId, type Uuid } from "../../../platform/base/ids.js";
 import type { AdminReply, AdminResult, CommandOf, MorePartitions, NewTopic } from "../admin.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
@@ -26,10 +29,10 @@ import { clusterSetting, isAlive, type DecideContext, type Decision } from "./co
 
 const ONE_FOLDER = "because the file system is case-insensitive, and both topics would use the same directory";
 
-/** Partitions made by one request, over all its topics. */
+/** The maximum number of partitions that one request may create across all its topics. */
 export const PARTITIONS_MAX = 10_000;
 
-/** With the number of partitions that it creates, or would create. */
+/** A decision with the number of partitions that it creates, or would create without `validateOnly`. */
 export interface MakingDecision extends Decision<AdminReply> {
   readonly partitions: number;
 }
@@ -56,7 +59,8 @@ export function decideCreateTopics(
       checkName(now, taken.get(fold(topic.name)), topic.name);
       const made = createOne(now, topic, left, context);
       const next = replay(now, made.records, now.position + 1n);
-      const asks = topic.configs.length > 0 && !isInternalTopic(topic.name); // an internal topic is not refused for the defaults of a broker
+      // Conflicting broker defaults must not prevent the creation of an internal topic.
+      const asks = topic.configs.length > 0 && !isInternalTopic(topic.name);
       const conflict = asks ? topicConflict(next, topic.name, context) : null;
       if (conflict !== null) throw new Refused("INVALID_CONFIG", conflict);
       if (!isInternalTopic(topic.name)) capacity.reserve(made.rows);
@@ -91,7 +95,7 @@ function createOne(
   left: number,
   context: DecideContext,
 ): { readonly records: readonly MetadataRecord[]; readonly topicId: Uuid; readonly rows: readonly PartitionState[] } {
-  // Retention must not delete the state of coordinators, also where a client creates their topic.
+  // Retention must not delete coordinator state, even if a client creates the internal topic.
   const needed = Array.from(internalTopicSettings(topic.name), ([name, value]) => ({ name, value })).filter(
     (one) => !topic.configs.some(({ name }) => name === one.name),
   );
@@ -113,7 +117,10 @@ function createOne(
   return { records, topicId, rows };
 }
 
-/** By folded name, the topics that these names could collide with: collected once a request, as there may be many of both. */
+/**
+ * Returns the existing topics that could collide with `names`, keyed by normalized name. This runs once per request,
+ * because both lists may be long.
+ */
 function takenNames(image: ClusterImage, names: readonly string[], ignoresCase: boolean): Map<string, string> {
   const taken = new Map<string, string>();
   const fold = (name: string) => foldedTopicName(name, ignoresCase);
@@ -121,14 +128,14 @@ function takenNames(image: ClusterImage, names: readonly string[], ignoresCase: 
   if (wanted.size === 0) return taken;
   const lengths = new Set(Array.from(wanted, (name) => name.length));
   for (const { name } of image.topics()) {
-    if (!lengths.has(name.length)) continue; // most of them
+    if (!lengths.has(name.length)) continue; // skips most topics cheaply
     const folded = fold(name);
     if (wanted.has(folded)) taken.set(folded, name);
   }
   return taken;
 }
 
-/** @param other an existing topic of the same folded name */
+/** @param other an existing topic with the same normalized name */
 function checkName(image: ClusterImage, other: string | undefined, name: string): void {
   const fault = topicNameFault(name);
   if (fault !== null) throw new Refused("INVALID_TOPIC_EXCEPTION", fault);
@@ -239,7 +246,7 @@ export function freshRow(image: ClusterImage, replicas: readonly NodeId[]): Part
 
 type ShownConfigs = NonNullable<AdminResult["configs"]>;
 
-/** The settings of a topic without any of its own. */
+/** Returns the settings of a topic that has no overrides. */
 function inheritedConfigs(image: ClusterImage, context: DecideContext): ShownConfigs {
   const layers = brokerLayers(image, context.defaults);
   return TOPIC_SETTINGS.filter((setting) => setting.internal !== true).flatMap((setting) => {

@@ -1,6 +1,7 @@
 /**
- * Reads events from each committed batch of metadata: what has become of brokers and partitions, and why. So no decision has to report itself, and none can be
- * forgotten. The metadata does not say why a broker is away; the active controller knows that (lifecycle/broker-lifecycle.ts).
+ * Derives broker and partition events from each committed metadata batch, so that decision code need not emit events
+ * and cannot omit any. The metadata does not record why a broker was fenced or drained, so the active controller
+ * supplies the cause (lifecycle/broker-lifecycle.ts).
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
@@ -10,7 +11,7 @@ import type { DrainCause, FenceCause, NodeFacts, PartitionFacts, ReplicaCause } 
 import { WHOLE_TOPIC, type EventRing } from "../../../platform/world/event-ring.js";
 import { same } from "../decide/partition-change.js";
 
-/** Why a broker is fenced, or others lead in its place. */
+/** The reason why a broker was fenced or lost its leadership. */
 export type Absence = Extract<NodeFacts, { kind: "broker-fenced" | "broker-drained" }>;
 
 export interface AppliedBatch {
@@ -65,7 +66,7 @@ function brokerFacts(old: BrokerImage | null, now: BrokerImage, absence: Absence
 
 const CONDITION_CAUSES = { online: null, slow: "disk-slow", full: "disk-full", offline: "disk-failed" } as const;
 
-/** @param awayFor null for a broker that may lead */
+/** @param awayFor returns the reason why a broker is fenced or stopping, or null if it may lead */
 function partitionFacts(
   old: PartitionImage,
   now: PartitionImage,
@@ -100,5 +101,5 @@ function partitionFacts(
 function sourceOf(leader: NodeId, old: PartitionImage, now: PartitionImage): "isr" | "elr" | "unclean" {
   if (old.isr.includes(leader)) return "isr";
   if (old.elr.includes(leader)) return "elr";
-  return now.recovering ? "unclean" : "isr"; // it has joined with the change that ends a reassignment
+  return now.recovering ? "unclean" : "isr"; // the leader joined the ISR in the change that completed a reassignment
 }

@@ -1,6 +1,7 @@
 /**
- * Which brokers are alive, as the active controller of a quorum sees it: by heartbeats and votes (verdict.ts), and by the end of a broker's session, after which its port is
- * dialled. A port that refuses twice proves a death, where the broker has answered there before (reachable-addresses.ts).
+ * Detects broker failures on the active controller in Raft mode. It monitors heartbeats and Raft responses
+ * (verdict.ts), and probes a broker's port when its session ends. Two refused connections prove that the broker is
+ * dead, provided that it was reachable at that address before (reachable-addresses.ts).
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { BrokerState, ClusterImage } from "../../metadata/cluster-image.js";
@@ -10,35 +11,38 @@ import type { RpcAddress } from "../../../platform/world/rpc.js";
 import type { World } from "../../../platform/world/world.js";
 import { coordinatesUntilMs, isLate, judge, silentForMs, type Facts, type Signs, type Liveness } from "./verdict.js";
 
-/** A verdict counts once it has stood for so long: heartbeats that came while this node was busy are read meanwhile. */
+/** How long a failure must persist before it counts. This allows reading heartbeats that arrived while busy. */
 const CONFIRM_MS = { suspect: 30, fenced: 100 };
-/** A timer that is so late shows that this node was held up: no broker was silent meanwhile. */
+/** A timer this late means that this node was paused. The pause does not count as broker unresponsiveness. */
 const HELD_UP_MS = 50;
-/** One that is so late shows that it was frozen: brokers may have to dial again, and get half a lease more. */
+/** After a pause this long, brokers may have to reconnect, so expired leases are extended by half a lease. */
 const FROZEN_MS = 200;
-/** Between two looks at all brokers, however many there are. */
+/** The minimum interval between liveness checks of all brokers. */
 const REST_MS = 100;
 const SLOW_MS = 60_000;
 const DIAL_MS = 1_000;
 const DIAL_AGAIN_MS = 50;
-/** How often it is looked meanwhile whether the vote on the same node has ended. */
+/** Between two port probes, how often to check whether the Raft voter on the broker's node has exited. */
 const VOTE_LOOK_MS = 5;
 
 export interface FailureDetectorParts {
   /** Null while this controller is not the active one. */
   readonly image: () => ClusterImage | null;
   readonly leaseMs: () => number;
-  /** Where the broker has answered since it registered. */
+  /** The addresses at which the broker has accepted a connection since it registered. */
   readonly addresses: (id: NodeId, epoch: bigint) => readonly RpcAddress[];
   readonly vote: {
-    /** For how long the vote on a node has not responded; null where it has none. */
+    /** The time since the node's Raft voter last responded, or null if the node has no voter. */
     readonly silentMs: (id: NodeId) => number | null;
-    /** How long a vote may take. */
+    /** How long a voter may take to respond. */
     readonly patienceMs: () => number;
-    /** Its process has ended, by a proof like ours. */
+    /** Whether refused connections prove that the voter's process has exited. */
     readonly isGone: (id: NodeId) => boolean;
   };
-  /** Others should lead in its place, if `isSilent` still holds when its turn comes. "unheard": it may still rely on an earlier controller. */
+  /**
+   * Moves leadership off the broker, if `isSilent` still holds when the queued operation runs. "unheard" means that the
+   * broker may still hold a lease from a previous controller.
+   */
   readonly onSuspect: (broker: BrokerState, how: "silent" | "unheard", isSilent: () => boolean) => void;
   readonly onDead: (id: NodeId, epoch: bigint, how: "silence" | "refused") => void;
 }
@@ -49,17 +53,17 @@ interface Watched extends Signs {
   renewedUntilMs: number;
   slowUntilMs: number;
   crowdedUntilMs: number;
-  /** Others have been asked to lead in its place. */
+  /** Whether moving leadership off this broker has been requested. */
   isSuspect: boolean;
-  /** A verdict that is to be confirmed. */
+  /** A detected failure, and the time until which it must persist to be confirmed. */
   doubt: { readonly verdict: Liveness; readonly confirmMs: number } | null;
 }
 
 export class FailureDetector {
   readonly #watched = new Map<NodeId, Watched>();
-  /** Brokers that are being dialled, and when their sessions were lost last. */
+  /** The brokers whose ports are being probed, with the time of their latest session loss. */
   readonly #dialled = new Map<NodeId, number>();
-  /** How often this controller has become the active one, or ceased to be. */
+  /** Incremented whenever this controller becomes active or inactive. */
   #turns = 0;
   #awakeMs = -Infinity;
   #timer: Timer | null = null;
@@ -71,9 +75,10 @@ export class FailureDetector {
   ) {}
 
   /**
-   * This controller has become the active one. Every broker has a full lease; those that died with the last controller are found at once.
+   * Called when this controller becomes active. Every broker starts with a full lease, and its port is probed
+   * immediately in case it died together with the previous controller.
    *
-   * @param renewalMs for how much longer earlier controllers may renew leases
+   * @param renewalMs how much longer previous controllers may renew leases
    */
   begin(renewalMs = Infinity): void {
     this.end();
@@ -108,7 +113,9 @@ export class FailureDetector {
     this.#armAt(watched.heardMs + Math.min(broker?.patienceMs ?? Infinity, this.parts.leaseMs()));
   }
 
-  /** Its session has ended without a goodbye. A broker that has never answered a dial is left to its lease. */
+  /**
+   * Probes a broker whose session ended uncleanly. A broker that was never reachable is fenced only on lease expiry.
+   */
   onSessionLost(id: NodeId, epoch: bigint): void {
     const addresses = this.parts.addresses(id, epoch);
     if (addresses.length === 0) return;
@@ -120,22 +127,23 @@ export class FailureDetector {
       if (turn !== this.#turns) return;
       const lostMs = this.#dialled.get(id) ?? 0;
       this.#dialled.delete(id);
-      if ((this.#watched.get(id)?.heardMs ?? 0) > lostMs) return; // it has come back: something on the way to its port refuses
+      // The broker has reconnected, so any refusal came from the network path.
+      if ((this.#watched.get(id)?.heardMs ?? 0) > lostMs) return;
       const broker = this.parts.image()?.broker(id) ?? null;
       if (refuses && broker?.epoch === epoch && !broker.fenced) this.parts.onDead(id, epoch, "refused");
     });
     this.world.own(proof, `dialling broker ${id}`);
   }
 
-  /** Since its last heartbeat; for one that has sent none to this controller, since its voter responded. */
+  /** The time since the broker's last heartbeat or, if it has sent none here, since its node's voter last responded. */
   silentMs(id: NodeId): number | undefined {
     const watched = this.#watched.get(id);
     if (watched?.isUnheard === false) return this.world.clock.nowMs() - watched.heardMs;
     const ms = this.parts.vote.silentMs(id) ?? Infinity;
-    return ms < SLOW_MS ? ms : undefined; // else it has never responded
+    return ms < SLOW_MS ? ms : undefined; // a larger value means that the voter has never responded
   }
 
-  /** Plain data for simulators and tests; no effects. */
+  /** Returns internal state for simulators and tests, without side effects. */
   inspect() {
     return {
       watched: [...this.#watched.keys()].sort((a, b) => a - b),
@@ -144,7 +152,7 @@ export class FailureDetector {
     };
   }
 
-  /** Restarts its time. */
+  /** Starts or restarts the broker's heartbeat timeout. */
   #watch(id: NodeId): Watched {
     const heardMs = this.world.clock.nowMs();
     const watched = this.#watched.get(id) ?? {
@@ -196,7 +204,7 @@ export class FailureDetector {
     if (nextMs < Infinity) this.#armAt(nextMs);
   }
 
-  /** @returns when it will have stood for long enough; null: it has */
+  /** @returns the time at which the failure will be confirmed, or null if it is confirmed now */
   #confirm(watched: Watched, verdict: "suspect" | "fenced", nowMs: number): number | null {
     if (watched.doubt?.verdict !== verdict) watched.doubt = { verdict, confirmMs: nowMs + CONFIRM_MS[verdict] };
     if (nowMs < watched.doubt.confirmMs) return watched.doubt.confirmMs;
@@ -231,14 +239,20 @@ export class FailureDetector {
     return watched === undefined || silentForMs(patienceMs, { ...watched, ...assumed }, this.#facts(id)) <= 0;
   }
 
-  /** Else it is more likely that this controller is cut off. A broker whose silence is excused is not heard. */
+  /**
+   * Whether a majority of brokers send timely heartbeats, ignoring timeouts extended for overload. If not, this
+   * controller is probably the isolated node.
+   */
   #hearsMajority({ id }: BrokerState): boolean {
     const up = (this.parts.image()?.brokers() ?? []).filter((one) => !one.fenced);
     const heard = up.filter((one) => one.id !== id && !this.#isSilent(one, { crowdedUntilMs: 0 }));
     return heard.length * 2 > up.length;
   }
 
-  /** Where the vote on the same node has ended too, that stands for one of the dials. The port of a process that is ending may accept the first. */
+  /**
+   * Whether the broker's port refuses two connections. A known exit of the voter on the same node counts as one
+   * refusal. An exiting process may still accept the first connection.
+   */
   async #refusesTwice(id: NodeId, addresses: readonly RpcAddress[]): Promise<boolean> {
     const lostMs = this.#dialled.get(id) ?? 0;
     const hasRefused = await this.#refuses(addresses);
@@ -247,10 +261,11 @@ export class FailureDetector {
       await this.world.clock.sleep(VOTE_LOOK_MS);
     }
     if (hasRefused) return this.#refuses(addresses);
-    return (this.#dialled.get(id) ?? 0) > lostMs && this.#refusesTwice(id, addresses); // it has lost another session meanwhile
+    // Retry if the broker lost another session during the probe.
+    return (this.#dialled.get(id) ?? 0) > lostMs && this.#refusesTwice(id, addresses);
   }
 
-  /** At all of its addresses: one alone may have lost its way to a broker that is alive. */
+  /** Whether all addresses refuse connections. A single address may just no longer route to a live broker. */
   async #refuses(addresses: readonly RpcAddress[]): Promise<boolean> {
     const refused = await Promise.all(addresses.map((one) => this.#isRefused(one)));
     return refused.every((one) => one);

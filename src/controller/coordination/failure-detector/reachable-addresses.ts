@@ -1,6 +1,7 @@
 /**
- * Where each broker has answered this controller since it registered. Only at such an address does a refused dial prove a death: where ports are mapped, or clients and
- * controllers have networks of their own, any other address refuses for brokers that are alive too. Every controller dials, since any of them may be the next active one.
+ * Tracks the addresses at which this controller has reached each broker since its registration. Only at such an address
+ * does a refused connection prove that the broker is dead: with port mapping or separate networks, other addresses
+ * refuse connections even for live brokers. Every controller probes, since any of them may become active.
  */
 import { backoffMs } from "../../../platform/base/backoff.js";
 import type { NodeId } from "../../../platform/base/ids.js";
@@ -10,31 +11,31 @@ import type { RpcAddress } from "../../../platform/world/rpc.js";
 import type { World } from "../../../platform/world/world.js";
 
 const DIAL_MS = 1_000;
-/** A name may be published late, and a port mapped late. */
+/** Probes are retried, because a DNS name or a port mapping may appear late. */
 const RETRY = { firstMs: 500, maxMs: 60_000 };
-/** Name servers cache for half a minute that a name does not exist. A broker that cannot be dialled after that will not be soon. */
+/** How long to wait for a new broker to become reachable. DNS servers cache negative results for half a minute. */
 const NEWCOMER_MS = 35_000;
 
 export class ReachableAddresses {
   readonly #known = new Map<NodeId, { readonly epoch: bigint; readonly addresses: RpcAddress[] }>();
-  /** The registration of each broker that has answered, or is being dialled. */
+  /** The epoch of each broker that has been reached or is being probed. */
   readonly #dialled = new Map<NodeId, bigint>();
-  /** Unfenced, and not reached yet at its advertised address. */
+  /** Unfenced brokers that have not been reached at their advertised address yet. */
   readonly #newcomers = new Map<NodeId, { readonly epoch: bigint; readonly sinceMs: number }>();
 
-  /** @param image committed and applied here */
+  /** @param image returns the committed metadata that this node has applied */
   constructor(
     readonly world: World,
     readonly image: () => ClusterImage,
   ) {}
 
-  /** Addresses that have answered since the registration of this epoch. */
+  /** Returns the addresses at which the broker has accepted a connection in this broker epoch. */
   of(id: NodeId, epoch: bigint): readonly RpcAddress[] {
     const known = this.#known.get(id);
     return known?.epoch === epoch ? known.addresses : [];
   }
 
-  /** Brokers that were unfenced a moment ago and cannot be dialled yet: clients and followers would not reach them as leaders. */
+  /** Recently unfenced brokers that are not reachable yet. Clients and followers could not use them as leaders. */
   newcomers(): readonly NodeId[] {
     const fromMs = this.world.clock.nowMs() - NEWCOMER_MS;
     return [...this.#newcomers]
@@ -42,7 +43,7 @@ export class ReachableAddresses {
       .map(([id]) => id);
   }
 
-  /** These brokers have changed in the metadata. */
+  /** Starts probing the changed brokers that are newly unfenced. */
   onBrokersChanged(ids: Iterable<NodeId>): void {
     for (const id of ids) {
       const broker = this.image().broker(id);
@@ -53,7 +54,7 @@ export class ReachableAddresses {
     }
   }
 
-  /** Its session came from that host, which may be the only address that this controller can reach it by. */
+  /** Probes the source host of a broker's session, which may be the only address that this controller can reach. */
   onSession(id: NodeId, epoch: bigint, host: string): void {
     const port = this.image().broker(id)?.nodePort.port;
     if (host !== "" && port !== undefined)
@@ -61,7 +62,7 @@ export class ReachableAddresses {
   }
 
   async #find(id: NodeId, epoch: bigint): Promise<void> {
-    await this.world.clock.yield(); // a controller that starts replays all registrations there ever were
+    await this.world.clock.yield(); // skip the obsolete registrations that a starting controller replays
     for (let attempt = 0; this.#dialled.get(id) === epoch; attempt++) {
       const broker = this.image().broker(id);
       if (broker === null || broker.fenced || broker.epoch !== epoch) {
@@ -76,7 +77,8 @@ export class ReachableAddresses {
 
   async #dial(id: NodeId, epoch: bigint, to: RpcAddress): Promise<boolean> {
     try {
-      const connection = await this.world.network.connect({ ...to, timeoutMs: DIAL_MS, anew: true }); // a cached address would prove nothing
+      // A cached address would prove nothing.
+      const connection = await this.world.network.connect({ ...to, timeoutMs: DIAL_MS, anew: true });
       this.#note(id, epoch, connection.remote);
       connection.destroy();
       return true;
@@ -86,7 +88,7 @@ export class ReachableAddresses {
     }
   }
 
-  /** The address, not the name, which may resolve to another one later. */
+  /** Records the IP address rather than the host name, which may resolve differently later. */
   #note(id: NodeId, epoch: bigint, { host, port }: RpcAddress): void {
     const known = this.#known.get(id);
     if (known !== undefined && known.epoch > epoch) return;

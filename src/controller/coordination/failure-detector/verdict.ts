@@ -1,59 +1,62 @@
 /**
- * Is a broker alive? By its last heartbeat, and by the last response of the voter on the same node, which has a thread
- * of its own and responds while the broker is busy.
+ * Determines a broker's liveness from its last heartbeat, and from the last response of the Raft voter on the same
+ * node. The voter runs on a separate thread, so it responds even while the broker is busy.
  *
- *              heartbeat   overdue, and so is the voter  lease over, or its port refuses
- *   alive      alive       suspect: others lead          fenced
+ *   state      heartbeat   heartbeat and voter overdue   lease expired, or connection refused
+ *   alive      alive       suspect: leadership moves     fenced
  *   suspect    alive       suspect                       fenced
- *   fenced     it registers, and is unfenced once it has caught up (broker-heartbeats.ts)
+ *   fenced     the broker registers, and is unfenced once it has caught up (broker-heartbeats.ts)
  *
- * A mistake about a suspect costs some leaders, one about a fenced broker its place in every ISR.
+ * A false suspicion costs some leader changes, whereas a false fencing removes the broker from every ISR.
  */
 import type { BrokerState } from "../../metadata/cluster-image.js";
 
 export type Liveness = "alive" | "suspect" | "fenced";
 
-/** What this controller knows of a broker that is not fenced. */
+/** This controller's observations of an unfenced broker. */
 export interface Signs {
-  /** Its last heartbeat to this controller, or when this one became active. */
+  /** The time of the broker's last heartbeat, or initially the time at which this controller became active. */
   readonly heardMs: number;
-  /** It has sent this controller nothing yet, and may still rely on a response of the last one. */
+  /** The broker has not contacted this controller yet, and may still hold a lease from the previous controller. */
   readonly isUnheard: boolean;
-  /** While it is unheard and keeps its coordinators: until then an earlier controller may renew its lease. Else Infinity. */
+  /**
+   * The time until which a previous controller may renew the broker's lease. Infinity once the broker has contacted
+   * this controller or its coordinators have moved.
+   */
   readonly renewedUntilMs: number;
-  /** It was a suspect and came back, so it is slow: until then only the end of its lease counts. */
+  /** Set when a suspect broker turns out to be merely slow. Until this time, only lease expiry counts as a failure. */
   readonly slowUntilMs: number;
-  /** A heartbeat came late, so its machine or this one is crowded: until then its silence means less. */
+  /** Set when a late heartbeat indicates an overloaded machine. Until this time, a longer heartbeat timeout applies. */
   readonly crowdedUntilMs: number;
 }
 
 export interface Facts {
   readonly nowMs: number;
-  /** This controller was held up until then: no broker was silent before. */
+  /** When this controller's last process pause ended. Earlier time does not count toward heartbeat timeouts. */
   readonly awakeMs: number;
   readonly leaseMs: number;
-  /** How long a vote may take. */
+  /** How long a Raft voter may take to respond. */
   readonly voteMs: number;
-  /** For how long the voter on the broker's node has not responded; null where it has none. */
+  /** The time since the voter on the broker's node last responded, or null if the node has no voter. */
   readonly voteSilentMs: () => number | null;
 }
 
-/** A new controller waits for at least so long for a first heartbeat. */
+/** The minimum time that a new controller waits for a broker's first heartbeat. */
 const FIRST_HEARTBEAT_MS = 200;
-/** A broker without a voter on its node has so many times as long. */
+/** Multiplies the heartbeat timeout of a broker that has no voter on its node. */
 const NO_VOTER_FACTOR = 1.6;
-/** A heartbeat is late once this share of the broker's patience has passed since the last one. */
+/** A heartbeat is late if it arrives after this fraction of the heartbeat timeout. */
 const LATE_SHARE = 0.9;
 
-/** How long a broker on a crowded machine may be silent. It is still a suspect before it is fenced. */
+/** The heartbeat timeout on an overloaded machine. It is shorter than the lease, so suspicion precedes fencing. */
 const crowdedPatienceMs = ({ voteMs, leaseMs }: Facts): number => Math.min(4 * voteMs, (2 / 3) * leaseMs);
 
-/** Whether the time between two heartbeats shows a crowded machine. One that outlasts the lease was an outage. */
+/** Whether a gap between heartbeats indicates an overloaded machine. A gap longer than the lease is an outage. */
 export function isLate(gapMs: number, patienceMs: number, leaseMs: number): boolean {
   return gapMs > LATE_SHARE * patienceMs && gapMs < leaseMs;
 }
 
-/** @returns `nextMs`: when it may become worse, if nothing is heard until then */
+/** @returns the broker's liveness, and in `nextMs` the time at which it may worsen if no heartbeat arrives */
 export function judge(
   broker: Pick<BrokerState, "patienceMs" | "stopping">,
   signs: Signs,
@@ -61,26 +64,26 @@ export function judge(
 ): { readonly verdict: Liveness; readonly nextMs: number } {
   const expiresMs = signs.heardMs + facts.leaseMs;
   if (facts.nowMs >= expiresMs) return { verdict: "fenced", nextMs: facts.nowMs + facts.leaseMs };
-  // Only the lease counts if the broker's build relies on its whole lease.
+  // A broker that registered without a heartbeat timeout relies on its full lease.
   if (broker.patienceMs === undefined) return { verdict: "alive", nextMs: expiresMs };
-  // Once others lead in its place, only its coordinators may be left to move.
+  // If leadership has already moved off the broker, only its coordinators can remain to be moved.
   const leastMs = broker.stopping ? coordinatesUntilMs(broker.patienceMs, signs) : signs.slowUntilMs;
   const suspectMs = Math.max(facts.nowMs + silentForMs(broker.patienceMs, signs, facts), leastMs);
   if (suspectMs > facts.nowMs) return { verdict: "alive", nextMs: Math.min(suspectMs, expiresMs) };
   return { verdict: "suspect", nextMs: Math.min(facts.nowMs + (signs.isUnheard ? 0 : broker.patienceMs), expiresMs) };
 }
 
-/** Until then an unheard broker may rely on a response of an earlier controller, and so keeps its coordinators. */
+/** The time until which a broker keeps its coordinators, because it may hold a lease from a previous controller. */
 export function coordinatesUntilMs(patienceMs: number, { renewedUntilMs }: Signs): number {
   return renewedUntilMs + patienceMs;
 }
 
-/** How much longer it may be silent before it is a suspect; 0 or less: it is one. */
+/** Returns the time left until the broker becomes suspect, which is 0 or less if it already is. */
 export function silentForMs(patienceMs: number, signs: Signs, facts: Facts): number {
   const silentMs = facts.nowMs - Math.max(signs.heardMs, facts.awakeMs);
   const { voteMs } = facts;
   if (signs.isUnheard) {
-    // Its voter has to stand for both signs, and its silence before the election counts.
+    // Without heartbeats, the voter is the only evidence. Its unresponsive time before the election counts too.
     const neededMs = Math.min(2 * voteMs, Math.max(voteMs, patienceMs));
     return Math.max(FIRST_HEARTBEAT_MS - silentMs, neededMs - (facts.voteSilentMs() ?? -Infinity));
   }
@@ -91,16 +94,15 @@ export function silentForMs(patienceMs: number, signs: Signs, facts: Facts): num
   return voteSilentMs === null ? patienceMs * NO_VOTER_FACTOR - silentMs : voteMs - Math.min(voteSilentMs, silentMs);
 }
 
-// A broker may be silent for a while before others lead in its place. Its lease would keep its leaders for seconds; an
-// overdue heartbeat shows sooner that its process is frozen or cut off. The broker assumes a shorter time, by its own
-// clock: once it cannot be sure that it leads, it asks before it returns what another leader may know better.
+// The heartbeat timeout detects a frozen or isolated broker seconds before its lease expires. The broker applies a
+// shorter timeout on its own clock. After that, it confirms its leadership before returning data that may be stale.
 
-/** A heartbeat is overdue by so much of the time between two, and by so many ms at least. */
+/** A heartbeat's grace period, as a fraction of the heartbeat interval and as a minimum. */
 const OVERDUE = { share: 0.4, leastMs: 200 };
-/** The share of that time on which the broker relies. The rest is for clocks that drift apart. */
+/** The fraction of the heartbeat timeout that the broker relies on. The rest is a margin for clock drift. */
 const SURE = 0.85;
 
-/** What a broker registers with; null where its lease ends before it would count. */
+/** Returns the heartbeat timeout that a broker registers with, or null if its lease would expire first. */
 export function patienceMs({
   heartbeatMs,
   leaseMs,
@@ -112,7 +114,7 @@ export function patienceMs({
   return ms < leaseMs ? ms : null;
 }
 
-/** For so long after it has sent a heartbeat that got a response, no other broker leads what it leads. */
+/** How long after sending an acknowledged heartbeat a broker can be sure that it has not lost leadership. */
 export function undisputedMs(patience: number | null, leaseMs: number): number {
   return patience === null ? leaseMs : patience * SURE;
 }

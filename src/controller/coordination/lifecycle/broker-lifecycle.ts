@@ -1,7 +1,7 @@
 /**
- * Brokers that come and go, and all their partitions with them: block by block, so that a hundred thousand delay no
- * other request, and one thing at a time for each broker, so that it is not registered while its old incarnation's
- * leaders still move. What one controller leaves half done the next one finishes first.
+ * Registers, fences, unfences and stops brokers. Their partitions are updated in blocks, so that even 100,000
+ * partitions do not delay other requests. Operations are serialized per broker, so a broker cannot register while
+ * leadership is still moving off its old incarnation. A new controller first completes interrupted operations.
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { DrainCause, FenceCause } from "../../../platform/base/events.js";
@@ -26,17 +26,16 @@ import { walkPartitions, type WalkParts } from "./partition-walk.js";
 
 export interface BrokerLifecycleHooks {
   /**
-   * Called after each committed block of a fence, or of a silent or stalled broker's leaders, with what the
-   * broker has to know before it is let in again.
+   * Called after each committed batch that fences a broker or moves leadership off an unresponsive or stalled broker.
+   * The broker must apply the metadata up to `position` before it is unfenced.
    */
   onFenced(id: NodeId, epoch: bigint, position: bigint): void;
   onUnfenced(id: NodeId, epoch: bigint): void;
 }
 
 /**
- * Why others lead in place of a broker that is not fenced: its process is to end, its disk hangs, or it misses its
- * heartbeats. "unheard": it has sent none to this controller yet, so that it may still rely on a response of the last
- * one.
+ * Why leadership moves off an unfenced broker: it is shutting down, its disk has stalled, or it has missed heartbeats.
+ * An "unheard" broker has never contacted this controller, and may still hold a lease from the previous one.
  */
 type StopReason = "ends" | "hangs" | "silent" | "unheard";
 
@@ -57,7 +56,7 @@ const DRAIN_CAUSES: { readonly [why in StopReason]: DrainCause } = {
   unheard: "silence",
 };
 
-/** Why a broker is fenced, as the log says it. */
+/** The log text for each cause of fencing. */
 const FENCED = {
   refused: "refused",
   silence: "silence",
@@ -66,14 +65,14 @@ const FENCED = {
 } as const;
 
 export class BrokerLifecycle implements WalkParts {
-  /** Why brokers are away, for the events of the batches that follow from that. */
+  /** The reason why each broker was fenced or drained, which is attached to the resulting events. */
   readonly absences = new Map<NodeId, Absence>();
   readonly #lanes = new Lanes();
   readonly #fencing = new Set<NodeId>();
-  /** How often this controller has become the active one, or ceased to be. */
+  /** Incremented whenever this controller becomes active or inactive. */
   #turns = 0;
 
-  /** @param blockPartitions partitions that are decided at once */
+  /** @param blockPartitions the maximum number of partitions to update in one metadata batch */
   constructor(
     readonly world: World,
     readonly log: DecisionLog,
@@ -93,12 +92,12 @@ export class BrokerLifecycle implements WalkParts {
     this.#turns++;
   }
 
-  /** Plain data: brokers that are being fenced, and how many have something under way. */
+  /** Returns the brokers that are being fenced, and the number of brokers with an operation in progress. */
   inspect() {
     return { fencing: [...this.#fencing].sort((a, b) => a - b), lanes: this.#lanes.busy };
   }
 
-  /** Answers once it is registered, after the end of everything that an earlier incarnation led. */
+  /** Ends all leadership of the broker's previous incarnation, and resolves once the registration is committed. */
   register(broker: Registering): Promise<Outcome<RegisterReply>> {
     return this.#lanes.run(broker.nodeId, async () => {
       const secret = Buffer.from(this.world.random.bytes(24)).toString("base64url");
@@ -116,10 +115,10 @@ export class BrokerLifecycle implements WalkParts {
   }
 
   /**
-   * Lets a broker lead that was fenced, or had given up its leaders. True once it is unfenced; its partitions get
-   * their leaders meanwhile.
+   * Makes a fenced or drained broker eligible for leadership. Resolves with true once it is unfenced, while elections
+   * for its partitions continue in the background.
    *
-   * @param isDue asked when its turn comes: it may have been fenced again while this waited
+   * @param isDue checked when the queued operation starts, since the broker may have been fenced again
    */
   unfence(id: NodeId, epoch: bigint, isDue: () => boolean): Promise<boolean> {
     return new Promise((resolve) => {
@@ -130,7 +129,7 @@ export class BrokerLifecycle implements WalkParts {
         if (due && (known.fenced || known.stopping)) {
           this.absences.delete(id);
           let logged = false;
-          // Once begun it goes on without a session: a fence that is wanted meanwhile is what ends it.
+          // Once started, unfencing continues even without a session, until the broker is to be fenced again.
           const goesOn = () => leads() && !this.#fencing.has(id);
           await walkPartitions(this, id, goesOn, unfenceBlock, () => {
             if (!logged) {
@@ -151,9 +150,10 @@ export class BrokerLifecycle implements WalkParts {
   }
 
   /**
-   * @param isDue asked when its turn comes: a broker that was silent may have been heard again while this waited
-   * @param silentMs since its last sign, where that is why
-   * @returns the position of the last batch that moved its leaders away; null when they have not all moved: ask again
+   * Moves leadership off a broker.
+   * @param isDue checked when the queued operation starts, since a heartbeat may have arrived in the meantime
+   * @param silentMs how long the broker has been unresponsive, if that is the reason
+   * @returns the position of the last batch of leader changes, or null if the move is incomplete and must be retried
    */
   stop(id: NodeId, why: StopReason, isDue: () => boolean = () => true, silentMs?: number): Promise<bigint | null> {
     const leads = this.#leading();
@@ -195,7 +195,7 @@ export class BrokerLifecycle implements WalkParts {
         let logged = false;
         await walkPartitions(this, id, leads, fenceBlock, (position) => {
           this.hooks.onFenced(id, epoch, position);
-          const level = how === "stopped" ? "info" : "warn"; // a clean stop is no trouble
+          const level = how === "stopped" ? "info" : "warn"; // a clean shutdown needs no warning
           if (!logged) this.world.logger[level]({ event: "broker-fenced", broker: id, epoch, how }, "broker fenced");
           logged = true;
         });
@@ -209,7 +209,7 @@ export class BrokerLifecycle implements WalkParts {
     this.world.own(walkPartitions(this, id, this.#leading(), clearSlowBlock), `clearing conditions of broker ${id}`);
   }
 
-  /** Why a registration ends the one before it. */
+  /** Returns the reason why this registration replaces the broker's previous one. */
   #whyAgain({ nodeId, incarnation, lost }: Registering): FenceCause {
     if (lost.length > 0) return "data-lost";
     return this.log.newest?.broker(nodeId)?.incarnation === incarnation ? "session-expired" : "restarted";
@@ -221,14 +221,14 @@ export class BrokerLifecycle implements WalkParts {
     for (const { id } of this.log.newest?.brokers() ?? []) {
       const turn = before;
       before = this.#lanes.run(id, async () => {
-        await turn; // one after the other, or all these first blocks would be one long turn
+        await turn; // one broker at a time, to avoid blocking the event loop
         await walkPartitions(this, id, leads, resumeInterrupted);
       });
     }
     this.world.own(before, "finishing what the last controller had begun");
   }
 
-  /** @returns whether this controller has been the active one without a break since this call */
+  /** @returns a function that checks whether this controller has remained active since this call */
   #leading(): () => boolean {
     const since = this.#turns;
     return () => since === this.#turns;
@@ -239,11 +239,11 @@ function silence(ms: number | undefined): { readonly silentMs?: number } {
   return ms === undefined ? {} : { silentMs: Math.round(ms) };
 }
 
-/** Runs the work for each broker one piece at a time. */
+/** One serial task queue per broker. */
 export class Lanes {
   readonly #last = new Map<NodeId, Promise<unknown>>();
 
-  /** Runs `work` once all that was asked for this broker before is done. Work that fails halts the node. */
+  /** Runs `work` after all earlier tasks for this broker have finished. A failed task halts the node. */
   run<T>(id: NodeId, work: () => Promise<T>): Promise<T> {
     const before = this.#last.get(id);
     const mine = before === undefined ? work() : before.then(work);

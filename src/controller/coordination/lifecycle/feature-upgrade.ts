@@ -1,4 +1,7 @@
-/** Raises the cluster to the newest feature level once all nodes know it. A new controller restarts the waiting time: it cannot know which nodes were there before. */
+/**
+ * Raises the cluster to the newest feature level once all nodes support it. A new controller restarts the rollback
+ * window, because it does not know which builds were running before.
+ */
 import { FEATURE_LEVEL } from "../../metadata/records.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";
@@ -11,7 +14,7 @@ const LOOK_MS = 1_000;
 export class FeatureUpgrade {
   #timer: Timer | null = null;
   #readySinceMs: ReadySince = null;
-  /** At the last look. */
+  /** The feature level at the last check. */
   #level = 0;
 
   constructor(
@@ -22,9 +25,10 @@ export class FeatureUpgrade {
 
   begin(): void {
     this.#readySinceMs = null;
-    const { featureLevel } = this.log.newest ?? this.log.image; // of a cluster that is being founded only the newest has one
+    // During bootstrap, only the uncommitted image has a feature level.
+    const { featureLevel } = this.log.newest ?? this.log.image;
     this.#level = featureLevel;
-    if (featureLevel < FEATURE_LEVEL) this.#later(); // it never falls
+    if (featureLevel < FEATURE_LEVEL) this.#later(); // the level never decreases
   }
 
   end(): void {
@@ -53,7 +57,7 @@ export class FeatureUpgrade {
     this.#readySinceMs = readySinceMs;
     if (records.length > 0)
       this.world.own(
-        this.log.decide(() => ({ records, reply: null })), // on the image that was looked at
+        this.log.decide(() => ({ records, reply: null })), // runs on the image that was just checked
         "raising the feature level",
       );
     else if (readySinceMs !== null && before === null)

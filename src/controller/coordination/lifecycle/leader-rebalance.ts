@@ -9,7 +9,7 @@ import { isAlive, type DecideContext } from "../decide/context.js";
 import { isCatchingUp, isDisplaced, rebalanceRecords } from "../decide/elections.js";
 import type { DecisionLog } from "../decision-log.js";
 
-/** Partitions that move at a time. */
+/** The maximum number of partitions whose leadership moves in one batch. */
 const LIMIT = 1_000;
 /** A restarted broker must stay up this long before it leads again. */
 const STABLE_MS = 10_000;
@@ -19,9 +19,9 @@ const PAUSE_MS = { moving: 100, waiting: 5_000 };
 interface Returning {
   readonly epoch: bigint;
   readonly stableMs: number;
-  /** When leadership last moved to it. */
+  /** When leadership last moved to this broker. */
   movedMs: number;
-  /** Null once it leads all partitions that prefer it. */
+  /** Null once the broker leads all partitions for which it is the preferred replica. */
   timer: Timer | null;
 }
 
@@ -94,12 +94,12 @@ export class LeaderRebalance {
 
   async #returnLeaders(id: NodeId, broker: Returning): Promise<void> {
     const image = this.log.newest;
-    if (image === null || !isAlive(image, id)) return; // starts over when it is unfenced
+    if (image === null || !isAlive(image, id)) return; // restarts when the broker is unfenced
     if (!isDisplaced(image, id)) {
       broker.timer = null;
       return;
     }
-    // A catch-up saturates its link or disk, which would slow down the partitions that it leads.
+    // Catching up saturates the broker's network or disk, which would slow down any partitions that it leads.
     const hasMoved = !isCatchingUp(image, id) && (await this.#move(id));
     if (this.#brokers.get(id) !== broker) return;
     if (hasMoved) broker.movedMs = this.world.clock.nowMs();

@@ -1,6 +1,6 @@
 /**
- * Carries out walks over all partitions of a broker block by block: each block is decided, committed, and others have their turn before the next. A leader that is deposed
- * stops where it is, and the next one starts over: what is done already takes no records.
+ * Updates all partitions of a broker in blocks. Each block is committed before the next, which lets other work run. A
+ * deposed controller stops, and its successor starts over; partitions that are already updated produce no records.
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { World } from "../../../platform/world/world.js";
@@ -9,24 +9,24 @@ import type { DecideContext } from "../decide/context.js";
 import { START, type Block, type Cursor } from "../decide/partition-change.js";
 import type { DecisionLog } from "../decision-log.js";
 
-/** How soon a block is proposed again when too much waits to be committed. */
+/** The retry delay for a block that was rejected because too many records are uncommitted. */
 const BUSY_MS = 20;
 
 export interface WalkParts {
   readonly world: World;
   readonly log: DecisionLog;
   readonly context: DecideContext;
-  /** Partitions that are decided at once. */
+  /** The maximum number of partitions to update in one metadata batch. */
   readonly blockPartitions: number;
 }
 
 export type Moved =
-  /** `position` of the last batch; null when nothing had to be done. */
+  /** `position` is the position of the last batch, or null if no partition changed. */
   { readonly ok: true; readonly position: bigint | null } | { readonly ok: false };
 
 /**
- * @param leads whether this controller still leads as it did when the walk began
- * @param onBlock gets the position of each block once it is committed
+ * @param leads whether this controller has remained active since the update began
+ * @param onBlock called with the position of each committed block
  */
 export async function walkPartitions(
   { world, log, context, blockPartitions }: WalkParts,
@@ -41,7 +41,8 @@ export async function walkPartitions(
     if (image === null || !leads()) return { ok: false };
     const block: Block = step(image, id, { from, limit: blockPartitions }, context);
     if (block.records.length > 0) {
-      const outcome = await log.decide(() => ({ records: block.records, reply: null })); // decided on this very image
+      // Runs on the image from which `block` was computed.
+      const outcome = await log.decide(() => ({ records: block.records, reply: null }));
       if (!outcome.ok && (outcome.unknown || !leads())) return { ok: false };
       if (!outcome.ok) {
         await world.clock.sleep(BUSY_MS);

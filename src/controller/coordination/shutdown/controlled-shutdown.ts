@@ -1,10 +1,9 @@
 /**
- * Controlled shutdown: a node leaves the cluster once the others can do without it, and reports its progress. It asks
- * with its heartbeats until it may go or its time to wait is over; then others take over what it leads; then it is
- * safe to end. The active controller knows of the request from each heartbeat alone, so the request ends with the
- * node's process.
+ * A node's side of controlled shutdown. The node requests approval with each heartbeat, until it is granted or the wait
+ * times out. Then leadership moves to other nodes, after which the process can exit. The controller learns of the
+ * request only from heartbeats, so the request does not outlive the process.
  *
- *     stays ──▶ asks ──granted, or too late──▶ moves ──▶ safe
+ *     stays ──▶ asks ──approved, or timed out──▶ moves ──▶ safe
  */
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";
@@ -14,35 +13,37 @@ import { UNDECIDED, type StopVerdict } from "./verdict.js";
 export type ControlledShutdown = Pick<ShutdownRequest, "standing" | "leave" | "stay" | "ask">;
 
 export type StopPhase =
-  /** The node serves, and wants to go on. */
+  /** No shutdown has been requested. */
   | "stays"
-  /** The node serves, and waits until it may go. */
+  /** The node keeps serving while it waits for approval. */
   | "asks"
-  /** Others take over what it leads. */
+  /** Leadership is moving to other nodes. */
   | "moves"
   /** The process can end: no partition and no quorum depends on it. */
   | "safe";
 
 export interface StopStanding {
   readonly phase: StopPhase;
-  /** What it waits for, in sentences. */
+  /** Messages that explain what the shutdown is waiting for. */
   readonly waits: readonly string[];
-  /** What the stop breaks although waiting might have helped: its time to wait was over. */
+  /**
+   * Availability problems caused by shutting down after the wait timed out, which waiting longer might have avoided.
+   */
   readonly broke: readonly string[];
-  /** What its stop breaks in any case, until it is back. */
+  /** Unavoidable availability problems, which last until the node restarts. */
   readonly costs: readonly string[];
 }
 
 export interface Patience {
-  /** How long the node waits for permission to stop; then it stops all the same. */
+  /** How long the node waits for approval before it shuts down anyway. */
   readonly waitMs: number;
-  /** How long others may take to take over after that. */
+  /** How long the node then waits for leadership to move. */
   readonly moveMs: number;
 }
 
 /**
- * What a node says of its stop, with each heartbeat. `asks`: whether it could stop, without wanting to. `node`: a
- * controller alone, which has no registration.
+ * The shutdown request in a heartbeat. The kind "asks" is a dry run. `node` identifies a controller-only node, which
+ * has no registration.
  */
 export interface ShutdownWish {
   readonly kind: "asks" | "wants";
@@ -50,7 +51,7 @@ export interface ShutdownWish {
   readonly node?: NodeId;
 }
 
-/** This is enough for others to take over even under load; a stopping node does not wait for them any longer. */
+/** How long a stopping node waits for leadership to move. This is sufficient even under load. */
 export const MOVE_MS = 5_000;
 
 export const STAYS: StopStanding = { phase: "stays", waits: [], broke: [], costs: [] };
@@ -71,7 +72,7 @@ export class ShutdownRequest {
   #waiting: (() => void)[] = [];
   #asked: ((verdict: StopVerdict | null) => void)[] = [];
 
-  /** @param onSay there is news that should not wait for the next heartbeat */
+  /** @param onSay called when a state change should be sent without waiting for the next scheduled heartbeat */
   constructor(
     readonly world: World,
     readonly onSay: () => void,
@@ -85,24 +86,24 @@ export class ShutdownRequest {
       : { phase: this.#phase, waits: [], broke: this.#forced ? harms : [], costs };
   }
 
-  /** Whether the node leaves in any case. */
+  /** Whether the shutdown is proceeding, with or without approval. */
   get isGoing(): boolean {
     return this.#phase === "moves" || this.#phase === "safe";
   }
 
-  /** A caller waits for a response: the next heartbeat follows soon. */
+  /** Whether a caller is waiting for the controller, so that heartbeats should be sent more often. */
   get isUrgent(): boolean {
     return this.#phase === "asks" || this.#phase === "moves" || this.#asked.length > 0;
   }
 
-  /** What the next heartbeat carries. */
+  /** Returns the shutdown fields for the next heartbeat. */
   says(): { readonly stopping: boolean; readonly wish?: ShutdownWish } {
     if (this.isGoing) return { stopping: true };
     if (this.#phase === "stays" && this.#asked.length === 0) return { stopping: false };
     return { stopping: false, wish: { kind: this.#phase === "asks" ? "wants" : "asks", together: this.#together } };
   }
 
-  /** Resolves once it is safe to end. After a second call, the earlier of the two deadlines counts. */
+  /** Starts the shutdown, and resolves once the process can exit. With several calls, the earliest deadline applies. */
   leave({ waitMs, moveMs }: Patience): Promise<StopStanding> {
     this.#untilMs = Math.min(this.#untilMs, this.world.clock.nowMs() + waitMs);
     this.#moveMs = moveMs;
@@ -117,7 +118,7 @@ export class ShutdownRequest {
     });
   }
 
-  /** The node stays after all, and what it led may come back. Ends the wait of all callers. */
+  /** Cancels the shutdown, so that the node can lead again, and resolves all pending `leave` calls. */
   stay(): void {
     this.#timer?.cancel();
     this.#phase = "stays";
@@ -128,7 +129,7 @@ export class ShutdownRequest {
     this.onSay();
   }
 
-  /** Asks whether the node could stop now. Resolves with null if the controller's build cannot say. */
+  /** Checks whether the node could shut down now. Resolves with null if the controller does not support the check. */
   ask(deadlineMs: number): Promise<StopVerdict | null> {
     return new Promise((resolve) => {
       const timer = this.world.clock.after(deadlineMs, () => answered(NO_ANSWER));
@@ -142,7 +143,7 @@ export class ShutdownRequest {
     });
   }
 
-  /** Takes the response to a heartbeat that carried `said`. */
+  /** Handles the response to a heartbeat that carried `said`. */
   hear(
     said: ReturnType<ShutdownRequest["says"]>,
     reply: { readonly safeToStop: boolean; readonly stop?: StopVerdict },
@@ -151,14 +152,14 @@ export class ShutdownRequest {
     if (said.wish !== undefined && stop?.partial !== true)
       for (const answered of [...this.#asked]) answered(stop ?? null);
     if (this.#phase === "asks" && said.wish?.kind === "wants") {
-      if (stop === undefined) return this.#go(false); // an older build: it lets every node stop
+      if (stop === undefined) return this.#go(false); // older controllers allow every shutdown
       this.#verdict = stop;
       this.#together ||= stop.together;
       if (stop.may) this.#go(false);
     } else if (this.#phase === "moves" && said.stopping && reply.safeToStop) this.safe();
   }
 
-  /** Others have taken over, or there is no other node that could. */
+  /** Completes the shutdown, because leadership has moved or no other node can take it. */
   safe(): void {
     if (this.#phase === "stays" || this.#phase === "safe") return;
     this.#timer?.cancel();
@@ -166,7 +167,10 @@ export class ShutdownRequest {
     this.#settle();
   }
 
-  /** No controller is active. That is expected if all nodes stop; otherwise one may come back while there is time. */
+  /**
+   * Called when no controller is active. This is expected if the whole cluster is stopping. Otherwise a node that has
+   * no approval yet keeps waiting for a controller.
+   */
   orphaned(): void {
     if (this.#phase === "asks" && !this.#together) this.#verdict = NO_ANSWER;
     else this.safe();

@@ -1,6 +1,7 @@
 /**
- * How a controller that is no broker leaves. It has no session whose heartbeats could carry its wish, so it sends that itself to the active controller; if that is this very
- * node, leadership moves first.
+ * Controlled shutdown of a controller-only node. Without a broker session to carry the request, the node sends it
+ * directly to the active controller. If the node is itself the active controller, it transfers leadership before
+ * exiting.
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { Timer } from "../../../platform/world/clock.js";
@@ -10,7 +11,7 @@ import { SESSION, type ControllerAddress, type ControllerResponse, type RequestO
 import type { ShutdownQueue } from "./shutdown-queue.js";
 import { ShutdownRequest } from "./controlled-shutdown.js";
 
-/** What a leaving controller needs of the metadata quorum. */
+/** The quorum operations that a controller needs to shut down. */
 export interface LeavingQuorum {
   status(): {
     readonly leader: NodeId | null;
@@ -20,10 +21,10 @@ export interface LeavingQuorum {
 }
 
 const SOON_MS = 50;
-/** The active controller remembers a stopping node only for as long as that repeats it. */
+/** The resend interval. The active controller forgets a shutdown request unless it is repeated. */
 const LATER_MS = 500;
 const ANSWER_MS = 1_000;
-/** A successor is elected by then, if there is to be one. */
+/** How long to wait for a new active controller to be elected. */
 const LEADERLESS_MS = 1_500;
 
 export class ControllerShutdown {
@@ -68,7 +69,7 @@ export class ControllerShutdown {
     if (this.#heardMs === -Infinity) this.#heardMs = nowMs;
     const { leader, voters } = this.quorum.status();
     if (!voters.some((one) => one.id === this.id))
-      this.shutdown.safe(); // no majority needs it
+      this.shutdown.safe(); // the quorum does not depend on a non-voter
     else {
       const reply =
         leader === null
@@ -85,7 +86,7 @@ export class ControllerShutdown {
         await this.quorum.transferLeadership();
       else if (reply?.kind === "heartbeat") this.shutdown.hear(said, reply);
       else if (reply?.kind === "refused")
-        this.shutdown.hear(said, { safeToStop: true }); // an older build, which knows of brokers alone
+        this.shutdown.hear(said, { safeToStop: true }); // older builds accept heartbeats only from brokers
       else if (this.world.clock.nowMs() - this.#heardMs >= LEADERLESS_MS) this.shutdown.orphaned();
     }
     this.#sending = false;

@@ -1,4 +1,4 @@
-/** What partitions would miss if one broker stopped: block by block, as every walk over all of them. */
+/** Computes how shutting down a broker would affect partition availability, one block of partitions at a time. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import { replicationFactor } from "../../metadata/image.js";
@@ -8,24 +8,24 @@ import { isAlive, type DecideContext } from "../decide/context.js";
 import type { Cursor } from "../decide/partition-change.js";
 
 export interface Impact {
-  /** Partitions that would have too few replicas in sync, and may have enough later: worth waiting for. */
+  /** The number of partitions that would have too few in-sync replicas now, but may have enough after waiting. */
   readonly harmed: number;
-  /** The first of them, in words. */
+  /** A message that describes the first partition counted in `harmed`. */
   readonly harm: string | null;
-  /** Topics that can spare no broker, however long one waits: a single replica, or all of them needed for each write. */
+  /** Topics that can never tolerate a stopped broker: they have one replica, or writes require all replicas. */
   readonly unsparing: readonly string[];
 }
 
 export const NO_IMPACT: Impact = { harmed: 0, harm: null, unsparing: [] };
 
-/** Names in a message. */
+/** The maximum number of topic names in a message. */
 const NAMES_MAX = 100;
 
 /**
- * A partition can do with as many replicas in sync as it has when it is whole and one of them stops; what is more than it can ever have would hold a stop for ever.
- * Replicas that are dead or stopping are in no ISR any more by the time this is asked.
+ * Checks the next block of partitions. The required ISR size is capped at the replication factor minus one, since a
+ * higher requirement would block the shutdown forever. Dead or stopping replicas have already left their ISRs.
  *
- * @param limit topics and partitions that are looked into at once
+ * @param limit the number of topics and partitions to check in this call
  */
 export function impactBlock(
   image: ClusterImage,

@@ -1,4 +1,7 @@
-/** Which nodes want to stop, which may, and which is next. The active controller knows it from heartbeats: nodes repeat it in each, so a new controller soon knows it too. */
+/**
+ * Tracks and approves shutdown requests on the active controller. Nodes repeat their request in every heartbeat, so a
+ * new controller soon rebuilds this state.
+ */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { World } from "../../../platform/world/world.js";
@@ -10,32 +13,35 @@ import { judgeStop, UNDECIDED, type StopVerdict, type StopView } from "./verdict
 
 export interface StopFacts {
   readonly image: () => ClusterImage;
-  /** The voters of the metadata quorum, and when each was last heard and in step, in wall time. Empty with ZooKeeper. */
+  /** The quorum's voters, with the wall times of their last contact and last catch-up. Empty in ZooKeeper mode. */
   readonly voters: () => readonly {
     readonly id: NodeId;
     readonly lastContactMs: number;
     readonly lastCaughtUpMs: number;
   }[];
-  /** Brokers whose partitions move since they died. */
+  /** Failed brokers whose leadership is still being moved. */
   readonly moving: () => readonly NodeId[];
-  /** Brokers that have just come, and that others cannot dial yet. */
+  /** Recently started brokers that other nodes cannot connect to yet. */
   readonly newcomers: () => readonly NodeId[];
   readonly leaseMs: () => number;
-  /** A voter that has not caught up for so long is behind. */
+  /** A voter that has not caught up within this time counts as lagging. */
   readonly stepMs: () => number;
 }
 
-/** A node that is neither an unfenced broker nor a voter that keeps up is forgotten so long after its last heartbeat, any other one after a lease. */
+/**
+ * A shutdown request expires this long after the node's last heartbeat. For an unfenced broker or a caught-up voter, it
+ * expires after a full lease instead.
+ */
 const ECHO_MS = 200;
-/** Where all nodes are stopped together, all have said so within this time. */
+/** In a whole-cluster shutdown, all nodes are expected to send their requests within this time. */
 const GATHER_MS = 1_000;
-/** Partitions and topics that are looked into for one answer: a node asks some twenty times a second. */
+/** The number of partitions and topics checked per request. A node sends about twenty requests per second. */
 const LIMIT = 2_000;
 
 type Beat = Pick<Heartbeat, "stopping" | "hanging" | "wish">;
 
 interface Known {
-  /** When it first asked. */
+  /** When the node first requested the shutdown. */
   sinceMs: number;
   heardMs: number;
   kind: "asks" | "wants" | "leaves";
@@ -49,7 +55,7 @@ const LOOKING: StopVerdict = { ...UNDECIDED, waits: ["the active controller is c
 export class ShutdownQueue {
   readonly #known = new Map<NodeId, Known>();
   readonly #hanging = new Set<NodeId>();
-  /** Since when this controller is the active one; Infinity while it is not. */
+  /** When this controller became active, or Infinity while it is inactive. */
   #activeSinceMs = Infinity;
 
   constructor(
@@ -58,19 +64,22 @@ export class ShutdownQueue {
     readonly facts: StopFacts,
   ) {}
 
-  /** This controller is the active one now. Nodes that the last one let go say so within a lease. */
+  /** Called when this controller becomes active. Previously approved shutdowns are reported again within one lease. */
   begin(): void {
     this.#known.clear();
     this.#hanging.clear();
     this.#activeSinceMs = this.world.clock.nowMs();
   }
 
-  /** A controller asks itself, too, once it is elected and before it knows all that its predecessor has decided. */
+  /**
+   * Resets the activation time. A re-elected controller may check its own shutdown request before `begin`, when it does
+   * not know all of its predecessor's decisions yet.
+   */
   end(): void {
     this.#activeSinceMs = Infinity;
   }
 
-  /** Takes what a node says; the answer to one that asks, null to others. */
+  /** Processes a heartbeat. Returns the decision on its shutdown request, or null if it contains none. */
   hear(id: NodeId, beat: Beat): StopVerdict | null {
     const nowMs = this.world.clock.nowMs();
     if (beat.hanging === true) this.#hanging.add(id);
@@ -96,7 +105,7 @@ export class ShutdownQueue {
     return beat.wish === undefined ? null : this.#answer(id, known, nowMs);
   }
 
-  /** A controller that is no broker has no registration to lose, and stops like any other node. */
+  /** Handles a shutdown request from a controller-only node, which follows the same rules but has no registration. */
   replyTo(node: NodeId, beat: Beat): HeartbeatResponse {
     const stop = this.hear(node, beat);
     return {
@@ -121,12 +130,13 @@ export class ShutdownQueue {
       const { next, ...found } = impactBlock(this.facts.image(), id, known.look.from, LIMIT, this.context);
       const impact = merged(known.look.found, found);
       known.look = next === null ? { from: START, found: NO_IMPACT } : { from: next, found: impact };
-      if (next !== null) return { ...known.verdict, may: false, partial: true }; // what was found last time may not hold any more
+      // The result of the previous scan may be stale.
+      if (next !== null) return { ...known.verdict, may: false, partial: true };
       verdict = judgeStop(view, { ...asking, impact });
     }
     known.verdict = verdict;
     if (verdict.may && known.kind === "wants") {
-      known.kind = "leaves"; // before another node is judged
+      known.kind = "leaves"; // must be set before another node's request is checked
       known.together ||= verdict.together;
       this.world.logger.info({ stopping: id, together: verdict.together }, "controlled shutdown approved");
     }
@@ -146,7 +156,8 @@ export class ShutdownQueue {
       inStep: !isLate(one.lastCaughtUpMs),
     }));
     for (const [id, known] of [...this.#known]) {
-      // A node that was silent for a lease has ended, or stays after all. If it has ended, the ISRs and the quorum show what they lack.
+      // A node that stopped repeating its request has exited or cancelled the shutdown. If it has exited, the ISRs and
+      // the quorum state reflect that.
       const remains = up.some((one) => one.id === id) || voters.some((one) => one.id === id && one.inStep);
       if (nowMs - known.heardMs > (remains ? this.facts.leaseMs() : ECHO_MS)) this.#known.delete(id);
     }

@@ -1,6 +1,7 @@
 /**
- * May this node stop now? One at a time does, across brokers and controllers, and only when the others can do without it. Where all running nodes want to stop,
- * none waits for another. Kubernetes deletes the next pod of a rolling update also while another one is dead, so only the cluster can hold it back.
+ * Decides whether a node may shut down now. Only one broker or controller may stop at a time, and only if the cluster
+ * stays available without it, unless all running nodes are stopping. During a rolling update, Kubernetes deletes the
+ * next pod even if another pod is down, so only the cluster itself can delay the shutdown.
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { Impact } from "./impact.js";
@@ -8,47 +9,47 @@ import type { Impact } from "./impact.js";
 /** The response to a node that wants to stop. */
 export interface StopVerdict {
   readonly may: boolean;
-  /** All nodes stop: this one need not ask again, whichever controller is active next. */
+  /** The whole cluster is shutting down. This remains valid under any later controller. */
   readonly together: boolean;
-  /** Why it is to wait, in sentences. */
+  /** Messages that explain why the node must wait. */
   readonly waits: readonly string[];
-  /** What would break, and may not if the node waits. */
+  /** Availability problems that a shutdown would cause now, and that waiting may avoid. */
   readonly harms: readonly string[];
-  /** What its stop breaks however long it waits: no reason to wait. */
+  /** Unavoidable availability problems, which do not delay the shutdown. */
   readonly costs: readonly string[];
-  /** Not all of its partitions were looked into yet: to be asked again. */
+  /** Not all of the node's partitions have been checked yet, so the request must be repeated. */
   readonly partial?: true;
 }
 
-/** Before a controller has judged. */
+/** The initial value, before any controller has responded. */
 export const UNDECIDED: StopVerdict = { may: false, together: false, waits: [], harms: [], costs: [] };
 
-/** A node that has said that it wants to stop, or does so already. */
+/** A node that has requested a shutdown or is already shutting down. */
 export interface Leaver {
   readonly id: NodeId;
-  /** It was let go, or did not wait for that. */
+  /** Whether the shutdown is proceeding, with or without approval. */
   readonly leaves: boolean;
 }
 
 export interface StopView {
-  /** Brokers that are up, and all that belong to the cluster. */
+  /** The unfenced brokers, and all registered brokers. */
   readonly brokers: { readonly up: readonly NodeId[]; readonly all: readonly NodeId[] };
-  /** `inStep`: it had all that is committed, a moment ago at most. */
+  /** `inStep` means that the voter recently had all committed entries. */
   readonly voters: readonly { readonly id: NodeId; readonly heard: boolean; readonly inStep: boolean }[];
   readonly leavers: readonly Leaver[];
-  /** Brokers whose partitions are on their way to others. */
+  /** Brokers whose leadership is being moved to other brokers. */
   readonly moving: readonly NodeId[];
-  /** Brokers that have just come, and that others cannot dial yet: a name may be published later than its node is in sync. */
+  /** Recently started brokers that are not reachable yet. A DNS name may appear only after its broker is in sync. */
   readonly newcomers: readonly NodeId[];
-  /** This controller leads long enough to have heard from all who were let go before. */
+  /** Whether this controller has been active long enough to learn of all previously approved shutdowns. */
   readonly settled: boolean;
 }
 
 export interface Asking {
   readonly id: NodeId;
-  /** It asked long enough ago for the others to have asked too, if all nodes stop. */
+  /** Whether the request is old enough that, in a whole-cluster shutdown, all other requests would have arrived. */
   readonly patient: boolean;
-  /** An earlier controller has found that all nodes stop. */
+  /** A previous controller determined that the whole cluster is shutting down. */
   readonly together: boolean;
   readonly impact: Impact;
 }
@@ -85,7 +86,7 @@ export function judgeStop(view: StopView, asking: Asking): StopVerdict {
   return { may: waits.length + harms.length === 0, together: false, waits, harms, costs };
 }
 
-/** All running nodes, and more than one: a lone survivor is judged like any other node. */
+/** Whether all running nodes are stopping. The last survivor of a larger cluster is checked like any other node. */
 function areAllLeaving({ brokers, voters, leavers }: StopView, id: NodeId): boolean {
   const others = (ids: readonly NodeId[]): readonly NodeId[] => [...new Set(ids)].filter((one) => one !== id);
   const running = others([...brokers.up, ...voters.filter((one) => one.heard).map((one) => one.id)]);

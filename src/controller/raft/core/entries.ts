@@ -41,7 +41,7 @@ export class Entries {
     return this.#members.at(-1)?.index ?? 0;
   }
 
-  /** The membership in force at `index`. */
+  /** The effective membership at `index`. */
   membersAt(index: Index): Membership {
     return this.#members.findLast((change) => change.index <= index)?.members ?? NO_MEMBERS;
   }

@@ -218,10 +218,7 @@ export function onPeerLost(role: LeaderRole, peer: MemberKey): void {
   progress.state = "lost";
 }
 
-/**
- * Starts a leadership transfer: no more proposals, and the successor stands for election as soon as it has the whole
- * log.
- */
+/** Starts a leadership transfer. Proposals are rejected, and the successor campaigns once it has the whole log. */
 export function onTransfer(raft: Raft, to: MemberKey | null, out: Out): void {
   const { role } = raft;
   if (role.name !== "leader" || role.transfer !== null) return;

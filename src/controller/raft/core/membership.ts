@@ -1,6 +1,6 @@
 /**
- * Rules for membership changes: one voter at a time, by a log entry that is in force when appended. Ongaro's thesis,
- * §4.1, as he corrected it on raft-dev in 2015.
+ * Membership changes add or remove one voter at a time, and take effect when their entry is appended. Ongaro's thesis,
+ * §4.1, with his correction on raft-dev in 2015.
  */
 import { votersChanged } from "../members.js";
 import { memberKey, type Membership } from "../types.js";
@@ -18,7 +18,7 @@ export function mayChange(raft: Raft, to: Membership): boolean {
   return to.voters.length > 0 && votersChanged(log.members, to) <= 1 && new Set(keys).size === keys.length;
 }
 
-/** The membership that is in force is committed, and so is an entry of this term. */
+/** Whether this leader has committed both the current membership and an entry of its own term. */
 export function isSettled({ role, log, commit }: Raft): boolean {
   return role.name === "leader" && log.membersIndex <= commit && commit >= role.firstIndex;
 }

@@ -40,9 +40,7 @@ export interface Raft {
   role: Role;
   /** The current term's leader, or null if it is unknown or considered lost. */
   leader: MemberKey | null;
-  /**
-   * When the last message from the leader arrived; -Infinity without one, and once its process is known to have ended.
-   */
+  /** When the leader's last message arrived. -Infinity if none has, or if the leader's process has exited. */
   heardMs: number;
   /** The leader whose message set `heardMs`. Reset to null when this member becomes leader. */
   heardFrom: MemberKey | null;

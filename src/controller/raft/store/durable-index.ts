@@ -1,6 +1,7 @@
 /**
- * Stores a lower bound of the log's durable end, written after each sync and synced at intervals, by which recovery distinguishes a torn tail from
- * the loss of acknowledged entries. Writes alternate between two slots, so that a torn one leaves the other.
+ * Stores a lower bound of the log's durable end, written after each sync and synced at intervals, by which recovery
+ * distinguishes a torn tail from the loss of acknowledged entries. Writes alternate between two slots, so that a torn
+ * one leaves the other.
  */
 import { isFull, type DiskFile } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
@@ -39,7 +40,7 @@ export class DurableIndex {
     return this.value;
   }
 
-  /** After the log was synced up to here. @throws DiskFault "full": nothing has changed */
+  /** Records that the log is synced up to `index`. @throws DiskFault "full", in which case the value is unchanged */
   set(index: Index): void {
     if (index === this.value) return;
     this.#write(index);
@@ -73,7 +74,7 @@ export class DurableIndex {
     this.sequence = sequence;
   }
 
-  /** Before a truncation below it: recovery must not take that for a loss. */
+  /** Lowers the index before a truncation, so that recovery does not mistake the truncation for data loss. */
   async lower(index: Index): Promise<void> {
     if (index >= this.value) return;
     this.set(index);

@@ -1,6 +1,6 @@
 /**
- * Identifies a disk by cluster, node and directory, in `meta.properties` as Kafka writes it, with a count of starts that distinguishes processes.
- * A disk of another cluster or node is refused with both ids.
+ * Stores a disk's cluster, node and directory ids in Kafka's `meta.properties` format, with a start counter that
+ * distinguishes process incarnations. A disk of another cluster or node is rejected, with both ids in the error.
  */
 import { crc32c } from "../../../platform/base/crc32c.js";
 import { nodeId, uuid, type NodeId, type Uuid } from "../../../platform/base/ids.js";
@@ -20,7 +20,10 @@ export class IdentityError extends Error {
   override readonly name = "IdentityError";
 }
 
-/** Reads the disk's identity, or assigns an empty disk to this node, and counts this start. @throws IdentityError with both ids */
+/**
+ * Reads the disk's identity, or assigns an empty disk to this node, and increments the start counter.
+ * @throws IdentityError if the disk belongs to another node
+ */
 export async function openIdentity(world: World, directory: string, node: NodeId): Promise<Identity> {
   await makeDirectoryDurably(world.disk, directory);
   const bytes = await world.disk.readFile(`${directory}/meta.properties`);
@@ -33,7 +36,10 @@ export async function openIdentity(world: World, directory: string, node: NodeId
   return identity;
 }
 
-/** The disk's identity, of any node; null without one. Writes nothing. @throws IdentityError if it is corrupt */
+/**
+ * Reads the disk's identity without checking the node id or writing. Returns null if there is none.
+ * @throws IdentityError if the file is corrupt
+ */
 export async function readIdentity(world: World, directory: string): Promise<Identity | null> {
   const bytes = await world.disk.readFile(`${directory}/meta.properties`);
   return bytes === null ? null : parse(bytes, directory, null);
@@ -62,7 +68,7 @@ function checksumOf(lines: readonly string[]): string {
     .padStart(8, "0");
 }
 
-/** A disk that lost its cluster id but kept its directory id could vote twice in a term. */
+/** Verifies the checksum. A disk that lost its cluster id but kept its directory id could vote twice in a term. */
 function isIntact(lines: readonly string[]): boolean {
   const said = lines.at(-1) ?? "";
   return said === `${CHECKSUM}=${checksumOf(lines.slice(0, -1))}`;

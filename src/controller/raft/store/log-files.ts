@@ -1,6 +1,6 @@
 /**
- * Writes the log's segments: appends to the last one, truncates from the end, and removes files below a snapshot. Created by recovery
- * (log-recovery.ts).
+ * Writes the log's segments: appends to the last one, truncates from the end, and removes files below a snapshot.
+ * Created by recovery (log-recovery.ts).
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { DiskFile } from "../../../platform/world/disk.js";
@@ -9,14 +9,14 @@ import type { Patience } from "./quorum-room.js";
 import { encodeRecord, encodeSegmentHead, RECORD_HEAD_BYTES, SEGMENT_HEAD_BYTES } from "./store-format.js";
 import type { Entry, Index, LogPoint } from "../types.js";
 
-/** Size of one vectored write. The event loop gets a turn between two. */
+/** The size of one vectored write. The writer yields to the event loop between writes. */
 const WRITE_MAX_BYTES = 256 << 10;
 
 export interface SegmentFile {
   readonly first: Index;
   readonly path: string;
   readonly file: DiskFile;
-  /** Start of each entry's record. */
+  /** The file position of each entry's record. */
   readonly positions: number[];
   end: number;
 }
@@ -31,7 +31,7 @@ export class LogFiles {
     readonly folder: string,
     readonly segmentBytes: number,
     readonly segments: SegmentFile[],
-    /** The end of the log and the chain there. */
+    /** The log's last entry, and the chained checksum up to that entry. */
     private last: LogPoint,
     private chain: number,
   ) {}
@@ -87,7 +87,10 @@ export class LogFiles {
     return segment;
   }
 
-  /** Durable when it resolves, so that a later append never leaves old records behind new ones. `term`: of the entry before `from`. */
+  /**
+   * Truncates durably, so that old records can never reappear after newly appended ones. `term` is the term of the
+   * entry before `from`.
+   */
   async truncate(from: Index, term: number): Promise<void> {
     if (from > this.last.index) return;
     let segment = this.segments.at(-1);

@@ -1,7 +1,8 @@
 /**
- * Recovers the log. A torn tail, which was never acknowledged, is truncated. A bad record is damage if a later record follows it, in this file or the next, or if it
- * is below the durable index: those files are kept under another name for an operator, and the member may lack acknowledged entries. After a crash at any point, the next
- * start comes to the same result.
+ * Recovers the Raft log. A torn tail, which was never acknowledged, is truncated. An invalid record counts as
+ * corruption if a later record follows it in this file or the next, or if it is below the durable index. The affected
+ * files are then kept under another name for an operator, and the member may lack acknowledged entries. Recovery is
+ * idempotent, even if it crashes partway.
  */
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { World } from "../../../platform/world/world.js";
@@ -14,7 +15,7 @@ export interface RecoveredLog {
   readonly entries: Entry[];
   readonly segments: SegmentFile[];
   readonly chain: number;
-  /** For people; null if the log is intact. */
+  /** A description of the corruption, or null if the log is intact. */
   readonly damage: string | null;
 }
 
@@ -76,7 +77,8 @@ export async function recoverLog(
     }
     await world.clock.yield();
   }
-  for (const segment of log.segments) await segment.file.sync(); // this member must not vote or lead before the recovered log is durable
+  // This member must not vote or lead before the recovered log is durable.
+  for (const segment of log.segments) await segment.file.sync();
   await world.disk.syncDirectory(folder);
   return { base: log.base, entries: log.entries, segments: log.segments, chain: log.chain, damage };
 }
@@ -112,8 +114,8 @@ function readRecords(world: World, path: string, bytes: Buffer, head: SegmentHea
 }
 
 /**
- * After a failed sync, records beyond the durable index may only be in the page cache, on pages that the kernel has marked clean: another sync would succeed
- * without writing them. So they are rewritten before the next sync.
+ * After a failed sync, records beyond the durable index may only be in the page cache, on pages that the kernel has
+ * marked clean: another sync would succeed without writing them. So they are rewritten before the next sync.
  */
 function rewriteUnsynced(segment: SegmentFile | undefined, bytes: Uint8Array, marked: Index): void {
   if (segment === undefined) return;

@@ -1,4 +1,4 @@
-/** Opens a disk that belongs to a cluster, or assigns an empty one to it. */
+/** Opens a controller's metadata directory, or assigns an empty one to a cluster. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import { makeDirectoryDurably } from "../../../platform/world/atomic-file.js";
 import type { DiskLock } from "../../../platform/world/disk.js";
@@ -20,11 +20,11 @@ export interface DiskOptions {
   readonly directory: string;
   readonly nodeId: NodeId;
   readonly segmentBytes: number;
-  /** Left out, a full disk is a fault. */
+  /** Retries writes on a full disk. If omitted, a full disk is an error. */
   readonly room?: Patience;
 }
 
-/** The previous process may still be exiting. */
+/** How long to wait for the lock, since the previous process may still be exiting. */
 const LOCK_MS = 2_000;
 const LOCK_RETRY_MS = 50;
 
@@ -52,7 +52,8 @@ async function openAsFound(world: World, place: DiskOptions): ReturnType<typeof 
   const folder = `${place.directory}/log`;
   if (identity.clusterId !== "") return openLog(world, place, identity);
   if (await world.disk.exists(folder)) {
-    // Either a bootstrap was interrupted, which acknowledged nothing, or meta.properties was removed, and an operator has to decide.
+    // Either a bootstrap was interrupted, which acknowledged nothing, or meta.properties was removed, and an operator
+    // has to decide.
     const aside = await setFolderAside(world, folder);
     world.logger.warn({ folder: aside }, "metadata log has no cluster id: renamed and ignored");
   }
@@ -65,7 +66,7 @@ async function openLog(world: World, place: DiskOptions, identity: Identity): Pr
     return { identity, ...(await RaftStore.open(world, options)) };
   } catch (error) {
     if (!(error instanceof VoteLost)) throw error;
-    // Its votes are lost, so under the old directory id it could vote twice in a term: it comes back as a new member.
+    // Without its vote record, the node could vote twice in a term, so it rejoins under a new directory id.
     const renamed = { ...identity, directoryId: world.random.uuid() };
     await writeIdentity(world, place.directory, renamed);
     const aside = (await world.disk.exists(options.folder)) ? await setFolderAside(world, options.folder) : null;

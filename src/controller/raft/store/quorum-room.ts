@@ -1,6 +1,7 @@
 /**
- * The quorum on a full disk. Its log and its vote draw on a ballast; snapshots do not, and are left out. When the ballast is used up, writes wait: to the
- * core that is a stalled disk, so this member does not lead, vote or acknowledge until there is room.
+ * Handles a full metadata disk. Log and vote writes may use the space reserved by a ballast file, while snapshots are
+ * skipped. Once the ballast is used up, writes wait. Raft treats that as a stalled disk, so the member does not lead,
+ * vote or acknowledge until space is freed.
  */
 import { override } from "../../../platform/base/override.js";
 import { Ballast } from "../../../platform/world/ballast.js";
@@ -14,18 +15,18 @@ const WAITS_FOR_SPACE = "metadata log disk is full: this controller is waiting f
 const WAITS_FOR_DESCRIPTOR = "too many open files: this controller is waiting for a file descriptor";
 const BULK = /\.(snapshot|damaged)\.tmp$/;
 
-/** Both repeat a step until it finds room. @throws DiskFault "full" if the node stops meanwhile */
+/** Both methods retry a step until disk space is available. @throws DiskFault "full" if the node stops first */
 export interface Patience {
   patiently<T>(step: () => T | Promise<T>): Promise<T>;
-  /** For a step that opens files, while nothing else does: they are closed if it has to be repeated. */
+  /** Also closes the files that the step opened before retrying it. No other code may open files concurrently. */
   afresh<T>(step: () => Promise<T>): Promise<T>;
 }
 
-/** For commands that work on the disk of a stopped node. */
+/** Never retries. Used by commands that work on the disk of a stopped node. */
 export const IMPATIENT: Patience = { patiently: async (step) => step(), afresh: (step) => step() };
 
 export class QuorumRoom implements Patience {
-  /** For all that the quorum writes. */
+  /** A `World` whose disk can use the ballast. All of the quorum's writes go through it. */
   readonly world: World;
   #ballast: Ballast | null = null;
   #opened: DiskFile[] | null = null;
@@ -49,7 +50,7 @@ export class QuorumRoom implements Patience {
     this.world = override(host, { disk: override(disk, { open }) });
   }
 
-  /** Once the folder is locked. */
+  /** Creates or refills the ballast file. The directory must already be locked. */
   async keepBallast(): Promise<void> {
     const ballast = (this.#ballast ??= new Ballast(this.host.disk, this.directory));
     if (ballast.isWhole) return;
@@ -83,7 +84,7 @@ export class QuorumRoom implements Patience {
     });
   }
 
-  /** Nothing waits any more. */
+  /** Stops all waiting for disk space. */
   close(): void {
     this.#closed = true;
     this.#refilling?.cancel();

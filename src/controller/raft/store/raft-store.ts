@@ -1,12 +1,12 @@
 /**
- * The quorum's storage. The core's writes become durable in groups, one group at a time; snapshots are separate files. A failed sync
- * rejects, and its owner halts the process. A write that finds no room waits (quorum-room.ts).
+ * The quorum's storage. Writes are made durable in groups, one group at a time, and snapshots are separate files. A
+ * failed fsync rejects the promise, whose owner halts the process. On a full disk, writes wait (quorum-room.ts).
  *
- *     <directory>/meta.properties                 cluster, node and directory (identity.ts)
- *     <directory>/.ballast                        room for the log on a full disk
- *     <directory>/log/<first index>.log           segments            log-files.ts, log-recovery.ts
- *                     <index>-<term>.snapshot     two newest          snapshot-files.ts
- *                     vote                        term and vote, one checksummed record
+ *     <directory>/meta.properties                 cluster, node and directory ids (identity.ts)
+ *     <directory>/.ballast                        space reserved for the log on a full disk
+ *     <directory>/log/<first index>.log           segments (log-files.ts, log-recovery.ts)
+ *                     <index>-<term>.snapshot     the two newest snapshots (snapshot-files.ts)
+ *                     vote                        term and vote, as one checksummed record
  *                     durable                     lower bound of the durable end (durable-index.ts)
  *                     repairing                   exists while the log may lack acknowledged entries
  */
@@ -147,7 +147,7 @@ export class RaftStore {
     return this.durable.rewrite();
   }
 
-  /** The log is repaired. */
+  /** Removes the marker file after the log has been repaired. */
   async repaired(): Promise<void> {
     if (!this.repairing) return;
     this.repairing = false;
@@ -162,19 +162,19 @@ export class RaftStore {
   }
 }
 
-/** Written before the disk is assigned to a cluster: from then on a missing record means a lost one. */
+/** Creates the vote file before the disk is assigned to a cluster, so that a missing file later means a lost vote. */
 export async function writeFirstVote(world: World, folder: string, state: HardState): Promise<void> {
   await makeDirectoryDurably(world.disk, folder);
   if (!(await world.disk.exists(`${folder}/vote`))) await writeVote(world, folder, state);
 }
 
-/** Renames the whole folder, which is kept for an operator. */
+/** Renames the whole directory, which is kept for an operator. */
 export async function setFolderAside(world: World, folder: string): Promise<string> {
   const { disk } = world;
   for (let n = 1; ; n++) {
     const aside = `${folder}.damaged-${n}`;
     if ((await disk.list(aside)).length > 0 || (await disk.exists(aside))) continue;
-    // Without the vote, the next start sets aside what a crash has left of the folder.
+    // Move the vote file first. After a crash, its absence makes the next startup move the remaining files.
     if (!(await tryRenameFolder(disk, folder, aside)))
       await moveFiles(disk, { from: folder, to: aside, first: "vote" });
     await disk.syncDirectory(folder.slice(0, folder.lastIndexOf("/")));
@@ -194,7 +194,9 @@ interface Fitted extends Pick<RecoveredLog, "base" | "entries"> {
   readonly unreachable: boolean;
 }
 
-/** If the log does not connect to the newest snapshot, its installation was interrupted: the snapshot replaces the log. */
+/**
+ * If the log does not connect to the newest snapshot, its installation was interrupted: the snapshot replaces the log.
+ */
 function fitToSnapshot({ base, entries }: RecoveredLog, snapshot: Snapshot | null): Fitted {
   const { index, term } = snapshot ?? ORIGIN;
   const termThere = index === base.index ? base.term : entries[index - base.index - 1]?.term;
@@ -209,7 +211,8 @@ export async function readVote(world: World, folder: string): Promise<HardState>
   if (bytes === null) throw new VoteLost(`${folder}: the stored Raft term and vote are missing`);
   const body = unsealed(bytes);
   if (body === null) throw new VoteLost(`${folder}: the stored Raft term and vote are corrupt`);
-  const read = JSON.parse(body.toString("utf8")) as { readonly term: unknown; readonly votedFor: unknown }; // its checksum is correct
+  // The checksum was verified above.
+  const read = JSON.parse(body.toString("utf8")) as { readonly term: unknown; readonly votedFor: unknown };
   return { term: Number(read.term), votedFor: read.votedFor === null ? null : String(read.votedFor) };
 }
 

@@ -1,5 +1,6 @@
 /**
- * Snapshots as files `<index>-<term>.snapshot`: written under a temporary name, synced, renamed. They are sent as they are, and verified by the receiver.
+ * Snapshots as files `<index>-<term>.snapshot`: written under a temporary name, synced, renamed. They are sent as they
+ * are, and verified by the receiver.
  *
  *     magic uint32, version uint32, index uint64, term uint64, members length uint32, members; chain uint32
  *     blocks: length uint32, bytes, chain uint32; at the end a length of 0xffffffff and the chain
@@ -19,7 +20,9 @@ const HEAD_BYTES = 28;
 const END = 0xffffffff;
 export const BLOCK_MAX_BYTES = 1 << 20;
 const MEMBERS_MAX_BYTES = 1 << 20;
-/** The newest, and the one before it, which may still be on its way to a follower, and is a backup. */
+/**
+ * Keep the newest snapshot and its predecessor, which serves as a backup and may still be in transfer to a follower.
+ */
 const KEEP = 2;
 
 export class SnapshotFiles {
@@ -31,7 +34,9 @@ export class SnapshotFiles {
     readonly folder: string,
   ) {}
 
-  /** Intact snapshots, newest first. Corrupt ones are renamed and returned as `broken`. Incomplete files are removed. */
+  /**
+   * Intact snapshots, newest first. Corrupt ones are renamed and returned as `broken`. Incomplete files are removed.
+   */
   async recover(): Promise<{ readonly whole: readonly Snapshot[]; readonly broken: readonly LogPoint[] }> {
     const { disk, logger } = this.world;
     const whole: Snapshot[] = [];
@@ -51,7 +56,7 @@ export class SnapshotFiles {
     return { whole, broken };
   }
 
-  /** The newest intact one. Writes nothing. */
+  /** Returns the newest intact snapshot, without modifying any files. */
   async newest(): Promise<Snapshot | null> {
     for (const { path, point } of this.#complete(await this.world.disk.list(this.folder))) {
       const snapshot = await this.#check(path, point);
@@ -60,7 +65,7 @@ export class SnapshotFiles {
     return null;
   }
 
-  /** Complete files among these, intact or not, newest first. */
+  /** Selects the finished snapshot files, newest first, without verifying them. */
   #complete(
     names: readonly { readonly name: string }[],
   ): readonly { readonly path: string; readonly point: LogPoint }[] {
@@ -73,14 +78,17 @@ export class SnapshotFiles {
     return files.reverse();
   }
 
-  /** Writes one block per turn of the event loop. @returns null if the disk is full: the node continues without this snapshot */
+  /**
+   * Writes one block per event loop iteration.
+   * @returns null if the disk is full, in which case the snapshot is skipped
+   */
   async write(point: LogPoint, members: Membership, blocks: Iterator<Uint8Array>): Promise<Snapshot | null> {
     if (this.#closed) return null;
     const temporary = `${this.#path(point)}.tmp`;
     return this.#ifRoom(temporary, () => this.#write(temporary, point, members, blocks));
   }
 
-  /** Without room the temporary file is removed. */
+  /** Runs `work`. If the disk is full, removes the temporary file and returns null. */
   async #ifRoom(temporary: string, work: () => Promise<Snapshot>): Promise<Snapshot | null> {
     try {
       return await work();
@@ -163,7 +171,7 @@ export class SnapshotFiles {
     }
   }
 
-  /** They take room, and the leader starts over. */
+  /** Frees the disk space of a partially received snapshot, which the leader will resend from the start. */
   #dropChunks(): void {
     try {
       this.#incoming?.truncate(0);
@@ -172,7 +180,10 @@ export class SnapshotFiles {
     }
   }
 
-  /** Verifies the received snapshot and makes it durable under its final name. @returns null if it is corrupt, or the disk is full */
+  /**
+   * Verifies the received snapshot and makes it durable under its final name.
+   * @returns null if it is corrupt, or the disk is full
+   */
   async install(point: LogPoint, total: number): Promise<Snapshot | null> {
     const file = this.#incoming;
     if (file === null) return null;
@@ -229,7 +240,7 @@ export class SnapshotFiles {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------- bytes
+// ---- encoding and decoding
 
 interface Reading {
   readonly file: DiskFile;
@@ -265,7 +276,7 @@ async function readHead(reading: Reading): Promise<{ readonly point: LogPoint; r
   return { point: { index: readUint64(head, 8), term: readUint64(head, 16) }, members: decodeMembership(names) };
 }
 
-/** Null if it is corrupt or incomplete. */
+/** Returns null if the block is corrupt or incomplete. */
 async function readBlock(reading: Reading): Promise<Uint8Array | "end" | null> {
   const head = await take(reading, 4);
   if (head === null) return null;

@@ -1,11 +1,14 @@
 /**
  * The format of the quorum's files.
  *
- *     segment   magic uint32, version uint32, first index uint64, term before it uint64, chain before it uint32, checksum uint32; then records
- *     record    payload length uint32, checksum uint32, chain before it uint32, index uint64, term uint64, kind uint8, payload
+ *     segment   magic uint32, version uint32, first index uint64, previous term uint64, previous chain uint32,
+ *               checksum uint32; then records
+ *     record    payload length uint32, checksum uint32, previous chain uint32, index uint64, term uint64,
+ *               kind uint8, payload
  *
- * A record's checksum (CRC-32C) covers all other fields, including the previous record's checksum (the chain). So swapped, missing or foreign records are detected, and still
- * each record can be verified alone, which distinguishes a torn tail from damage.
+ * A record's CRC-32C covers all its other fields, including the previous record's checksum (the chain). This detects
+ * reordered, missing or foreign records. Each record can still be verified on its own, which lets recovery distinguish
+ * a torn tail from corruption.
  */
 import { asBuffer } from "../../../platform/base/bytes.js";
 import { crc32c, crc32cParts } from "../../../platform/base/crc32c.js";
@@ -25,7 +28,7 @@ export interface SegmentHead {
 export interface Decoded {
   readonly entry: Entry;
   readonly end: number;
-  /** The chain before and after it. */
+  /** The checksums of the previous record and of this record. */
   readonly previous: number;
   readonly chain: number;
 }
@@ -48,7 +51,7 @@ export function decodeSegmentHead(bytes: Buffer): SegmentHead | null {
   return { first: readUint64(bytes, 8), previousTerm: readUint64(bytes, 16), chain: bytes.readUInt32BE(24) };
 }
 
-/** @returns the parts of one record, in order, and the chain after it */
+/** @returns the record's buffers in order, and its checksum, to which the next record is chained */
 export function encodeRecord(
   entry: Entry,
   previous: number,
@@ -87,7 +90,7 @@ export function decodeRecord(bytes: Buffer, at: number): Decoded | null {
   };
 }
 
-/** The records of a segment, up to the first that is invalid or does not continue the chain. */
+/** Yields a segment's records, up to the first that is invalid or breaks the checksum chain. */
 export function* recordsOf(bytes: Buffer, { chain }: SegmentHead): IterableIterator<Decoded> {
   let before = { end: SEGMENT_HEAD_BYTES, chain };
   for (;;) {
@@ -98,7 +101,7 @@ export function* recordsOf(bytes: Buffer, { chain }: SegmentHead): IterableItera
   }
 }
 
-/** Whether a valid record of a later entry exists anywhere after `from`. Then bad bytes before it are damage, since nothing follows a torn write. */
+/** Whether a valid later record exists after `from`. That indicates corruption, since nothing follows a torn write. */
 export function laterRecordFrom(bytes: Buffer, from: number, last: Index): boolean {
   for (let at = from; at + RECORD_HEAD_BYTES <= bytes.length; at++) {
     const index = readUint64(bytes, at + 12);

@@ -1,19 +1,21 @@
 /**
- * Group commit for the core's writes: those that arrive while a group is being synced form the next one. Reports a sync that takes too long,
- * since a leader that cannot write must not lead.
+ * Group commit for the core's writes: those that arrive while a group is being synced form the next one. Reports a sync
+ * that takes too long, since a leader that cannot write must not lead.
  */
 import type { Timer } from "../../../platform/world/clock.js";
 import { isExhausted } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import type { RaftStore, Write } from "./raft-store.js";
 
-/** The stall timeout allows for the slowest of this many recent groups, and grows by at most this factor. */
+/**
+ * The stall timeout adapts to the slowest of this many recent group commits, up to `TIMEOUT_FACTOR_MAX` times its base.
+ */
 const RECENT_GROUPS = 8;
 const TIMEOUT_FACTOR_MAX = 10;
 const PROBE_EVERY_MS = 10_000;
 
 export interface WriteLaneHooks {
-  /** The first `writes` of all writes are durable. */
+  /** Called with the total number of writes that are now durable. */
   onSynced(writes: number): void;
   onStalled(stalled: boolean): void;
 }
@@ -64,7 +66,7 @@ export class WriteLane {
     await this.#syncing;
   }
 
-  /** Starts no more groups; resolves when the current one is durable, or has found no room. */
+  /** Stops starting group commits. Resolves when the current one is durable or has failed on a full disk. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#watchdog?.cancel();
@@ -83,7 +85,8 @@ export class WriteLane {
         await (this.#isProbing ? this.store.probe() : this.store.write(writes));
       } catch (error) {
         if (!this.#closed || !isExhausted(error)) throw error;
-        return this.store.snapshots.close(); // given up as by a crash: a snapshot must not get ahead of these writes
+        // The writes are abandoned as in a crash, so no snapshot may get ahead of them.
+        return this.store.snapshots.close();
       }
       this.#recentMs = [...this.#recentMs, this.world.clock.nowMs() - this.#begunMs].slice(-RECENT_GROUPS);
       if (this.#stalled) this.hooks.onStalled((this.#stalled = false));
@@ -92,14 +95,14 @@ export class WriteLane {
     this.#syncing = null;
   }
 
-  /** A disk that is always slow has not stalled: if all disks are, no leader would last. */
+  /** The stall timeout. A consistently slow disk does not count as stalled, or a slow cluster could keep no leader. */
   get #timeoutMs(): number {
     const isUrgent = !this.#isProbing || this.#waiting.length > 0;
     const expectedMs = isUrgent ? 4 * Math.max(0, ...this.#recentMs) : Infinity;
     return Math.min(Math.max(this.stalledAfterMs, expectedMs), TIMEOUT_FACTOR_MAX * this.stalledAfterMs);
   }
 
-  /** A single timer for all syncs: when it fires, it checks the current one, and waits for the rest of its time. */
+  /** One watchdog timer serves all syncs. When it fires, it is set again for the current sync's remaining time. */
   #watch(delayMs: number): Timer {
     return this.world.clock.after(delayMs, () => {
       this.#watchdog = null;

@@ -1,10 +1,10 @@
 /**
- * A small ZooKeeper client: only what a coordinator needs of the protocol. Paths are relative to the chroot of the
- * connect string.
+ * A minimal ZooKeeper client, with only the operations that cluster coordination needs. Paths are relative to the
+ * chroot of the connect string.
  *
  *     client.ts      operations, the chroot
  *     session.ts     one session over many connections: request-queue.ts, watches.ts, servers.ts
- *     connection.ts  one connection: frames, pings, silence
+ *     connection.ts  one connection: frames, pings, timeouts
  */
 import type { World } from "../../../platform/world/world.js";
 import { JuteError, type JuteReader, type JuteWriter } from "../wire/jute.js";
@@ -27,32 +27,32 @@ import type { Counters } from "./connection.js";
 import type { Reply } from "./request-queue.js";
 import { Session, type ZkState, type ZooKeeperConfig } from "./session.js";
 
-/** `connection-loss`: a change may have been executed. `zxid`: the last transaction that the server had applied. */
+/** After `connection-loss`, a write may have been executed. `zxid` is the server's last applied transaction. */
 export type Answer<T> =
   { readonly ok: true; readonly value: T; readonly zxid: bigint } | { readonly ok: false; readonly error: ZkError };
 
 export type MultiAnswer =
   | { readonly ok: true; readonly value: readonly ChangeResult[]; readonly zxid: bigint }
-  /** `at`: the operation that failed; -1 for an error of the whole request. */
+  /** `at` is the index of the failed operation, or -1 if the whole request failed. */
   | { readonly ok: false; readonly error: ZkError; readonly at: number };
 
-/** The client without its private fields, so that tests can have another one. */
+/** The client's public interface, so that tests can substitute an implementation. */
 export type ZooKeeper = Pick<ZooKeeperClient, keyof ZooKeeperClient>;
 
 const ANY_VERSION = -1;
 const NO_DATA = new Uint8Array(0);
 const nothing = (): null => null;
 
-/** Connects at once, and retries until it is closed. */
+/** Starts connecting immediately, and retries until the client is closed. */
 export function connectZooKeeper(world: World, config: ZooKeeperConfig): ZooKeeper {
   return new ZooKeeperClient(world, config);
 }
 
 /**
- * Replies come in order. When the connection is lost, all pending requests fail with `connection-loss`, so that none
- * is executed after an earlier one was lost. Requests made without a connection wait for one, without a limit; once
- * the session has expired they fail with `session-expired`. Refused without being sent: `bad-arguments` for an invalid
- * path or more than 1 MiB, `throttled` for too many queued requests.
+ * Replies arrive in order. When the connection is lost, all pending requests fail with `connection-loss`, so that no
+ * request is executed after an earlier one was lost. Requests made while disconnected wait indefinitely, and fail with
+ * `session-expired` once the session has expired. Some requests are rejected locally: with `bad-arguments` for an
+ * invalid path or a size above 1 MiB, and with `throttled` if too many are queued.
  */
 class ZooKeeperClient {
   readonly #chroot: string;
@@ -87,19 +87,19 @@ class ZooKeeperClient {
   }
 
   /**
-   * When the newest request with a response was sent; -Infinity before the first. The session lives for at least
-   * `negotiatedMs` from then on.
+   * The send time of the latest acknowledged request, or -Infinity if there is none. The session remains valid for at
+   * least `negotiatedMs` after that.
    */
   get lastContactMs(): number {
     return this.#session.answeredMs;
   }
 
-  /** Why there is no connection, in a sentence; null while there is one. */
+  /** A message that explains why the client is disconnected, or null while it is connected. */
   get awaits(): string | null {
     return this.#session.awaits;
   }
 
-  /** The server that it is connected to, and the newest transaction that it has seen. */
+  /** The connected server, and the highest zxid that the client has seen. */
   get connected(): Session["connected"] {
     return this.#session.connected;
   }
@@ -123,7 +123,7 @@ class ZooKeeperClient {
     }));
   }
 
-  /** @returns the path, with the number of a sequential node */
+  /** @returns the created path, which includes the sequence number of a sequential znode */
   create(
     path: string,
     data: Uint8Array,
@@ -167,10 +167,10 @@ class ZooKeeperClient {
   }
 
   /**
-   * Persists until the client is closed, across connections. Changes between two connections raise no event, so read
-   * again on each `connected`. Events come in the order of transactions: before the reply to a read that shows the
-   * change, and after the replies to older ones. `unimplemented`: the server is older than 3.6, and closes the
-   * connection after that reply.
+   * Sets a watch that persists across connections until the client is closed. Changes while disconnected raise no
+   * event, so callers must read again on each `connected`. Events are ordered by transaction: an event precedes any
+   * reply that reflects its change, and follows older replies. A server older than 3.6 responds with `unimplemented`,
+   * and then closes the connection.
    */
   watch(path: string, mode: WatchMode): Promise<Answer<null>> {
     const write = (out: JuteWriter, fullPath: string) => out.text(fullPath).int(WATCH_MODES.indexOf(mode));
@@ -189,14 +189,14 @@ class ZooKeeperClient {
   }
 
   /**
-   * Ends the session: its ephemeral nodes are deleted at once, if a server responds within a second. Pending requests
-   * are answered first.
+   * Ends the session after pending requests have completed. Its ephemeral znodes are deleted immediately if a server
+   * responds within a second.
    */
   close(): Promise<void> {
     return this.#session.close();
   }
 
-  /** Closes the connection only: the session lives on until it expires, as after a crash. */
+  /** Closes only the connection. The session remains until it expires, as after a crash. */
   abandon(): void {
     if (this.#session.state !== "closed") this.#session.end("closed");
   }
@@ -243,7 +243,7 @@ class ZooKeeperClient {
   }
 }
 
-/** @param chroot empty, or a path without a slash at its end */
+/** @param chroot empty, or a path without a trailing slash */
 function withChroot(chroot: string, path: string): string {
   return path === "/" && chroot !== "" ? chroot : chroot + path;
 }

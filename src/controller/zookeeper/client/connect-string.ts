@@ -8,7 +8,7 @@ const EXAMPLE = "zk1:2181,zk2:2181,zk3:2181/kontiki";
 export type ConnectString =
   { readonly servers: readonly Remote[]; readonly chroot: string } | { readonly wrong: string };
 
-/** @returns the chroot is empty, or a path without a slash at its end */
+/** The returned chroot is empty, or a path without a trailing slash. */
 export function readConnectString(text: string): ConnectString {
   const plain = text.trim();
   if (plain === "") return { wrong: `no server is specified: write host:port, as in "${EXAMPLE}"` };

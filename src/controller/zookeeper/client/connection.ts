@@ -1,10 +1,10 @@
 /**
- * One connection to one server, with its handshake, frames, pings and timeout. A frozen server keeps its connections
- * open, so silence is what counts.
+ * A connection to one ZooKeeper server: handshake, framing, pings and timeout. A frozen server keeps its connections
+ * open, so failures are detected by missing responses.
  *
- *     last response ──── 1/3 of the session: a ping ──── 2/3: timeout ──── the session expires
+ *     last response ──── 1/3 of the session timeout: ping ──── 2/3: disconnect ──── the session expires
  *
- * After the timeout, another server has the last third.
+ * The last third is left for connecting to another server.
  */
 import { FrameSplitter, ProtocolError } from "../../../protocol/wire/frame.js";
 import type { Timer } from "../../../platform/world/clock.js";
@@ -38,16 +38,16 @@ export interface ReplyHeader {
 }
 
 /**
- * Called in the server's order. A reply settles a promise, and its caller continues before the next event is
- * delivered.
+ * Callbacks are invoked in the order of the server's messages. The code that awaits a reply resumes before the next
+ * watch event is delivered.
  */
 export interface ConnectionUser {
   onSession(response: ConnectResponse): void;
   onReply(header: ReplyHeader, body: JuteReader): void;
   onEvent(event: WatchEvent): void;
-  /** The server has responded to a request that was sent at that time. */
+  /** Called when the server responds to a request that was sent at `sentMs`. */
   onAnswered(sentMs: number): void;
-  /** The last call. `why` is for people. */
+  /** The final callback. `why` is a human-readable reason. */
   onEnd(why: string): void;
 }
 
@@ -66,14 +66,14 @@ export class ServerConnection {
   readonly #splitter = new FrameSplitter(FRAME_IN_MAX_BYTES);
   /** Frames that are not delivered yet. */
   readonly #inbox: Uint8Array[] = [];
-  /** When the pings without a response were sent. */
+  /** The send times of the pings in flight. */
   readonly #pings: number[] = [];
   #connection: Connection | null = null;
   #isHandshakeDone = false;
   #ended = false;
   #sentMs = 0;
   #receivedMs = 0;
-  /** When the first request was sent after which nothing was received; null if no response is due. */
+  /** When the first request since the last received data was sent, or null if no response is expected. */
   #unansweredSinceMs: number | null = null;
   #timeout: Timer;
   #nextPing: Timer | null = null;
@@ -144,9 +144,8 @@ export class ServerConnection {
   }
 
   /**
-   * A caller that awaits a reply continues after this turn. An event that arrived after the reply waits for that ("in
-   * order"): a caller that learned of a change first, and then got an older state, would take that for the current
-   * one.
+   * With "in order", a watch event that follows a reply is deferred until the code awaiting that reply has resumed.
+   * Otherwise a caller could see the change first, and then mistake the older reply for the current state.
    */
   #deliver(how: "in order" | "at once"): void {
     let hasReplied = false;
@@ -191,8 +190,9 @@ export class ServerConnection {
   }
 
   /**
-   * Checks again after a turn of the event loop: if this process was suspended, pending responses are read first. A
-   * server that got no request in that time has the usual time for a response from then on.
+   * Closes the connection if the server stops responding. The check is deferred by one event loop iteration, so that
+   * pending responses are read first after a process pause. If the pause delayed a request, the server still gets the
+   * usual time to respond to it.
    */
   #watchSilence(silenceMaxMs: number): void {
     const leftMs = (): number =>
@@ -207,7 +207,9 @@ export class ServerConnection {
     );
   }
 
-  /** Pings go on without waiting for responses: the server counts from the last one that it received. */
+  /**
+   * Pings do not wait for responses, because the server measures the session timeout from the last ping it received.
+   */
   #schedulePing(everyMs: number): void {
     const dueMs = this.#sentMs + everyMs - this.#world.clock.nowMs();
     this.#nextPing = this.#world.clock.after(dueMs, () => {

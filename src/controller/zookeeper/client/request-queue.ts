@@ -1,8 +1,8 @@
 /**
- * Requests in order, which is also the order of their replies.
+ * The queue of ZooKeeper requests, whose replies arrive in the same order.
  *
- *     answered │ in flight │ not sent
- *           first       unsent     end
+ *     completed │ in flight │ not sent
+ *             first       unsent     end
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { ZkError } from "../wire/messages.js";
@@ -10,7 +10,7 @@ import type { JuteReader } from "../wire/jute.js";
 
 export type Reply =
   | { readonly ok: true; readonly zxid: bigint; readonly body: JuteReader }
-  /** zxid: of the server that refused the request; 0 where no server did. */
+  /** `zxid` comes from the server's error response, and is 0 for a local error. */
   | { readonly ok: false; readonly zxid: bigint; readonly error: ZkError };
 
 export interface Request {
@@ -18,7 +18,7 @@ export interface Request {
   sentMs: number;
   readonly xid: number;
   readonly frame: Uint8Array;
-  /** Called once. */
+  /** Called exactly once, with the reply or an error. */
   readonly answer: (reply: Reply) => void;
 }
 
@@ -33,7 +33,7 @@ export class RequestQueue {
   #unsent = 0;
   #bytes = 0;
 
-  /** Requests without a reply. */
+  /** The number of queued and in-flight requests. */
   get size(): number {
     return this.#requests.length - this.#first;
   }
@@ -60,7 +60,7 @@ export class RequestQueue {
     return request;
   }
 
-  /** Removes the oldest request in flight; null if that has another xid. */
+  /** Removes and returns the oldest in-flight request, or returns null if its xid does not match. */
   answered(xid: number): Request | null {
     const request = this.#requests[this.#first] ?? null;
     return this.inFlight > 0 && request?.xid === xid ? this.#take() : null;

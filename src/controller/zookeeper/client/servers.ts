@@ -5,31 +5,34 @@ import { NetworkFault, type Remote } from "../../../platform/world/network.js";
 import type { Random } from "../../../platform/world/random.js";
 
 const BACKOFF = { firstMs: 20, maxMs: 1_000 };
-/** A busy server may need this long, even for a short session. */
+/** A busy server may need this long for a handshake, even if the session timeout is shorter. */
 const LEAST_TIMEOUT_MS = 1_000;
 
 export class Servers {
-  /** Shuffled, so that the clients of an ensemble spread over its servers, also after one has failed. */
+  /** Shuffled, so that clients spread evenly over the ensemble, even after a server has failed. */
   readonly #servers: readonly Remote[];
   readonly #random: Random;
   readonly #reasons = new Map<Remote, string>();
   #next = 0;
-  /** Since the last connection. */
+  /** The number of failures since the last successful connection. */
   #failures = 0;
 
   constructor(servers: readonly Remote[], random: Random) {
     const shuffled = [...servers];
     for (let i = shuffled.length - 1; i > 0; i--) {
       const other = random.below(i + 1);
-      [shuffled[i], shuffled[other]] = [shuffled[other] as Remote, shuffled[i] as Remote]; // both are in it
+      [shuffled[i], shuffled[other]] = [shuffled[other] as Remote, shuffled[i] as Remote]; // both indexes are in range
     }
     this.#servers = shuffled;
     this.#random = random;
   }
 
-  /** @returns the next server and the timeout of its handshake: all servers can be tried within one session. With each failed round the timeout doubles. */
+  /**
+   * Returns the next server and its handshake timeout. Initially, all servers can be tried within one session timeout.
+   * The timeout doubles after each failed round.
+   */
   next(sessionMs: number): { readonly server: Remote; readonly timeoutMs: number } {
-    const server = this.#servers[this.#next++ % this.#servers.length] as Remote; // there is at least one
+    const server = this.#servers[this.#next++ % this.#servers.length] as Remote; // the list is never empty
     const mostMs = Math.max(sessionMs, LEAST_TIMEOUT_MS);
     return { server, timeoutMs: Math.min(mostMs, (sessionMs / this.#servers.length) * 2 ** this.#round) };
   }
@@ -51,7 +54,7 @@ export class Servers {
     this.#reasons.clear();
   }
 
-  /** Why there is no connection, in a sentence. */
+  /** A message that explains why there is no connection. */
   get awaits(): string {
     if (this.#reasons.size === 0) return "not connected to ZooKeeper yet";
     const known = [...this.#reasons].map(([server, why]) => `${addressText(server)} (${why})`).sort();
@@ -71,7 +74,7 @@ const FAULT_TEXTS: { readonly [code in NetworkFault["code"]]?: string } = {
   reset: "connection reset",
 };
 
-/** Why a connection attempt has failed, in words. */
+/** Describes why a connection attempt failed. */
 export function dialFaultText(fault: unknown): string {
   if (!(fault instanceof NetworkFault)) throw fault;
   return FAULT_TEXTS[fault.code] ?? fault.message;

@@ -1,12 +1,14 @@
 /**
- * One session with an ensemble, over any number of connections. Its id and password let every server resume it, with its ephemeral nodes.
+ * One session with an ensemble, over any number of connections. Its id and password let every server resume it, with
+ * its ephemeral nodes.
  *
  *     connecting ──handshake──▶ connected ──close──▶ closed
  *        ▲   └──"unknown session"──▶ expired
  *        └────connection lost────┘
  *
- * Requests in flight when a connection is lost fail, though they may have been executed. Those queued behind them fail too, as with Apache's client, since they may depend on the
- * earlier ones. Later requests are sent over the next connection.
+ * Requests in flight when a connection is lost fail, though they may have been executed. Those queued behind them fail
+ * too, as with Apache's client, since they may depend on the earlier ones. Later requests are sent over the next
+ * connection.
  */
 import type { Timer } from "../../../platform/world/clock.js";
 import { addressText } from "../../../platform/world/address.js";
@@ -24,17 +26,17 @@ import { Watches } from "./watches.js";
 export interface ZooKeeperConfig {
   /** From `host:port,host:port/chroot`, see connect-string.ts. */
   readonly servers: readonly Remote[];
-  /** Empty or a path without a slash at its end. */
+  /** Empty, or a path without a trailing slash. */
   readonly chroot: string;
-  /** The servers may grant another one. */
+  /** The requested session timeout. The servers may negotiate a different value. */
   readonly sessionMs: number;
-  /** Requests in flight; others are queued. */
+  /** The maximum number of in-flight requests. Further requests are queued. */
   readonly inFlightMax: number;
 }
 
 /**
- * `connecting`: also after a lost connection. The session lives on meanwhile, and its ephemeral nodes with it. `expired` is final: the application has to create a new client. A
- * client learns of the expiry only when it reaches a server again.
+ * `connecting` includes reconnecting, during which the session and its ephemeral znodes remain. `expired` is final: the
+ * application must create a new client. A client learns of the expiry only when it reaches a server again.
  */
 export type ZkState = "connecting" | "connected" | "expired" | "closed";
 
@@ -51,7 +53,7 @@ export class Session {
   state: ZkState = "connecting";
   id = 0n;
   negotiatedMs = 0;
-  /** When the newest request with a response was sent. */
+  /** The send time of the latest acknowledged request. */
   answeredMs = -Infinity;
   onState: (state: ZkState) => void = () => undefined;
   onEvent: (event: WatchEvent) => void = () => undefined;
@@ -83,7 +85,7 @@ export class Session {
     return this.state === "expired" || this.state === "closed";
   }
 
-  /** The server that it is connected to, and the newest transaction that it has seen. */
+  /** The connected server, and the highest zxid that this session has seen. */
   get connected(): { readonly server: Remote; readonly zxid: bigint } | null {
     return this.state === "connected" && this.#server !== null ? { server: this.#server, zxid: this.#lastZxid } : null;
   }
@@ -95,8 +97,8 @@ export class Session {
   }
 
   /**
-   * Replies come in order, except for requests that are refused here at once: too large, or too many.
-   * @param parse is called in the turn of the reply, so that slow ones do not fall behind later events
+   * Sends a request. Replies arrive in order, except that an oversized request or a full queue fails immediately.
+   * @param parse called synchronously with the reply, so that later events cannot overtake it
    */
   ask<T>(opcode: number, write: (out: JuteWriter) => void, parse: (reply: Reply) => T): Promise<T> {
     const error = this.#isClosing || this.isOver ? "session-expired" : null;
@@ -175,7 +177,7 @@ export class Session {
       },
       "connected to ZooKeeper",
     );
-    // Before any read, so that no change falls between a read and its watch.
+    // Restore watches before any read, so that no change is missed between a read and its watch.
     for (const frame of this.watches.frames(this.#lastZxid)) this.#connection?.send(frame);
     this.#setState("connected");
     this.#send();
@@ -246,7 +248,7 @@ export class Session {
   }
 }
 
-/** As in ZooKeeper's own log. */
+/** Formats a session id as ZooKeeper's own log does. */
 function idText(id: bigint): string {
   return `0x${BigInt.asUintN(64, id).toString(16)}`;
 }

@@ -8,12 +8,12 @@ const PART_MAX_CHARACTERS = 128 * 1024;
 export class Watches {
   readonly #paths: { readonly [mode in WatchMode]: Set<string> } = { persistent: new Set(), recursive: new Set() };
 
-  /** @param path with the chroot */
+  /** @param path the full path, including the chroot */
   add(path: string, mode: WatchMode): void {
     this.#paths[mode].add(path);
   }
 
-  /** The first requests of a new connection. */
+  /** Builds the requests that restore the watches on a new connection. */
   frames(relativeZxid: bigint): readonly Uint8Array[] {
     return WATCH_MODES.flatMap((mode) =>
       inParts([...this.#paths[mode]]).map((part) => {

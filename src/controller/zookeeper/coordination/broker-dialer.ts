@@ -1,4 +1,7 @@
-/** The active controller's streams to the brokers that are alive. One that ends is opened again for as long as the broker's node is in ZooKeeper: only that says who is alive. */
+/**
+ * Maintains the active controller's streams to live brokers. A closed stream is reopened for as long as the broker's
+ * znode exists, since only the znode determines liveness.
+ */
 import { backoffMs } from "../../../platform/base/backoff.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import { encodeCall } from "../../coordination/calls/envelope.js";
@@ -32,7 +35,7 @@ export class BrokerDialer {
     return [...this.#lines.keys()];
   }
 
-  /** The broker's node is there, made by that transaction. */
+  /** Connects to a broker whose znode exists. `epoch` is the zxid that created the znode. */
   open(id: NodeId, epoch: bigint, address: RpcAddress): void {
     if (this.#lines.get(id)?.epoch === epoch) return;
     this.close(id);
@@ -41,7 +44,7 @@ export class BrokerDialer {
     this.#dial(id, line);
   }
 
-  /** Its node is gone. */
+  /** Disconnects from a broker whose znode was deleted. */
   close(id: NodeId): void {
     const line = this.#lines.get(id);
     this.#lines.delete(id);
@@ -59,7 +62,7 @@ export class BrokerDialer {
     this.sessions.accept(stream, {
       id,
       epoch: line.epoch,
-      onRegistered: () => (line.attempt = 0), // should the stream end now, it is opened again at once
+      onRegistered: () => (line.attempt = 0), // reset the backoff, so that the next reconnect is fast
       onEnd: () => {
         if (this.#lines.get(id) !== line) return;
         const delayMs = backoffMs(line.attempt++, REDIAL, this.world.random.fraction());

@@ -1,4 +1,7 @@
-/** This broker's part in the election of a controller: it claims `/controller` whenever that is free, and is the active controller for as long as it has it. */
+/**
+ * This broker's candidacy for controller. It creates `/controller` whenever that znode is missing, and is the active
+ * controller while it owns the znode.
+ */
 import type { NodeId } from "../../../platform/base/ids.js";
 import { RoleHistory } from "../../../platform/base/role-history.js";
 import type { ZooKeeperRole } from "../../../protocol/reports/quorum.js";
@@ -9,18 +12,21 @@ import { claimControl, resignControl, whoControls } from "./election.js";
 import { ZnodeError } from "./znodes.js";
 
 const RETRY_MS = 50;
-/** Until an operator has repaired a node that this build cannot read. */
+/** The retry interval while a znode is unreadable, which an operator has to repair. */
 const UNREADABLE_RETRY_MS = 5_000;
 
 export class Candidate {
-  /** As ZooKeeper has it; null while no broker controls, or before it was read. */
+  /** The controller according to ZooKeeper, or null if there is none or it has not been read yet. */
   controller: NodeId | null = null;
   active: ElectedController | null = null;
   readonly roles: RoleHistory<ZooKeeperRole>;
   #isClaiming = false;
   #mustLook = false;
 
-  /** @param client the session on which this broker is registered; null while it is not: then it has no part in elections */
+  /**
+   * @param client returns the session on which this broker is registered, or null. An unregistered broker does not take
+   *   part in elections.
+   */
   constructor(
     readonly world: World,
     readonly config: ControllerConfig,
@@ -35,7 +41,7 @@ export class Candidate {
     return this.active === null ? "broker" : this.active.log.newest === null ? "loading" : "controller";
   }
 
-  /** The controller may have changed. */
+  /** Checks `/controller` again, because the controller may have changed. */
   look(): void {
     if (this.client() === null) return;
     this.#mustLook = true;
@@ -54,10 +60,10 @@ export class Candidate {
     this.roles.note(this.role, this.active?.fence.epoch ?? 0);
   }
 
-  /** One claim at a time. */
+  /** Runs election attempts one at a time. */
   async #claims(): Promise<void> {
     for (;;) {
-      const client = this.client(); // another one after a wait, where the session has expired meanwhile
+      const client = this.client(); // may be a new client, if the session expired during a wait
       if (!this.#mustLook || client === null) break;
       this.#mustLook = false;
       const retryMs = await this.#claim(client).catch((error: unknown) => {
@@ -72,7 +78,7 @@ export class Candidate {
     this.#isClaiming = false;
   }
 
-  /** @returns when to look again; null once the controller is known @throws ZnodeError */
+  /** @returns the delay before the next attempt, or null once the controller is known @throws ZnodeError */
   async #claim(client: ZooKeeper): Promise<number | null> {
     const { nodeId } = this.config;
     const isLive = (): boolean => this.client() === client;

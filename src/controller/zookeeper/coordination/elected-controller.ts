@@ -1,10 +1,11 @@
 /**
- * The broker that ZooKeeper has elected as controller: it reads all metadata, watches which brokers are alive, commits decisions as transactions, and pushes the metadata to the
- * brokers. It ends with its epoch, and knows nothing of an earlier one.
+ * The active controller in ZooKeeper mode. It loads all metadata, watches for live brokers, commits changes as
+ * transactions, and pushes the metadata to the brokers. An instance lasts for one controller epoch, and keeps no state
+ * from earlier epochs.
  *
  *     /controller ──won──▶ load ──▶ decide ──▶ transactions ──▶ push to brokers
  *                                     ▲
- *                    /brokers/ids ────┘ which brokers are alive
+ *                    /brokers/ids ────┘ live brokers
  */
 import { Coalesced } from "../../../platform/base/coalesced.js";
 import type { NodeId } from "../../../platform/base/ids.js";
@@ -27,7 +28,7 @@ import { fromJson, type LivingBroker, ZnodeError } from "./znodes.js";
 export interface ControllerConfig {
   readonly nodeId: NodeId;
   readonly settings: OwnSettings & RebalanceSettings;
-  /** Many nodes in a transaction, or one in each as Kafka had it. */
+  /** Whether one transaction may write many znodes, instead of one each as in Kafka. */
   readonly batched: boolean;
 }
 
@@ -39,10 +40,10 @@ const NOT_ACTIVE: ControllerResponse = {
   message: "another broker is the active controller",
 };
 
-/** No quorum of ours votes, and the brokers' sessions with ZooKeeper say which of them are alive. */
+/** ZooKeeper mode has no Raft quorum, and the brokers' ZooKeeper sessions determine their liveness. */
 const HOST: SessionHost = {
   elected: () => Promise.resolve(),
-  mayRenew: () => true, // the lease does not rest on heartbeats
+  mayRenew: () => true, // leases do not depend on heartbeats
   notActive: () => NOT_ACTIVE,
   voters: () => [],
   answerOnQuorum: () => NOT_ACTIVE,
@@ -58,7 +59,7 @@ export class ElectedController {
   readonly #look: Coalesced;
   #ended = false;
 
-  /** @param onLost it cannot go on: it has to be ended, and another one elected */
+  /** @param onLost called if this controller cannot continue, so that it must resign for a new election */
   constructor(
     readonly world: World,
     readonly client: ZooKeeper,
@@ -93,7 +94,7 @@ export class ElectedController {
     const { clock, logger } = this.world;
     const startMs = clock.nowMs();
     try {
-      const watched = await this.client.watch(BROKERS, "recursive"); // before the brokers are read
+      const watched = await this.client.watch(BROKERS, "recursive"); // set the watch before reading the brokers
       if (!watched.ok) return this.#lose(`cannot list the brokers in ZooKeeper (${watched.error})`);
       const image = await loadMetadata(clock, this.client, this.fence, clusterId);
       if (this.#ended) return;
@@ -132,7 +133,7 @@ export class ElectedController {
     this.world.events.note({ kind: "controller-resigned", term: this.fence.epoch });
   }
 
-  /** A node below /brokers/ids has changed, or may have while there was no connection. */
+  /** Called when a znode under /brokers/ids has changed, or may have changed while disconnected. */
   brokersChanged(): void {
     if (!this.#ended && this.log.newest !== null) this.world.own(this.#look.run(), "looking which brokers are alive");
   }
@@ -141,16 +142,18 @@ export class ElectedController {
     if (!this.#ended) this.onLost(why);
   }
 
-  /** Compares the brokers that are alive with those that have a stream and are not fenced. A node may have come and gone between two events. */
+  /**
+   * Reconciles streams and fencing with the brokers' znodes. A znode may have been created and deleted between events.
+   */
   async #lookAtBrokers(): Promise<void> {
     const found = await this.client.children(BROKERS);
     const ids = found.ok ? found.value.names.flatMap((name) => brokerOf(`${BROKERS}/${name}`) ?? []) : [];
     const nodes = await Promise.all(ids.map((id) => this.client.get(brokerPath(id))));
     if (this.#ended) return;
-    // A broker whose node could not be read is not dead.
+    // A failure to read a broker's znode does not mean that the broker is dead.
     if (!found.ok || nodes.some((node) => !node.ok && node.error !== "no-node")) {
       if (this.client.state === "connected") this.world.clock.after(RETRY_MS, () => this.brokersChanged());
-      return; // it looks again once there is a connection
+      return; // if disconnected, the check is repeated after reconnecting
     }
     const alive = new Map<NodeId, bigint>();
     for (const [i, id] of ids.entries()) {
@@ -166,7 +169,7 @@ export class ElectedController {
         this.#controller.lifecycle.fence(broker.id, broker.epoch, "session-expired");
   }
 
-  /** Null for a broker of another kind. */
+  /** Returns the RPC address in a broker's znode, or null for a non-Kontiki broker or an invalid znode. */
   #addressIn(id: NodeId, data: Uint8Array): RpcAddress | null {
     try {
       return fromJson<LivingBroker>(brokerPath(id), data).kontiki?.rpc ?? null;

@@ -1,11 +1,13 @@
-/** The controller is the broker that has created `/controller`, an ephemeral node. It gets an epoch in the same transaction. */
+/**
+ * The broker that creates the ephemeral znode `/controller` is elected, and increments the epoch in that transaction.
+ */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { ZooKeeper } from "../client/client.js";
 import { CONTROLLER, CONTROLLER_EPOCH } from "./paths.js";
 import { fromJson, toJson, ZnodeError } from "./znodes.js";
 import type { Fence } from "./znode-log.js";
 
-/** `taken`: another broker is the controller; `unknown`: to be retried. */
+/** `taken` means that another broker is the controller. After `unknown`, the attempt should be retried. */
 export type Claim = { readonly kind: "won"; readonly fence: Fence } | { readonly kind: "taken" | "unknown" };
 
 /** @throws ZnodeError */
@@ -32,15 +34,15 @@ export async function claimControl(client: ZooKeeper, id: NodeId, wallMs: number
 }
 
 /**
- * Gives back what this broker has left behind: a claim whose answer was lost, or the node of its last process, whose session still lives. The lock on its disk proves that
- * the process itself does not.
+ * Deletes a stale `/controller` znode with this broker's id. It may come from an attempt whose response was lost, or
+ * from a previous process whose session has not expired. The disk lock proves that such a process has exited.
  */
 export async function resignControl(client: ZooKeeper, id: NodeId): Promise<void> {
   const found = await client.get(CONTROLLER);
   if (found.ok && brokerIn(found.value.data) === id) await client.delete(CONTROLLER, found.value.stat.version);
 }
 
-/** Null while there is no controller; undefined where ZooKeeper did not answer. */
+/** Returns the controller's id, null if there is no controller, or undefined if the read failed. */
 export async function whoControls(client: ZooKeeper): Promise<NodeId | null | undefined> {
   const found = await client.get(CONTROLLER);
   if (found.ok) return brokerIn(found.value.data);

@@ -1,6 +1,4 @@
-/**
- * A broker's end of the streams that controllers open to it. It follows no controller whose epoch is older than one that it has followed already, whatever that one sends.
- */
+/** Accepts the streams that controllers open to this broker. It ignores any controller with an outdated epoch. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import { CallStream } from "../../coordination/calls/call-stream.js";
 import type { SessionPort } from "../../coordination/membership.js";
@@ -10,7 +8,7 @@ import { FollowedImage } from "../../metadata/followed-image.js";
 import type { World } from "../../../platform/world/world.js";
 
 export class LeadStream {
-  /** Messages of controllers that were replaced: all of them are ignored. */
+  /** The number of ignored messages from deposed controllers. */
   staleCommands = 0;
   readonly #followed = new FollowedImage();
   #call: CallStream | null = null;
@@ -39,7 +37,7 @@ export class LeadStream {
     return this.#followed.image;
   }
 
-  /** Of the newest controller that this broker has followed; 0 before any. */
+  /** The highest controller epoch that this broker has accepted, or 0 initially. */
   get controllerEpoch(): number {
     return this.#controllerEpoch;
   }

@@ -1,6 +1,7 @@
 /**
- * A new controller reads all metadata: this is what a failover costs in this design, since no standby has it. On the way it finishes what a predecessor has left
- * half done: topics whose deletion had begun, partitions without a state, settings of topics that were never made.
+ * Loads all metadata into a new controller. This is the main cost of a failover, since no standby has the metadata.
+ * Loading also cleans up after an interrupted predecessor: partly deleted topics, partitions without a state znode, and
+ * settings of topics that were never created.
  */
 import { epoch, nodeId } from "../../../platform/base/ids.js";
 import { freshRow } from "../../coordination/decide/topics.js";
@@ -16,15 +17,15 @@ import { create, remove } from "./transactions.js";
 import { fenced, type Fence } from "./znode-log.js";
 import { fromJson, readConfig, readRegistration, readState, stateNode, type TopicNode } from "./znodes.js";
 
-/** Positions of one controller are below those of the next. */
+/** Metadata positions start at the controller epoch shifted by this many bits, so they increase across failovers. */
 export const POSITIONS = 32n;
 /**
- * Questions that are put at once, and partitions that are put into the image at once. Between such pieces others have their turn: a session of two seconds would not
- * outlast 50,000 partitions in one go on a busy machine, and the next controller would fare no better.
+ * The batch size for concurrent reads and for adding partitions to the image. Loading yields between batches. On a busy
+ * machine, 50,000 partitions in one step would expire a two-second session, and then the next controller's too.
  */
 const AT_ONCE = 1_000;
 
-/** ZooKeeper gave no answer that the loading could go on with. */
+/** ZooKeeper returned an error that prevents loading the metadata. */
 export class LoadFault extends Error {
   override readonly name = "LoadFault";
   constructor(readonly error: ZkError) {
@@ -68,7 +69,7 @@ class Loading {
     let image = replay(start, records, start.position + 1n);
     const topics = await this.#topics();
     const rows: MetadataRecord[] = [...(await this.#configs(new Set(topics.map(([name]) => name))))];
-    // All states at once, not topic by topic: most of the time of a failover goes by here.
+    // Read the partition states of all topics together, since this takes most of a failover's time.
     const places = topics.flatMap(([name, node]) => indexesOf(node).map((index) => paths.statePath(name, index)));
     const states = await this.#all(places);
     let [at, putAt] = [0, 0];
@@ -87,7 +88,9 @@ class Loading {
     return image;
   }
 
-  /** A broker whose node was created by the transaction that its registration names as its epoch is alive, and not fenced. */
+  /**
+   * Loads the registrations. A broker is unfenced if its ephemeral znode's creation zxid equals its registered epoch.
+   */
   async #registrations(): Promise<MetadataRecord[]> {
     const living = new Map((await this.#below(paths.BROKERS)).map(([name, { stat }]) => [name, stat.czxid]));
     const found = await this.#below(paths.REGISTRATIONS);
@@ -146,7 +149,7 @@ class Loading {
       if (row === undefined || adding.length + removing.length === 0) return [];
       return [{ ...row, index, adding: adding.map(nodeId), removing: removing.map(nodeId) }];
     });
-    // A reassignment is a change of its own in an image: the row begins as one before it.
+    // Replaying a reassignment increments both epochs, so such a partition is created with the preceding epochs.
     const first = rows.map((row, index) =>
       moved.some((one) => one.index === index)
         ? { ...row, leaderEpoch: epoch(row.leaderEpoch - 1), partitionEpoch: row.partitionEpoch - 1 }
@@ -159,7 +162,7 @@ class Loading {
     ];
   }
 
-  /** A predecessor ended between the topic and its last partition. */
+  /** Creates the partition znodes that are missing because a previous controller failed while creating the topic. */
   async #createStates(
     name: string,
     missing: readonly number[],
@@ -185,7 +188,7 @@ class Loading {
     }
   }
 
-  /** Deletes a node and all below it, children first. */
+  /** Returns the operations that delete a znode recursively, children first. */
   async #tree(path: string): Promise<Change[]> {
     const found = await asked(() => this.client.children(path));
     if (!found.ok) {
@@ -197,7 +200,7 @@ class Loading {
     return [...below, remove(path)];
   }
 
-  /** In pieces that fit into a transaction. What they repair may be cut anywhere. */
+  /** Writes repairs in batches that fit into a transaction. Repairs can safely be interrupted at any point. */
   async #write(changes: readonly Change[]): Promise<void> {
     for (let at = 0; at < changes.length; at += 500) {
       const answer = await this.client.multi(fenced(this.fence, changes.slice(at, at + 500)));
@@ -205,7 +208,7 @@ class Loading {
     }
   }
 
-  /** Children by name, with their data; those that go meanwhile are left out. */
+  /** Reads a znode's children and their data, sorted by name. Children that are deleted concurrently are omitted. */
   async #below(folder: string): Promise<(readonly [string, Node])[]> {
     const found = await asked(() => this.client.children(folder));
     if (!found.ok) throw new LoadFault(found.error);
@@ -224,7 +227,7 @@ class Loading {
     throw new LoadFault(answer.error);
   }
 
-  /** Null for those that are not there. */
+  /** Reads the znodes, and returns null for each one that does not exist. */
   async #all(wanted: readonly string[]): Promise<(Node | null)[]> {
     const found: (Node | null)[] = [];
     for (let at = 0; at < wanted.length; at += AT_ONCE) {
@@ -234,7 +237,7 @@ class Loading {
   }
 }
 
-/** No other node writes what is read here, so a read that lost its connection is simply retried on the next one. */
+/** Retries a read after a connection loss, which is safe because no other broker writes these znodes. */
 async function asked<T>(read: () => Promise<Answer<T>>): Promise<Answer<T>> {
   for (;;) {
     const answer = await read();

@@ -1,9 +1,10 @@
 /**
- * A broker's membership as Kafka had it until 3.9: its node below /brokers/ids lives as long as its session with ZooKeeper, and any broker may be elected controller. A session
- * that has expired is followed by a new one, with a new registration.
+ * A broker's cluster membership in ZooKeeper mode, as in Kafka up to 3.9. Its znode under /brokers/ids lasts as long as
+ * its ZooKeeper session, and any broker may be elected controller. After a session expires, the broker opens a new one
+ * and registers again.
  *
- * One thing differs from Kafka's design: a broker takes metadata in order, as numbered batches of one controller, in place of requests for single partitions, since our
- * data plane reads whole images. What a controller sends is as much, and each new one sends all of it again.
+ * Unlike in Kafka, a broker receives metadata as ordered, numbered batches instead of per-partition requests, because
+ * Kontiki's data plane reads whole images. The amount of data is the same, and each new controller resends all of it.
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { CallStream } from "../../coordination/calls/call-stream.js";
@@ -33,12 +34,12 @@ import type { ZnodeLog } from "./znode-log.js";
 
 export interface ZooKeeperMembershipConfig extends ControllerConfig {
   readonly zookeeper: ZooKeeperConfig;
-  /** Where controllers reach this node. */
+  /** The address at which controllers connect to this node. */
   readonly rpc: RpcAddress;
 }
 
 const RETRY_MS = 500;
-/** Until an operator has upgraded it: such a server ends the connection over each request for a watch. */
+/** The retry interval for a ZooKeeper version that is too old, and closes the connection on every watch request. */
 const TOO_OLD_RETRY_MS = 30_000;
 
 /** The session of a broker with the active controller of a cluster on ZooKeeper. There are no voters to administer. */
@@ -53,16 +54,16 @@ export class ZooKeeperMembership implements Membership {
   readonly #candidate: Candidate;
   readonly #changed: Signal;
   #client: ZooKeeper | null = null;
-  /** The session on which this broker is registered: only then it has a say in elections. */
+  /** The session on which this broker is registered. Only a registered broker takes part in elections. */
   #joined: ZooKeeper | null = null;
   #session: SessionPort | null = null;
   #lead: LeadStream | null = null;
   #broker: BrokerRegistration | null = null;
   #clusterId = "";
-  /** Of the node that stands for this broker. */
+  /** The broker epoch, which is the creation zxid of this broker's znode. */
   #epoch: bigint | null = null;
   #awaits: string | null = "not connected to ZooKeeper yet";
-  /** Why the controller refuses this broker. */
+  /** Why the controller rejected this broker's registration. */
   #refusal: string | null = null;
   #closed = false;
 
@@ -99,8 +100,9 @@ export class ZooKeeperMembership implements Membership {
   }
 
   /**
-   * Nothing is beyond dispute. A server that is cut off from its leader answers pings until it notices (`syncLimit` ticks, ten seconds as shipped), and the session may expire
-   * long before that: the controller has to be asked.
+   * `undisputedMs` is 0, so leadership must always be confirmed with the controller. A ZooKeeper server that is
+   * isolated from its leader responds to pings for up to `syncLimit` ticks (ten seconds by default), and the session
+   * may expire long before that.
    */
   get lease(): Lease {
     const sinceMs = this.#client?.lastContactMs ?? -Infinity;
@@ -111,12 +113,12 @@ export class ZooKeeperMembership implements Membership {
     return this.#client?.awaits ?? this.#awaits ?? this.#refusal;
   }
 
-  /** The client logs that ZooKeeper is away. */
+  /** The ZooKeeper client already logs connection problems. */
   get isReported(): boolean {
     return (this.#client?.awaits ?? null) !== null;
   }
 
-  /** What this broker decides as the controller; null while it is not. For simulators: to be looked at only. */
+  /** The controller's log, or null unless this broker is the controller. For read-only use by simulators. */
   get decisions(): ZnodeLog | null {
     return this.#candidate.active?.log ?? null;
   }
@@ -139,11 +141,11 @@ export class ZooKeeperMembership implements Membership {
   }
 
   onHeartbeat(): void {
-    // The session with ZooKeeper keeps the lease.
+    // The ZooKeeper session renews the lease, so there is nothing to do.
   }
 
   onSilence(): void {
-    // The next heartbeat asks again. ZooKeeper elects another controller if this one has ended.
+    // The next heartbeat retries. If the controller has failed, another is elected through ZooKeeper.
   }
 
   onRedirect(): void {
@@ -151,7 +153,7 @@ export class ZooKeeperMembership implements Membership {
   }
 
   onEnd(): void {
-    // Likewise.
+    // The controller reopens the stream.
   }
 
   registerAgain(): void {
@@ -177,7 +179,7 @@ export class ZooKeeperMembership implements Membership {
     this.#lead?.close();
   }
 
-  /** Its part in the election of a controller; no effects. */
+  /** This broker's election role, controller epoch and ZooKeeper server. Has no side effects. */
   get state(): ZooKeeperBrokerState {
     const { role, active } = this.#candidate;
     const at = this.#client?.connected?.server;
@@ -199,7 +201,7 @@ export class ZooKeeperMembership implements Membership {
     const { active } = this.#candidate;
     const client = this.#client;
     return {
-      /** This broker takes itself for the controller. */
+      /** Whether this broker considers itself the active controller. */
       controls: active !== null && active.log.newest !== null,
       controllerEpoch: active?.fence.epoch ?? null,
       written: active?.log.written ?? null,
@@ -210,7 +212,7 @@ export class ZooKeeperMembership implements Membership {
     };
   }
 
-  /** One session after the other. */
+  /** Maintains a ZooKeeper session, and opens a new one whenever it expires. */
   async #run(broker: BrokerRegistration): Promise<void> {
     while (!this.#closed) {
       const client = connectZooKeeper(this.world, this.config.zookeeper);
@@ -218,13 +220,13 @@ export class ZooKeeperMembership implements Membership {
       client.onState((state) => {
         this.#changed.notify();
         if (state !== "connected") return;
-        this.#candidate.look(); // watches report nothing of what changed while there was no connection
+        this.#candidate.look(); // watches miss changes that happen while disconnected
         this.#candidate.active?.brokersChanged();
       });
       client.onEvent(({ kind, path }) => {
         if (path === CONTROLLER) return this.#candidate.look();
         this.#candidate.active?.brokersChanged();
-        // Deleted by hand: to the others, a broker without a node is dead.
+        // The znode was deleted manually. Recreate it, or other nodes will consider this broker dead.
         if (path === brokerPath(broker.nodeId) && kind === "deleted" && this.#joined === client)
           this.world.own(
             this.#repeat(client, () => this.#register(client, broker)),
@@ -253,7 +255,7 @@ export class ZooKeeperMembership implements Membership {
     return !this.#closed && this.#client === client && client.state !== "expired" && client.state !== "closed";
   }
 
-  /** Until this broker's node is there. False: the session has ended before. */
+  /** Retries until this broker's znode exists. Returns false if the session ends first. */
   async #join(client: ZooKeeper, broker: BrokerRegistration): Promise<boolean> {
     const { world, config } = this;
     for (const step of [
@@ -279,7 +281,7 @@ export class ZooKeeperMembership implements Membership {
     return true;
   }
 
-  /** @returns what is missing */
+  /** @returns the reason for a failure, or null on success */
   async #register(client: ZooKeeper, broker: BrokerRegistration): Promise<string | null> {
     const registered = await registerBroker(this.world, client, broker, this.config.rpc);
     if (typeof registered === "string") return registered;
@@ -287,7 +289,7 @@ export class ZooKeeperMembership implements Membership {
     return null;
   }
 
-  /** @param step returns what is missing */
+  /** @param step returns the reason for a failure, or null on success */
   async #repeat(client: ZooKeeper, step: () => Promise<string | null>): Promise<void> {
     while (this.#isLive(client) && (await step()) !== null) await this.world.clock.sleep(RETRY_MS);
   }
@@ -298,7 +300,7 @@ export class ZooKeeperMembership implements Membership {
   }
 }
 
-/** @throws any other error */
+/** Returns the message of a `ZnodeError`. @throws any other error */
 function unreadable(error: unknown): string {
   if (error instanceof ZnodeError) return error.message;
   throw error;

@@ -1,4 +1,4 @@
-/** Where things lie in ZooKeeper: the classic nodes of Kafka, and `/kontiki` for what they have no place for. */
+/** The znode paths: Kafka's standard layout, plus `/kontiki` for data that Kafka does not store. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { KeptType } from "../../metadata/image.js";
 
@@ -10,9 +10,9 @@ export const TOPICS = "/brokers/topics";
 export const DELETIONS = "/admin/delete_topics";
 export const PRODUCER_IDS = "/latest_producer_id_block";
 export const CONFIGS = "/config";
-/** Holds the feature level, and is there once the cluster is founded. */
+/** Holds the feature level. It exists once the cluster has been bootstrapped. */
 export const OWN = "/kontiki";
-/** What is to be known of a broker while it is away: its disk above all. */
+/** Persistent broker registrations, which retain the directory ids and other details while a broker is down. */
 export const REGISTRATIONS = "/kontiki-brokers";
 
 const CONFIG_FOLDERS: { readonly [type in KeptType]: string } = {
@@ -28,7 +28,7 @@ const CONFIG_FOLDERS: { readonly [type in KeptType]: string } = {
 };
 export const CONFIG_TYPES = Object.keys(CONFIG_FOLDERS) as readonly KeptType[];
 
-/** Nodes that are there before anything else is written, parents first. */
+/** The parent znodes that must exist before anything else is written, in creation order. */
 export const FOLDERS: readonly string[] = [
   "/cluster",
   "/brokers",
@@ -45,7 +45,7 @@ export function brokerPath(id: NodeId): string {
   return `${BROKERS}/${id}`;
 }
 
-/** Null for a node that is no broker's. */
+/** Returns the broker id in a path, or null if the path is not a broker's znode. */
 export function brokerOf(path: string): NodeId | null {
   const id = /^\/brokers\/ids\/(\d{1,10})$/.exec(path)?.[1];
   return id === undefined ? null : (Number(id) as NodeId);
@@ -75,10 +75,10 @@ export function configFolder(type: KeptType): string {
   return `${CONFIGS}/${CONFIG_FOLDERS[type]}`;
 }
 
-/** Kafka's name for what is set for all brokers. */
+/** Kafka's znode name for cluster-wide defaults. */
 const DEFAULT = "<default>";
 
-/** Names of groups may have any character, and those of nodes may not. */
+/** Escapes the name, because group ids may contain characters that znode names cannot. */
 export function configPath(type: KeptType, name: string): string {
   const safe = name === "" ? DEFAULT : encodeURIComponent(name).replace(/^\.+$/, (dots) => "%2E".repeat(dots.length));
   return `${configFolder(type)}/${safe}`;

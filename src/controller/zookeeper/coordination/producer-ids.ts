@@ -28,7 +28,8 @@ export async function takeProducerIds(
       ? await client.set(PRODUCER_IDS, data, known.value.stat.version)
       : await client.create(PRODUCER_IDS, data);
     if (taken.ok) return { ok: true, first, count: Number(BLOCK_IDS) };
-    if (taken.error !== "bad-version" && taken.error !== "node-exists") break; // another broker was quicker
+    // Retry only after losing a race with another broker.
+    if (taken.error !== "bad-version" && taken.error !== "node-exists") break;
   }
   return { ok: false, error: "COORDINATOR_NOT_AVAILABLE", message: "could not allocate producer ids in ZooKeeper" };
 }

@@ -1,4 +1,7 @@
-/** What a broker reads and writes in ZooKeeper to belong to a cluster: the folders, the cluster's id, its own node. Each step returns what is missing, in a sentence. */
+/**
+ * The steps by which a broker joins a cluster in ZooKeeper: creating the parent znodes, the cluster id and its own
+ * znode. A step that fails returns a message with the reason.
+ */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { BrokerRegistration } from "../../coordination/coordination.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
@@ -13,7 +16,7 @@ export const TOO_OLD = "this ZooKeeper version does not support persistent watch
 const KAFKA_LIVES_THERE =
   "the path is in use by an Apache Kafka cluster: set a separate chroot in zookeeper.connect, as in host:2181/kontiki";
 
-/** Folders, the chroot above all, and watches on the controller and on this broker's own node. @throws ZnodeError */
+/** Creates the chroot and the parent znodes, and watches `/controller` and this broker's znode. @throws ZnodeError */
 export async function prepareNodes(
   world: World,
   client: ZooKeeper,
@@ -36,7 +39,11 @@ export async function prepareNodes(
   return null;
 }
 
-/** The cluster's id in ZooKeeper; null while there is no cluster. Read before anything is written: the nodes may belong to another one. @throws ZnodeError */
+/**
+ * Reads the cluster id, which is null if there is no cluster yet. This precedes all writes, because the znodes may
+ * belong to another cluster.
+ * @throws ZnodeError
+ */
 async function findCluster(
   client: ZooKeeper,
   own: string,
@@ -49,12 +56,12 @@ async function findCluster(
       wrong: `the log directory belongs to cluster ${own}, but ZooKeeper has ${id === null ? "no cluster at this path" : `cluster ${id}`}: check zookeeper.connect and its chroot`,
     };
   if (id === null) return { id };
-  const registrations = await client.exists(REGISTRATIONS); // which our own clusters have before they have an id
+  const registrations = await client.exists(REGISTRATIONS); // Kontiki creates this znode before the cluster id
   if (!registrations.ok) return { wrong: refused(registrations.error) };
   return registrations.value === null ? { wrong: KAFKA_LIVES_THERE } : { id };
 }
 
-/** Founds the cluster where there is none. @throws ZnodeError */
+/** Returns the cluster id, and bootstraps the cluster if none exists. @throws ZnodeError */
 export async function joinCluster(
   world: World,
   client: ZooKeeper,
@@ -69,7 +76,7 @@ export async function joinCluster(
     : { id: null, missing: "another broker is bootstrapping the cluster" };
 }
 
-/** @returns the broker's epoch, which is the transaction that made its node; or what is in the way @throws ZnodeError */
+/** @returns the broker epoch, which is its znode's creation zxid, or the reason for a failure @throws ZnodeError */
 export async function registerBroker(
   world: World,
   client: ZooKeeper,
@@ -87,8 +94,9 @@ export async function registerBroker(
   const own = other.kontiki;
   if (own === undefined)
     return `broker id ${broker.nodeId} is in use by a non-Kontiki broker at ${other.host}:${other.port}: use a different node id, or a separate chroot in zookeeper.connect`;
-  if (stat.ephemeralOwner === client.sessionId && own.incarnation === broker.incarnation) return stat.czxid; // the response to an earlier try was lost
-  // The lock on its disk proves that the process which left this node has ended.
+  // An earlier attempt succeeded, but its response was lost.
+  if (stat.ephemeralOwner === client.sessionId && own.incarnation === broker.incarnation) return stat.czxid;
+  // This process holds the same disk's lock, so the process that created the znode has exited.
   if (own.directories.some((id) => broker.directories.includes(id))) {
     await client.delete(path, stat.version);
     return registerBroker(world, client, broker, rpc);

@@ -1,4 +1,4 @@
-/** What a broker's own connection shows of ZooKeeper, for pictures. */
+/** Reports the state of ZooKeeper as seen through a broker's own connection, for diagrams. */
 import { REPORT_MS } from "../../coordination/report.js";
 import type { Znodes, ZooKeeperServer } from "../../../protocol/reports/quorum.js";
 import { addressText } from "../../../platform/world/address.js";
@@ -10,7 +10,7 @@ import { brokerIn, epochIn } from "./election.js";
 import { BROKERS, CONTROLLER, CONTROLLER_EPOCH } from "./paths.js";
 import { ZnodeError } from "./znodes.js";
 
-/** A client knows neither the modes of the servers, nor anything of those that it is not connected to. */
+/** A client knows only the zxid of the server that it is connected to, and no server's role. */
 export function serversSeenBy(client: ZooKeeper | null, servers: readonly Remote[]): readonly ZooKeeperServer[] {
   const connected = client?.connected ?? null;
   return servers.map((one) => ({
@@ -25,7 +25,7 @@ export function halvesOf(zxid: bigint): NonNullable<ZooKeeperServer["zxid"]> {
   return { epoch: Number(zxid >> 32n), counter: Number(BigInt.asUintN(32, zxid)) };
 }
 
-/** Null without a response. Nothing is asked without a connection, where requests would pile up. */
+/** Returns null if ZooKeeper does not respond. Sends nothing while disconnected, since requests would pile up. */
 export async function readZnodes(clock: Clock, client: ZooKeeper): Promise<Znodes | null> {
   if (client.state !== "connected") return null;
   const reads = Promise.all([client.get(CONTROLLER), client.get(CONTROLLER_EPOCH), client.children(BROKERS)]);
@@ -38,7 +38,7 @@ export async function readZnodes(clock: Clock, client: ZooKeeper): Promise<Znode
   );
 }
 
-/** Null if one of them cannot be read. @param data undefined for a znode that does not exist */
+/** Returns null if a znode cannot be parsed. @param data undefined for a znode that does not exist */
 export function znodesOf(
   data: { readonly [znode in "controller" | "epoch"]: Uint8Array | undefined },
   brokers: Iterable<string>,

@@ -1,6 +1,7 @@
 /**
- * What a decision changes, as transactions of ZooKeeper: one write for each node that differs between two images. What belongs together is one transaction while it fits
- * into one; a larger topic is repaired by the next controller, should this one end in between (load.ts).
+ * Converts the difference between two metadata images into ZooKeeper transactions, with a write for each changed znode.
+ * Related writes share a transaction if they fit. If the controller fails partway through a larger topic, the next
+ * controller repairs it (load.ts).
  */
 import type { ChangeLog } from "../../metadata/changes.js";
 import { type ClusterImage, configKey, type TopicState } from "../../metadata/cluster-image.js";
@@ -10,21 +11,21 @@ import type { Change } from "../wire/messages.js";
 import * as paths from "./paths.js";
 import { configNode, registrationNode, stateNode, toJson, topicNode } from "./znodes.js";
 
-/** Below jute.maxbuffer, which is 1 MiB, with room for what ZooKeeper adds. */
+/** The transaction size limit. It leaves headroom below jute.maxbuffer (1 MiB) for ZooKeeper's overhead. */
 const MAX_BYTES = 900_000;
 const CHANGE_BYTES = 64;
 const NOTHING = new Uint8Array(0);
 
 export interface Writing {
   readonly controllerEpoch: number;
-  /** False: a transaction for each node, as Kafka wrote them. */
+  /** If false, each znode is written in a separate transaction, as in Kafka. */
   readonly batched: boolean;
 }
 
-/** Changes that are one transaction if they can be. */
+/** Changes that are written in one transaction if they fit. */
 interface Group {
   readonly changes: readonly Change[];
-  /** A node that exists while a group is written in several transactions: a controller that finds it finishes the group. */
+  /** A znode that exists while the group is written in several transactions, so that a new controller can finish it. */
   readonly marker?: string;
 }
 
@@ -52,16 +53,17 @@ export function transactionsOf(
     if (topic !== null)
       groups.push({ changes: topicChanges(before.topicById(id), topic, indexes, writing.controllerEpoch) });
   }
-  groups.push({ changes: registrationChanges(before, after, changed) }); // last: the next controller takes a registration that it finds for complete
+  // Registrations are written last, because the next controller assumes that any it finds is complete.
+  groups.push({ changes: registrationChanges(before, after, changed) });
   return packed(groups, writing.batched);
 }
 
-/** A node without content unless there is data. */
+/** Builds an operation that creates a znode, which is empty by default. */
 export function create(path: string, data: Uint8Array = NOTHING): Change {
   return { kind: "create", path, data };
 }
 
-/** Whatever its version. */
+/** Builds an operation that deletes a znode regardless of its version. */
 export function remove(path: string): Change {
   return { kind: "delete", path, version: -1 };
 }
@@ -73,7 +75,8 @@ function upsert(path: string, data: Uint8Array, isThere: boolean): Change {
 function registrationChanges(before: ClusterImage, after: ClusterImage, changed: ChangeLog): Change[] {
   return [...changed.brokers].flatMap((id) => {
     const [old, now] = [before.broker(id), after.broker(id)];
-    if (now === null || (old?.epoch === now.epoch && old.secret === now.secret)) return []; // the same registration: whether it is fenced shows in who lives
+    // The registration is unchanged, and fencing is derived from the ephemeral znodes instead of being stored.
+    if (now === null || (old?.epoch === now.epoch && old.secret === now.secret)) return [];
     return [upsert(paths.registrationPath(id), registrationNode(now), old !== null)];
   });
 }
@@ -87,7 +90,7 @@ function configChange(before: ClusterImage, after: ClusterImage, key: string): C
   return old === undefined ? [] : [remove(path)];
 }
 
-/** Children first. The topic's settings go with their own change. */
+/** Deletes a topic's znodes, children first. Its settings are deleted by a separate change. */
 function deletion(topic: TopicState): Change[] {
   const partitions = Array.from({ length: topic.partitionCount }, (_, i) => [
     remove(paths.statePath(topic.name, i)),
@@ -122,7 +125,7 @@ function topicChanges(
     const path = paths.statePath(name, p.index);
     const was = old?.partition(p.index) ?? null;
     if (was === null) changes.push(create(paths.partitionPath(name, p.index)), create(path, data));
-    // Each step of the partition's epoch is a write, since the node's version counts them.
+    // The znode's version is the partition epoch, so each epoch increment needs one write.
     for (let version = was?.partitionEpoch ?? 0; version < p.partitionEpoch; version++)
       changes.push({ kind: "setData", path, data, version });
   }

@@ -1,6 +1,7 @@
 /**
- * The active controller's decisions, committed as transactions of ZooKeeper. Each begins with a check of `/controller_epoch`, so that a controller that was replaced
- * writes nothing any more. Transactions are answered in order: decisions pipeline, each made on what the ones before it will have changed.
+ * Commits the active controller's decisions as ZooKeeper transactions. Each transaction first checks
+ * `/controller_epoch`, which fences a deposed controller. Transactions complete in order, so decisions are pipelined:
+ * each builds on the uncommitted result of the previous ones.
  */
 import { Coalesced } from "../../../platform/base/coalesced.js";
 import type { NodeId } from "../../../platform/base/ids.js";
@@ -16,7 +17,7 @@ import type { Change } from "../wire/messages.js";
 import { CONTROLLER_EPOCH } from "./paths.js";
 import { transactionsOf } from "./transactions.js";
 
-/** The right to write: the number of the controller's turn, and the version of the node that holds it. */
+/** The fencing token for writes: the controller epoch, and the version of the `/controller_epoch` znode. */
 export interface Fence {
   readonly epoch: number;
   readonly version: number;
@@ -28,11 +29,11 @@ export function fenced(fence: Fence, changes: readonly Change[]): readonly Chang
 
 export interface ZnodeLogHooks {
   onApplied(image: ClusterImage, changes: ChangeLog, before: ClusterImage): void;
-  /** This controller's image may be wrong from here on: it was replaced, or the outcome of a write is unknown. */
+  /** Called when this controller's image may be wrong: it was deposed, or the outcome of a write is unknown. */
   onLost(why: string): void;
 }
 
-/** What was decided at once. */
+/** The records of one decision. */
 export interface WrittenBatch {
   readonly position: bigint;
   readonly records: readonly MetadataRecord[];
@@ -40,9 +41,9 @@ export interface WrittenBatch {
 
 export class ZnodeLog implements DecisionLog {
   readonly publisher = new Publisher();
-  /** Not known to be committed, in order. What becomes of those that are here when this controller ends, its successor reads from the nodes. */
+  /** The batches that are not known to be committed, in order. After a failover, the znodes determine their outcome. */
   readonly open: WrittenBatch[] = [];
-  /** Transactions and changes of nodes, for comparisons. */
+  /** The numbers of transactions and znode writes, for comparing the coordination modes. */
   readonly written = { transactions: 0, nodes: 0 };
   image = ClusterImage.empty;
   newest: ClusterImage | null = null;
@@ -59,7 +60,7 @@ export class ZnodeLog implements DecisionLog {
     this.#confirm = new Coalesced(async () => (await this.client.multi(fenced(fence, []))).ok);
   }
 
-  /** @param image as it was read under this controller's epoch */
+  /** @param image the metadata as loaded in this controller epoch */
   begin(image: ClusterImage, self: NodeId): void {
     this.image = this.newest = image;
     this.standing.leader = self;
@@ -76,7 +77,8 @@ export class ZnodeLog implements DecisionLog {
     if (before === null) return this.#refusal(false);
     const { records, reply } = decision(before);
     if (records.length === 0) {
-      // A refusal or a read changes nothing that would show whether we still control. What was decided before is answered before.
+      // A rejection or a read writes nothing, so an empty transaction confirms that this controller is still active. It
+      // completes after all earlier writes.
       const stands = await this.#confirm.run();
       return stands && this.newest !== null ? { ok: true, reply, position: before.position } : this.#refusal(false);
     }
@@ -86,7 +88,7 @@ export class ZnodeLog implements DecisionLog {
     this.newest = after;
     this.open.push({ position, records });
     const answers = this.#write(before, after, changes);
-    // In the order of decisions, though several may be answered at once.
+    // Apply commits in decision order, even if several responses arrive together.
     const committed = this.#tail.then(async () => {
       if (!this.#isWritten(await answers)) return false;
       this.image = after;

@@ -1,6 +1,6 @@
 /**
- * What the nodes hold, as JSON: Kafka's fields, and under `kontiki` those that it has no place for. A partition's epoch is the version of its `state` node, which rises by
- * one with each write, as in Kafka.
+ * The JSON content of znodes: Kafka's fields, plus Kontiki's additions under `kontiki`. As in Kafka, the partition
+ * epoch is the version of the partition's `state` znode, which each write increments.
  */
 import { epoch, nodeId, NO_UUID, uuid, type NodeId, type Uuid } from "../../../platform/base/ids.js";
 import type { BrokerState } from "../../metadata/cluster-image.js";
@@ -8,7 +8,7 @@ import type { PartitionImage } from "../../metadata/image.js";
 import type { PartitionState } from "../../metadata/partition-columns.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
 
-/** A node with other content than this build writes: another program has changed it. */
+/** A znode has unexpected content, which means that another program has modified it. */
 export class ZnodeError extends Error {
   override readonly name = "ZnodeError";
 }
@@ -22,14 +22,15 @@ export function fromJson<T>(path: string, data: Uint8Array): T {
   const text = Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString("utf8");
   try {
     const value: unknown = JSON.parse(text);
-    if (typeof value === "object" && value !== null) return value as T; // written by this code or by Kafka under the same name
+    // Kontiki or Kafka wrote this path, so its format is known.
+    if (typeof value === "object" && value !== null) return value as T;
   } catch {
     // reported below
   }
   throw new ZnodeError(`${path} in ZooKeeper is not a JSON object: ${text.slice(0, 80)}`);
 }
 
-/** Of a broker that lives: an ephemeral node. */
+/** The content of a live broker's ephemeral znode. */
 export interface LivingBroker {
   readonly version: 5;
   readonly host: string;
@@ -40,11 +41,11 @@ export interface LivingBroker {
   readonly rack?: string;
   readonly listener_security_protocol_map: { readonly [listener: string]: string };
   readonly features: object;
-  /** Kafka's own brokers have none. */
+  /** Absent for Apache Kafka brokers. */
   readonly kontiki?: {
     readonly incarnation: Uuid;
     readonly directories: readonly Uuid[];
-    /** Where a controller reaches it. */
+    /** The address at which the controller connects to the broker. */
     readonly rpc: RpcAddress;
   };
 }
@@ -101,7 +102,7 @@ export function stateNode(p: PartitionImage, controllerEpoch: number): Uint8Arra
   return toJson(node);
 }
 
-/** @param version of the node @throws ZnodeError */
+/** @param version the znode's version @throws ZnodeError */
 export function readState(
   path: string,
   data: Uint8Array,
@@ -109,7 +110,7 @@ export function readState(
   replicas: readonly NodeId[],
 ): PartitionState {
   const node = fromJson<StateNode>(path, data);
-  const own = node.kontiki as StateNode["kontiki"] | undefined; // Kafka's own nodes have none
+  const own = node.kontiki as StateNode["kontiki"] | undefined; // absent in znodes that Kafka wrote
   const known = (ids: readonly number[] | undefined): NodeId[] => replicas.filter((id) => ids?.includes(id) === true);
   return {
     replicas,
@@ -124,7 +125,7 @@ export function readState(
   };
 }
 
-/** What is to be known of a broker while it is away. */
+/** The persistent part of a broker's state, which is kept while the broker is down. */
 export type Registration = Omit<BrokerState, "fenced" | "stopping">;
 
 export function registrationNode({ fenced: _, stopping: __, epoch: at, ...facts }: BrokerState): Uint8Array {

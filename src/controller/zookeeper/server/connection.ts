@@ -1,6 +1,6 @@
 /**
- * One client's connection. Responses are sent in the order of the requests. Changes are pipelined: each is written to the log as it arrives. A read waits for the client's
- * earlier changes, and is served from the tree that they have left.
+ * One client connection. Responses are sent in request order. Writes are pipelined: each is appended to the log on
+ * arrival. A read waits for the client's earlier writes, and is served from the resulting tree.
  *
  *     handshake ──session──▶ serving ──close, expiry, no leader──▶ ended
  */
@@ -18,20 +18,20 @@ import type { Outcome } from "./machine.js";
 import { handleRead, type Readable } from "./reads.js";
 import { negotiated, type ConnectionKey, type Session } from "./sessions.js";
 
-/** What a connection needs of the server that it belongs to. */
+/** The server operations that a connection uses. */
 export interface ServerSide extends Readable<ClientConnection> {
   readonly tickMs: number;
   readonly counters: Counters;
-  /** Of the last transaction applied here. */
+  /** The zxid of the last transaction that this server has applied. */
   readonly zxid: bigint;
-  /** A leader accepts changes. */
+  /** Whether a leader is available to accept writes. */
   readonly serving: boolean;
   /** Writes a request to the log. `onOutcome` is called with the outcome, or the connection is closed. */
   submit(request: Uint8Array): void;
-  /** Calls back once everything is applied here that the leader had committed. */
+  /** Calls `done` once this server has applied everything that the leader had committed. */
   sync(done: () => void): void;
   touch(sessionId: bigint): void;
-  /** Null for an unknown word. */
+  /** Returns the response to a four-letter command, or null if the command is unknown. */
   answerWord(word: string): string | null;
   onEnd(connection: ClientConnection): void;
 }
@@ -39,17 +39,17 @@ export interface ServerSide extends Readable<ClientConnection> {
 /** ZooKeeper's default of jute.maxbuffer. */
 const FRAME_MAX_BYTES = (1 << 20) - 1;
 const WORD_BYTES = 4;
-/** Pending requests of one connection, and their bytes, above which no more are read from it: all share the log's queue. */
+/** A connection is paused above this many pending requests or bytes, because all connections share the log's queue. */
 const PENDING_MAX = 1_000;
 const PENDING_MAX_BYTES = 4 << 20;
-/** Of responses and events that a client does not read: above it the connection is closed. */
+/** The connection is closed if the client leaves more than this many bytes of responses and events unread. */
 const QUEUED_MAX_BYTES = 64 << 20;
-/** For a handshake, session included. */
+/** The handshake timeout, which includes establishing the session. */
 const HANDSHAKE_MS = 10_000;
-/** For the client to read the last response and close. */
+/** How long a client gets to read the last response and close the connection. */
 const LINGER_MS = 2_000;
 const PASSWORD_BYTES = 16;
-/** Of a request: xid and opcode. */
+/** The size of a request header: xid and opcode. */
 const HEADER_BYTES = 8;
 
 /** A request without a response. */
@@ -58,20 +58,23 @@ interface Pending {
   readonly opcode: number;
   readonly sinceMs: number;
   readonly body: Uint8Array;
-  /** Can be answered once all earlier ones are: a read at once, a sync when it is done. A change is answered by its outcome. */
+  /**
+   * Whether the response can be sent after all earlier ones: immediately for a read, and on completion for a sync. A
+   * write gets its response in `onOutcome`.
+   */
   ready: boolean;
 }
 
 export class ClientConnection {
   readonly #splitter = new FrameSplitter(FRAME_MAX_BYTES);
-  /** Decides between a four-letter word and a handshake; null once that is decided. */
+  /** The initial bytes, which distinguish a four-letter command from a handshake. Null once that is determined. */
   #first: Uint8Array | null = new Uint8Array(0);
   /** Messages that are not processed yet. */
   #inbox: Uint8Array[] = [];
   /** A handshake or a sync is in progress: later messages wait. */
   #isBlocked = false;
   #pending: Pending[] = [];
-  /** Of all pending requests. */
+  /** The total size of all pending requests. */
   #pendingBytes = 0;
   #session: Session | null = null;
   #isPaused = false;
@@ -102,12 +105,12 @@ export class ClientConnection {
     });
   }
 
-  /** Requests without a response. */
+  /** The number of requests that have no response yet. */
   get outstanding(): number {
     return this.#pending.length + this.#inbox.length;
   }
 
-  /** Closes the connection at once. The session lives on. */
+  /** Closes the connection immediately. The session remains valid. */
   drop(): void {
     if (this.#state === "ended") return;
     this.#state = "finishing";
@@ -186,7 +189,9 @@ export class ClientConnection {
     }
   }
 
-  /** A session is resumed by a transaction, too: once that is applied here, this server has everything that the client has seen. */
+  /**
+   * Resuming a session is also a transaction. Once it is applied, this server has everything that the client has seen.
+   */
   #onHandshake(frame: Uint8Array): void {
     this.#pendingBytes -= frame.length;
     const { sessionId, password, timeoutMs } = readConnectRequest(new JuteReader(frame));
@@ -213,14 +218,15 @@ export class ClientConnection {
 
   // ------------------------------------------------------------------------------------------------ responses
 
-  /** The outcome of the oldest pending request: they are executed in order. */
+  /** Handles the outcome of the oldest pending request, since requests are executed in order. */
   onOutcome(outcome: Outcome): void {
     if (this.#state !== "open") return;
     if (outcome.kind === "session") return this.#onSession(outcome.session);
     const pending = this.#pending.shift();
     assert(pending !== undefined && CHANGES.has(pending.opcode), "each outcome belongs to a pending change");
     this.server.counters.latency.add(this.world.clock.nowMs() - pending.sinceMs);
-    if (this.#isPaused && this.#session !== null) this.server.touch(this.#session.id); // its pings are behind the requests that are not read
+    // Keep the session alive, since the client's pings are not read while the connection is paused.
+    if (this.#isPaused && this.#session !== null) this.server.touch(this.#session.id);
     switch (outcome.kind) {
       case "changes":
         this.#answer(pending, changeResponse(pending.opcode, outcome.outcome, outcome.opcodes));
@@ -236,7 +242,7 @@ export class ClientConnection {
     }
   }
 
-  /** @param session null: it has expired */
+  /** @param session null if the session has expired */
   #onSession(session: Session | null): void {
     this.#session = session;
     const response = session ?? { timeoutMs: 0, id: 0n, password: new Uint8Array(PASSWORD_BYTES) };
@@ -248,7 +254,7 @@ export class ClientConnection {
     this.#work();
   }
 
-  /** Answers the oldest pending requests that are ready. */
+  /** Responds to the oldest pending requests that are ready. */
   #advance(): void {
     for (let next = this.#pending[0]; next?.ready === true && this.#state === "open"; next = this.#pending[0]) {
       this.#pending.shift();

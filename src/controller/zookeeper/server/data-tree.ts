@@ -1,6 +1,7 @@
 /**
- * The tree of nodes: a pure function of the transactions so far, the same on each server. Nodes are immutable and are replaced, so that a snapshot is a list of the current ones,
- * and a failed multi is rolled back by restoring the previous ones.
+ * The tree of nodes: a pure function of the transactions so far, the same on each server. Nodes are immutable and are
+ * replaced, so that a snapshot is a list of the current ones, and a failed multi is rolled back by restoring the
+ * previous ones.
  */
 import { assert, unreachable } from "../../../platform/base/assert.js";
 import type { Change, ChangeResult, MultiOutcome, Stat, WatchEvent, ZkError } from "../wire/messages.js";
@@ -12,12 +13,12 @@ export interface TreeNode {
   readonly data: Uint8Array;
   readonly czxid: bigint;
   readonly mzxid: bigint;
-  /** Of the last change to its children. */
+  /** The zxid of the last change to the znode's list of children. */
   readonly pzxid: bigint;
   readonly ctime: number;
   readonly mtime: number;
   readonly version: number;
-  /** Number of children created so far: the next sequential one gets this number. */
+  /** The number of children ever created, which is the sequence number of the next sequential child. */
   readonly creates: number;
   /** The session of an ephemeral node, or 0. */
   readonly owner: bigint;
@@ -32,14 +33,14 @@ export interface TransactionContext {
 
 export interface TreeOutcome {
   readonly outcome: MultiOutcome;
-  /** In order; none where nothing has changed. There are none for lists of children: each creation and deletion implies one. */
+  /** The watch events, in order. Child-list events are omitted, because each creation and deletion implies one. */
   readonly events: readonly WatchEvent[];
 }
 
 const NOTHING = new Uint8Array(0);
 const NO_OWNER = 0n;
 const SEQUENCE_DIGITS = 10;
-/** They exist from the start, and cannot be deleted. */
+/** The znodes that always exist and cannot be deleted. */
 const BUILT_IN: readonly string[] = [ROOT, "/zookeeper", "/zookeeper/config", "/zookeeper/quota"];
 
 export class DataTree {
@@ -47,7 +48,7 @@ export class DataTree {
   /** Names of children, for nodes that have any. */
   readonly #children = new Map<string, Set<string>>();
   readonly #ephemerals = new Map<bigint, Set<string>>();
-  /** What this transaction has replaced, for a rollback. */
+  /** The previous znodes that the current transaction has replaced, for a rollback. */
   #replaced: { readonly path: string; readonly node: TreeNode | undefined }[] = [];
   #events: WatchEvent[] = [];
   #dataBytes = 0;
@@ -63,7 +64,7 @@ export class DataTree {
     return this.#nodes.size;
   }
 
-  /** Of paths and data, roughly. */
+  /** The approximate total size of all paths and data. */
   get dataBytes(): number {
     return this.#dataBytes;
   }
@@ -72,7 +73,7 @@ export class DataTree {
     return this.#ephemeralCount;
   }
 
-  /** The list is the caller's own, its nodes are immutable. */
+  /** Returns a new array of all znodes, which are immutable. */
   nodes(): TreeNode[] {
     return [...this.#nodes.values()];
   }
@@ -81,7 +82,7 @@ export class DataTree {
     return this.#nodes.get(path);
   }
 
-  /** Names, in no particular order. */
+  /** The names of a znode's children, in no particular order. */
   children(path: string): ReadonlySet<string> {
     return this.#children.get(path) ?? NO_CHILDREN;
   }
@@ -98,7 +99,8 @@ export class DataTree {
       ctime: node.ctime,
       mtime: node.mtime,
       version: node.version,
-      cversion: (node.creates * 2 - numChildren) | 0, // creations and deletions; the root's is -1 at first, as in ZooKeeper
+      // Counts child creations and deletions, and starts at -1 for the root, as in ZooKeeper.
+      cversion: (node.creates * 2 - numChildren) | 0,
       aversion: 0,
       ephemeralOwner: node.owner,
       dataLength: node.data.length,
@@ -126,7 +128,7 @@ export class DataTree {
     return { outcome: { ok: true, results }, events: this.#events };
   }
 
-  /** Deletes its ephemeral nodes in one transaction. */
+  /** Deletes the session's ephemeral znodes in one transaction. */
   endSession(sessionId: bigint, zxid: bigint): readonly WatchEvent[] {
     this.#replaced = [];
     this.#events = [];
@@ -137,7 +139,7 @@ export class DataTree {
   #change(change: Change, context: TransactionContext): ChangeResult | ZkError {
     if (change.kind === "create") return this.#create(change, context);
     const { path, version } = change;
-    const isDeletion = change.kind === "delete"; // of whose path ZooKeeper checks less
+    const isDeletion = change.kind === "delete"; // ZooKeeper validates the path of a deletion less strictly
     if (isDeletion && (BUILT_IN.includes(path) || !path.startsWith("/"))) return "bad-arguments";
     const node = this.#nodes.get(path);
     if (node === undefined) return isDeletion || pathError(path) === null ? "no-node" : "bad-arguments";

@@ -1,6 +1,7 @@
 /**
- * Follows the quorum's leadership: this server is the ensemble's leader, a follower, or serves no clients. Without a reachable leader its clients are disconnected and connect to
- * another server, as with ZooKeeper, so that no request from before a change of leaders arrives after it.
+ * Follows the quorum's leadership: this server is the ensemble's leader, a follower, or serves no clients. Without a
+ * reachable leader its clients are disconnected and connect to another server, as with ZooKeeper, so that no request
+ * from before a change of leaders arrives after it.
  */
 import type { ExpectedPeer, Leadership, Quorum } from "../../raft/quorum.js";
 import type { World } from "../../../platform/world/world.js";
@@ -21,12 +22,12 @@ const RETRY_MS = 100;
 export class EnsembleMember {
   #quorum: Quorum | null = null;
   #leadership: Leadership = { leader: null, term: 0, self: false, ready: false };
-  /** What this server does for its clients; null without a reachable leader. */
+  /** This server's leader or follower role, or null without a reachable leader. */
   role: MemberRole | null = null;
   #applied = 0;
   #closed = false;
 
-  /** @param onServing false: all clients have to be disconnected */
+  /** @param onServing called with false when all clients must be disconnected */
   constructor(
     readonly world: World,
     readonly config: EnsembleMemberConfig,
@@ -44,7 +45,7 @@ export class EnsembleMember {
 
   attach(quorum: Quorum): void {
     this.#quorum = quorum;
-    this.onLeadership(this.#leadership); // it may have arrived earlier
+    this.onLeadership(this.#leadership); // a leader may have been reported before this call
   }
 
   get serving(): boolean {
@@ -86,7 +87,7 @@ export class EnsembleMember {
     this.#leave();
   }
 
-  /** The quorum reports the next leader. It does not report this member again if that still leads, hence the retry. */
+  /** Leaves the leader role. The quorum sends no notification if this member is in fact still the leader, so retry. */
   #lost(): void {
     this.#leave();
     this.world.clock.after(RETRY_MS, () => {

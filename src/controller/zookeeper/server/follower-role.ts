@@ -28,7 +28,7 @@ export class FollowerRole implements MemberRole {
   #reconnect: Timer | null = null;
   #over = false;
 
-  /** @param onLink down: all clients have to be disconnected, since their last requests may be lost */
+  /** @param onLink on "down", all clients must be disconnected, since their last requests may be lost */
   constructor(
     readonly world: World,
     readonly leader: RpcAddress,
@@ -70,7 +70,7 @@ export class FollowerRole implements MemberRole {
   }
 
   onSession(): void {
-    // the leader keeps them
+    // Only the leader tracks session expiry.
   }
 
   end(): void {
@@ -87,7 +87,8 @@ export class FollowerRole implements MemberRole {
       this.#stream.send(encodeRequests(rest.slice(0, count)));
       rest = rest.slice(count);
     }
-    if (this.#stream.queuedBytes() > QUEUE_MAX_BYTES) this.#stream.close(); // the leader does not keep up: clients are disconnected
+    // The leader does not keep up: clients are disconnected.
+    if (this.#stream.queuedBytes() > QUEUE_MAX_BYTES) this.#stream.close();
   }
 
   #connect(): RpcStream {
@@ -114,7 +115,7 @@ export class FollowerRole implements MemberRole {
     this.applied(this.#applied);
   }
 
-  /** A leader that is not ready yet closes the stream, too. */
+  /** Reconnects to the leader. The stream also ends if the leader is not ready yet. */
   #onEnd(): void {
     if (this.#over) return;
     const wasAccepted = this.#isAccepted;

@@ -1,13 +1,13 @@
-/** ZooKeeper's commands of four letters, for telnet and monitoring, on the client port. The formats are ZooKeeper's. */
+/** ZooKeeper's four-letter commands on the client port, for telnet and monitoring, with ZooKeeper's output formats. */
 import type { Durations } from "./counters.js";
 
-/** The version of the protocol, and the software. */
+/** The reported version, which names the protocol version and the implementation. */
 const VERSION = "3.8.0-kontiki, built on Kontiki's quorum";
 const NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n";
 
 export type ServerMode = "standalone" | "leader" | "follower";
 
-/** The values have the names of `mntr`, without their `zk_`. */
+/** The fields are named as in the output of `mntr`, without the `zk_` prefix. */
 export interface ServerCounters {
   readonly packets_received: number;
   readonly packets_sent: number;
@@ -18,7 +18,7 @@ export interface ServerCounters {
   readonly ephemerals_count: number;
   readonly approximate_data_size: number;
   readonly global_sessions: number;
-  /** Syncs of the log's files. */
+  /** The count and total duration of log fsyncs. */
   readonly cnt_fsynctime: number;
   readonly sum_fsynctime: number;
   /** Entries written to the log by this server as leader, and the requests in them. */
@@ -37,11 +37,11 @@ export interface ServerFacts {
   readonly counters: ServerCounters;
 }
 
-/** Null for an unknown word: the bytes are the beginning of a handshake. */
+/** Returns null for an unknown command, in which case the bytes are the start of a handshake. */
 export function answerWord(word: string, facts: () => ServerFacts): string | null {
   switch (word) {
     case "ruok":
-      return "imok"; // also before it serves clients
+      return "imok"; // even before the server accepts clients
     case "srvr":
       return serverLines(facts());
     case "mntr":

@@ -1,4 +1,4 @@
-/** The leader writes the requests of each turn of the event loop to the log as one entry, and expires sessions. */
+/** The leader appends the requests of each event loop iteration to the log as one entry, and expires sessions. */
 import { bytesTotal } from "../../../platform/base/bytes.js";
 import { Coalesced } from "../../../platform/base/coalesced.js";
 import type { Quorum, ReadPoint } from "../../raft/quorum.js";
@@ -12,7 +12,9 @@ import { encodeEntry, encodeRequest, NO_CONNECTION } from "./log-entry.js";
 import { decodeToLeader, encodeSynced, encodeAccepted } from "./member-wire.js";
 import { batchLength, type MemberRole, TurnBatch } from "./member-role.js";
 
-/** Of requests that wait while the quorum is busy. Above it the disks cannot keep up, and clients are disconnected. */
+/**
+ * The limit for requests queued while the quorum is busy. If the disks fall further behind, clients are disconnected.
+ */
 const QUEUE_MAX_BYTES = 64 << 20;
 const RETRY_MS = 5;
 
@@ -20,7 +22,7 @@ export class LeaderRole implements MemberRole {
   readonly serving = true;
   readonly #turn: TurnBatch;
   readonly #expiry: Expiry;
-  /** One request to the quorum for all syncs that wait. */
+  /** Coalesces all waiting sync requests into one `readIndex` call. */
   readonly #position: Coalesced<ReadPoint>;
   #queue: Uint8Array[] = [];
   #followers = new Set<RpcStream>();
@@ -63,7 +65,7 @@ export class LeaderRole implements MemberRole {
     else this.#expiry.closed(session.id);
   }
 
-  /** Accepts another server of the ensemble, which has clients of its own. */
+  /** Accepts a follower's stream, on which it forwards its clients' requests. */
   follow(stream: RpcStream): void {
     this.#followers.add(stream);
     stream.onMessage((message) => this.#onMessage(stream, message));
@@ -126,7 +128,9 @@ export class LeaderRole implements MemberRole {
     }
   }
 
-  /** Expires sessions after pending data was read: to a leader that was frozen all clients would look silent otherwise. */
+  /**
+   * Expires sessions only after reading pending data. Otherwise all clients would seem inactive after a process pause.
+   */
   #nextTick(tickMs: number): Timer {
     return this.world.clock.after(tickMs, () => {
       this.#tick = this.#nextTick(tickMs);

@@ -1,6 +1,6 @@
 /**
- * An entry of the ensemble's log: the requests of one turn of the event loop, as clients have sent them, and the leader's time. Followers forward requests in the same form, so
- * that the leader need not decode them.
+ * The format of a log entry: the leader's time, and the raw client requests of one event loop iteration. Followers
+ * forward requests in the same format, so the leader need not decode them.
  *
  *     entry: time │ request, request, ...      request: length │ connection │ session │ opcode │ body
  */
@@ -9,17 +9,19 @@ import { JuteError } from "../wire/jute.js";
 import { CHANGE_KINDS, OPCODES } from "../wire/messages.js";
 import type { ConnectionKey } from "./sessions.js";
 
-/** Requests that a server makes for a connection. The first is ZooKeeper's own opcode, the second ours. */
+/**
+ * Requests that a server issues on a client's behalf. `openSession` is ZooKeeper's opcode, `resumeSession` Kontiki's.
+ */
 export const MEMBER_OPCODES = { openSession: -10, resumeSession: -12 } as const;
 
 /** Requests that change the state, and so are written to the log. */
 export const CHANGES: ReadonlySet<number> = new Set([...CHANGE_KINDS.keys(), OPCODES.multi, OPCODES.closeSession]);
 
-/** Of the leader's own requests, which close expired sessions. */
+/** The connection key of the leader's own requests, which close expired sessions. */
 export const NO_CONNECTION: ConnectionKey = 0;
 
 export interface LoggedRequest {
-  /** It gets the outcome. */
+  /** The connection that receives the outcome. */
   readonly connection: ConnectionKey;
   /** 0 for a new session. */
   readonly sessionId: bigint;

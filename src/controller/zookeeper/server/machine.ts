@@ -1,6 +1,7 @@
 /**
- * The tree and the sessions as the quorum's state machine. Each request of an entry is a transaction with its own zxid, failed ones too. Its outcome is delivered before the next
- * request is executed, so that a client's reads see the result of its own requests and of none after them.
+ * The Raft state machine for the znode tree and the sessions. Each request in an entry is a transaction with its own
+ * zxid, even if it fails. Its outcome is delivered before the next request is executed, so a client's read reflects its
+ * earlier requests and no later ones.
  */
 import { bytesEqual } from "../../../platform/base/bytes.js";
 import type { Leadership, StateMachine } from "../../raft/quorum.js";
@@ -21,7 +22,7 @@ import type { ConnectionKey, Session } from "./sessions.js";
 import { readSnapshot, snapshotBlocks } from "./snapshot.js";
 
 export type Outcome =
-  /** Opened or resumed; null: it has expired, or the password is wrong. */
+  /** The opened or resumed session, or null if it has expired or the password is wrong. */
   | { readonly kind: "session"; readonly session: Session | null }
   /** The opcodes of a multi's operations determine how their results are encoded. */
   | { readonly kind: "changes"; readonly outcome: MultiOutcome; readonly opcodes: readonly number[] }
@@ -29,13 +30,13 @@ export type Outcome =
   | { readonly kind: "refused"; readonly error: ZkError };
 
 export interface MachineHooks {
-  /** Called before the outcome of the request that caused it. */
+  /** Delivers a watch event, before the outcome of the request that caused it. */
   onEvent(event: WatchEvent): void;
   onOutcome(connection: ConnectionKey, outcome: Outcome): void;
   onSession(change: "opened" | "closed", session: Session): void;
   /** The session has expired, or was resumed on another connection. */
   onDetached(connection: ConnectionKey): void;
-  /** All entries up to this one are applied. */
+  /** Called when all entries up to `index` have been applied. */
   onApplied(index: number): void;
   /** A snapshot has replaced the state: no events were raised for its changes. */
   onRestored(): void;
@@ -60,7 +61,7 @@ export class ZooKeeperMachine implements StateMachine {
     return this.#sessions;
   }
 
-  /** Of the last transaction. */
+  /** The zxid of the last transaction. */
   get zxid(): bigint {
     return this.#zxid;
   }
@@ -146,7 +147,7 @@ export class ZooKeeperMachine implements StateMachine {
   }
 }
 
-/** Null for malformed requests. They are decoded here only, by the same code on each server. */
+/** Decodes a write request, or returns null if it is malformed. Every server decodes it here, with the same result. */
 function readOperations(
   opcode: number,
   body: Uint8Array,

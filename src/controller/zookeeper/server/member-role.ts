@@ -1,17 +1,15 @@
-/**
- * What a server does for its clients: as the ensemble's leader (leader-role.ts), or as a follower (follower-role.ts).
- */
+/** The common interface of a server's leader role (leader-role.ts) and follower role (follower-role.ts). */
 import type { World } from "../../../platform/world/world.js";
 import type { Session } from "./sessions.js";
 
 export interface MemberRole {
-  /** It accepts requests. */
+  /** Whether the server accepts requests. */
   readonly serving: boolean;
   /** Writes a request to the log, in the order of calls. The outcome is known when this server applies the entry. */
   submit(request: Uint8Array): void;
   /** Calls back once this server has applied everything that was committed at the time of the call. */
   sync(done: () => void): void;
-  /** The session is active. */
+  /** Records activity on a session, which postpones its expiry. */
   touch(sessionId: bigint): void;
   /** This server has applied the log up to that index. */
   applied(index: number): void;
@@ -19,10 +17,7 @@ export interface MemberRole {
   end(): void;
 }
 
-/**
- * Collects the requests of one turn of the event loop, so that they are sent together and written to the disk
- * together.
- */
+/** Collects the requests of one event loop iteration, so that they are sent and written to disk together. */
 export class TurnBatch {
   #items: Uint8Array[] = [];
 
@@ -43,8 +38,8 @@ export class TurnBatch {
 }
 
 /**
- * The size of a message or an entry, exceeded by one request at most: transport and quorum accept several times as
- * much.
+ * The target size of a message or log entry, which the last request may exceed. The transport and the quorum accept
+ * several times as much.
  */
 const BATCH_BYTES = 1 << 20;
 

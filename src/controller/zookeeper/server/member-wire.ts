@@ -4,7 +4,7 @@ import { asBuffer, concatBytes } from "../../../platform/base/bytes.js";
 export const MEMBERS = "kontiki.zookeeper.v1.Ensemble/Follow";
 
 export type ToLeader =
-  /** Encoded as in the log. */
+  /** Client requests, encoded as in the log. */
   | { readonly kind: "requests"; readonly bytes: Uint8Array }
   /** Sessions that were active since the last report. */
   | { readonly kind: "active"; readonly sessions: readonly bigint[] }

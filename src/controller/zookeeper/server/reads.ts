@@ -1,4 +1,4 @@
-/** Requests that are served from this server's tree. A watch is set in the same turn as the read, so that no change falls between them. */
+/** Serves reads from this server's tree. A watch is set synchronously with its read, so that no change is missed. */
 import type { JuteReader } from "../wire/jute.js";
 import { OPCODES, readSetWatches, WATCH_MODES, writeStat, type SetWatches, type WatchEvent } from "../wire/messages.js";
 import { EMPTY, type Response } from "./responses.js";
@@ -31,7 +31,7 @@ export function handleRead<Watcher>(
     case OPCODES.exists: {
       const path = from.text();
       const node = tree.node(path);
-      if (from.bool()) watches.add("data", path, watcher); // also for a node that does not exist yet
+      if (from.bool()) watches.add("data", path, watcher); // even if the znode does not exist yet
       return node === undefined ? "no-node" : (out) => writeStat(out, tree.stat(node));
     }
     case OPCODES.getData: {
@@ -70,7 +70,10 @@ export function handleRead<Watcher>(
   }
 }
 
-/** One-shot watches that would have fired meanwhile fire now; the others are set. Persistent ones report no missed changes: their clients read again. */
+/**
+ * Restores watches after a reconnect. One-shot watches that missed a change fire now, and the others are set again.
+ * Persistent watches do not report missed changes, so their clients must read again.
+ */
 function missedEvents(
   set: SetWatches,
   tree: DataTree,

@@ -1,4 +1,4 @@
-/** Encodes responses and events: a header, and the result behind it. */
+/** Encodes responses and watch events as a header followed by the result. */
 import { JuteWriter } from "../wire/jute.js";
 import {
   ERRORS,
@@ -12,15 +12,18 @@ import {
   type ZkError,
 } from "../wire/messages.js";
 
-/** Writes what follows the header; or an error, which is all of the response. */
+/** A function that writes the response body, or an error, which has no body. */
 export type Response = ((out: JuteWriter) => void) | ZkError;
 
 export const EMPTY: Response = () => undefined;
 
-/** Events have no zxid, as before ZooKeeper 3.9: a client that took it for the last one it has seen would miss other events of the same transaction. */
+/**
+ * Events carry no zxid, as before ZooKeeper 3.9. A client that recorded it as its last seen zxid could miss other
+ * events of the same transaction.
+ */
 const NO_ZXID = -1n;
 
-/** @param zxid of the last transaction that is applied here */
+/** @param zxid the last transaction that this server has applied */
 export function encodeResponse(xid: number, zxid: bigint, response: Response): Uint8Array {
   const out = new JuteWriter().int(xid).long(zxid);
   if (typeof response === "string") out.int(ERRORS[response]);
@@ -32,7 +35,7 @@ export function encodeEvent(event: WatchEvent): Uint8Array {
   return encodeResponse(XIDS.notification, NO_ZXID, (out) => writeWatchEvent(out, event));
 }
 
-/** @param opcodes of a multi's operations */
+/** @param opcodes the opcode of each operation in a multi */
 export function changeResponse(opcode: number, outcome: MultiOutcome, opcodes: readonly number[]): Response {
   if (opcode === OPCODES.multi) return (out) => writeMultiOutcome(out, outcome, opcodes);
   if (!outcome.ok) return outcome.errors[0] ?? "system-error";

@@ -1,6 +1,7 @@
 /**
- * A ZooKeeper server of ours: ZooKeeper's protocol and design on our own quorum, without Java. For development, tests, the simulator, and comparisons that separate the design
- * from the runtime. Every change is on the disks of a majority before its response is sent.
+ * The built-in ZooKeeper server, which implements ZooKeeper's protocol and design on Kontiki's Raft quorum, without
+ * Java. It is meant for development, tests, the simulator, and comparisons that separate the design from the runtime.
+ * Every write is durable on a majority before its response is sent.
  *
  *     client ──▶ connection ──change──▶ members ──▶ (leader) log ──▶ quorum
  *                    │ ▲                                               │
@@ -23,30 +24,30 @@ import type { ConnectionKey } from "./sessions.js";
 import { Watches } from "./watches.js";
 
 export interface ZooKeeperServerConfig {
-  /** For clients; port 0 for any free one. */
+  /** The client listener's address. Port 0 selects any free port. */
   readonly listen: { readonly host: string; readonly port: number };
-  /** ZooKeeper's tickTime: sessions last 2 to 20 ticks. */
+  /** ZooKeeper's tickTime. Session timeouts range from 2 to 20 ticks. */
   readonly tickMs: number;
-  /** A standalone server is its own only peer. */
+  /** For a standalone server, `peers` lists only the server itself. */
   readonly quorum: QuorumConfig;
 }
 
 export interface ZooKeeperServer {
   readonly host: string;
   readonly port: number;
-  /** `mode`: null while no client is served. */
+  /** `mode` is null while the server does not accept clients. */
   status(): { readonly mode: ServerMode | null; readonly connections: number };
-  /** For simulators: to be looked at only. */
+  /** Returns internal state for read-only use by simulators. */
   inspect(): { readonly zxid: bigint; readonly tree: DataTree };
   /** What `mntr` reports. */
   counters(): ServerCounters;
-  /** Resolves once clients are served, which takes a majority of the ensemble. */
+  /** Resolves once the server accepts clients, which requires a majority of the ensemble. */
   serving(): Promise<void>;
-  /** Hands leadership over first. Sessions live on until they expire. */
+  /** Transfers leadership, and then shuts down. Sessions remain valid until they expire. */
   close(): Promise<void>;
 }
 
-/** Each wait has a deadline; this one is repeated. */
+/** `Signal.wait` requires a timeout, so an indefinite wait repeats this one. */
 const LONG_MS = 600_000;
 
 /** Resolves once the port is open, before a leader is elected. @throws NetworkFault */
@@ -147,7 +148,7 @@ export async function startZooKeeperServer(world: World, config: ZooKeeperServer
   };
 }
 
-/** Never 0, which is NO_CONNECTION. */
+/** Generates a random connection key. It is never 0, which is `NO_CONNECTION`. */
 function drawKey({ random }: World): ConnectionKey {
   return (1 + random.below(2 ** 21 - 1)) * 2 ** 32 + random.below(2 ** 32);
 }

@@ -1,4 +1,4 @@
-/** Encodes a snapshot: the last zxid, then one message for each session and node, in blocks that end anywhere. */
+/** Encodes a snapshot: the last zxid, then one message per session and znode. A message may span blocks. */
 import { assert } from "../../../platform/base/assert.js";
 import { FrameSplitter } from "../../../protocol/wire/frame.js";
 import { JuteReader, JuteWriter } from "../wire/jute.js";
@@ -15,7 +15,7 @@ const FORMAT = 1;
 const BLOCK_BYTES = 256 << 10;
 /** The quorum's limit for one block. */
 const BLOCK_MAX_BYTES = 1 << 20;
-/** Of one node with its metadata. */
+/** The maximum encoded size of one znode, including its metadata. */
 const MESSAGE_MAX_BYTES = 4 << 20;
 
 export function* snapshotBlocks({ zxid, sessions, nodes }: State): IterableIterator<Uint8Array> {

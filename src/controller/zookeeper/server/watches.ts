@@ -73,7 +73,7 @@ class WatchTable<Watcher> {
     return this.#byPath.get(path) ?? [];
   }
 
-  /** Removes the watches of a path, which fire now. */
+  /** Removes and returns a path's one-shot watchers, which are about to be notified. */
   take(path: string): Iterable<Watcher> {
     const watchers = this.#byPath.get(path);
     if (watchers === undefined) return [];

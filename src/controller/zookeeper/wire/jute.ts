@@ -1,4 +1,6 @@
-/** Jute, ZooKeeper's encoding: big-endian numbers, and counts before what they count. A count of -1 means null. */
+/**
+ * Jute, ZooKeeper's encoding: big-endian numbers, and length-prefixed strings, buffers and lists. Length -1 is null.
+ */
 
 /** Malformed bytes. */
 export class JuteError extends Error {
@@ -52,7 +54,7 @@ export class JuteWriter {
     return this;
   }
 
-  /** With its length in front, as it is sent. */
+  /** Returns the bytes with a length prefix, ready to send. */
   frame(): Uint8Array {
     const out = Buffer.allocUnsafe(4 + this.#length);
     out.writeInt32BE(this.#length, 0);
@@ -72,7 +74,7 @@ export class JuteWriter {
   }
 }
 
-/** @throws JuteError where the bytes end before the message does */
+/** @throws JuteError if the message is truncated */
 export class JuteReader {
   readonly #bytes: Buffer;
   #at = 0;
@@ -97,7 +99,7 @@ export class JuteReader {
     return this.#bytes.readBigInt64BE(this.#take(8));
   }
 
-  /** A copy. */
+  /** Returns a copy of the bytes. */
   buffer(): Uint8Array | null {
     const length = this.int();
     if (length === -1) return null;

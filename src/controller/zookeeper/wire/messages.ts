@@ -1,6 +1,6 @@
 /**
- * The messages of ZooKeeper's client protocol that a coordinator needs, encoded and decoded: client and server share them. ZooKeeper 3.6 is the first version with persistent
- * watches.
+ * Encodes and decodes the ZooKeeper protocol messages that cluster coordination needs, for both the client and the
+ * server. Persistent watches require ZooKeeper 3.6 or later.
  *
  *     frame: length │ header: xid, opcode │ request          client ──▶ server
  *     frame: length │ header: xid, zxid, error │ response    server ──▶ client; xid -1 is a watch event
@@ -48,7 +48,7 @@ export const ERRORS = {
   "session-moved": -118,
   /** Not executed, due to overload. */
   throttled: -127,
-  /** Of an operation in a multi that was not executed, because another one failed. */
+  /** An operation in a multi was not executed, because another one failed. */
   "runtime-inconsistency": -2,
 } as const;
 
@@ -61,9 +61,9 @@ export function errorOf(code: number): ZkError | null {
   return found === undefined ? "system-error" : (found[0] as ZkError);
 }
 
-/** The metadata of a node. */
+/** The metadata of a znode. */
 export interface Stat {
-  /** The transactions that created it, and that changed its data last. */
+  /** The zxids of the znode's creation and of its last data change. */
   readonly czxid: bigint;
   readonly mzxid: bigint;
   readonly ctime: number;
@@ -122,12 +122,12 @@ export function readConnectRequest(from: JuteReader): ConnectRequest {
     sessionId: from.long(),
     password: from.buffer() ?? new Uint8Array(16),
   };
-  if (from.left > 0) from.bool(); // clients before 3.4 leave it out
+  if (from.left > 0) from.bool(); // clients before 3.4 omit the read-only flag
   return request;
 }
 
 export interface ConnectResponse {
-  /** As granted; 0 if the session has expired. */
+  /** The negotiated session timeout, or 0 if the session has expired. */
   readonly timeoutMs: number;
   readonly sessionId: bigint;
   readonly password: Uint8Array;
@@ -158,7 +158,7 @@ export type Change =
   /** Changes nothing, and fails if the version differs. */
   | { readonly kind: "check"; readonly path: string; readonly version: number };
 
-/** Open to all: ACLs of ZooKeeper are not supported. */
+/** Grants access to everyone, because ZooKeeper ACLs are not supported. */
 const OPEN_ACL = [{ perms: 31, scheme: "world", id: "anyone" }] as const;
 const EPHEMERAL = 1;
 const SEQUENTIAL = 2;
@@ -194,7 +194,7 @@ export type ChangeResult =
   | { readonly kind: "setData"; readonly stat: Stat }
   | { readonly kind: "delete" | "check" };
 
-/** By opcode. */
+/** Maps each write opcode to its kind of change. */
 export const CHANGE_KINDS: ReadonlyMap<number, Change["kind"]> = new Map([
   [OPCODES.create, "create"],
   [OPCODES.create2, "create"],
@@ -218,7 +218,7 @@ export function writeMulti(out: JuteWriter, changes: readonly Change[]): void {
   out.int(-1).bool(true).int(-1);
 }
 
-/** With the opcode of each: the result of `create` has no stat. */
+/** Also returns each operation's opcode, because `create` and `create2` have different result formats. */
 export function readMulti(from: JuteReader): { readonly opcode: number; readonly change: Change }[] {
   const changes: { readonly opcode: number; readonly change: Change }[] = [];
   for (;;) {
@@ -235,7 +235,7 @@ export type MultiOutcome =
   | { readonly ok: true; readonly results: readonly ChangeResult[] }
   | { readonly ok: false; readonly errors: readonly (ZkError | null)[] };
 
-/** @param opcodes of the request's operations */
+/** @param opcodes the opcode of each operation in the request */
 export function writeMultiOutcome(out: JuteWriter, outcome: MultiOutcome, opcodes: readonly number[]): void {
   if (outcome.ok) {
     outcome.results.forEach((result, i) => {
@@ -279,7 +279,10 @@ function kindInMulti(opcode: number): Change["kind"] {
   return kind;
 }
 
-/** `persistent`: changes of the node and of its list of children; `recursive`: of all nodes below it too, without events for lists of children. */
+/**
+ * `persistent` reports changes to a znode and to its list of children. `recursive` reports changes to a znode and all
+ * its descendants, but no child-list events.
+ */
 export type WatchMode = "persistent" | "recursive";
 export const WATCH_MODES: readonly WatchMode[] = ["persistent", "recursive"];
 
@@ -296,7 +299,7 @@ export function writeWatchEvent(out: JuteWriter, { kind, path }: WatchEvent): vo
   out.int(EVENT_KINDS.indexOf(kind)).int(CONNECTED).text(path);
 }
 
-/** Null for an event of the connection, not of a node. */
+/** Returns null for a connection state event, which concerns no znode. */
 export function readWatchEvent(from: JuteReader): WatchEvent | null {
   const kind = EVENT_KINDS[from.int()] ?? null;
   from.int();
@@ -304,7 +307,10 @@ export function readWatchEvent(from: JuteReader): WatchEvent | null {
   return kind === null ? null : { kind, path };
 }
 
-/** Sets one-shot and persistent watches again on a new connection. `relativeZxid`: the last transaction that the client has seen. */
+/**
+ * Sets one-shot and persistent watches again on a new connection. `relativeZxid`: the last transaction that the client
+ * has seen.
+ */
 export interface SetWatches {
   readonly relativeZxid: bigint;
   readonly data: readonly string[];

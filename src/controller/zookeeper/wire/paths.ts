@@ -1,11 +1,11 @@
-/** Paths of nodes, `/a/b`, and which of them ZooKeeper allows: the same rules for our client and our server. */
+/** Parses and validates znode paths such as `/a/b` by ZooKeeper's rules, for both the client and the server. */
 
 export const ROOT = "/";
 
-/** Control characters, surrogates and the private range: ZooKeeper knows no characters beyond the first 65,536. */
+/** Control characters, surrogates and the private use area. ZooKeeper supports only the Basic Multilingual Plane. */
 const FORBIDDEN = /[\u0000-\u001f\u007f-\u009f\ud800-\uf8ff\ufff0-\uffff]/;
 
-/** What is wrong with a path, as the end of a sentence; null if it is valid. */
+/** Returns a phrase that describes why the path is invalid, or null if it is valid. */
 export function pathError(path: string): string | null {
   if (!path.startsWith("/")) return "does not begin with a slash";
   if (path === ROOT) return null;
