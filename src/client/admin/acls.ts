@@ -1,4 +1,4 @@
-/** Access rules. A cluster without an authorizer answers all of these with SECURITY_DISABLED. */
+/** Describes, creates and deletes ACLs. A cluster without an authorizer responds with SECURITY_DISABLED. */
 import type { Acl, AclFilter } from "../../protocol/security/acl/acl.js";
 import { OPERATION_CODES, RESOURCE_CODES } from "../../protocol/security/acl/operation.js";
 import { DescribeAclsRequest, DescribeAclsResponse } from "../../protocol/wire/messages/29-describe-acls.js";
@@ -13,7 +13,7 @@ const PERMISSION_CODES = { deny: 2, allow: 3 } as const;
 
 export const canDescribeAcls = (client: KafkaClient): boolean => client.speaks(DescribeAclsRequest);
 
-/** @param filter what it leaves out matches everything */
+/** @param filter omitted fields match everything */
 export async function describeAcls(
   client: KafkaClient,
   filter: Partial<AclFilter> = {},
@@ -30,7 +30,7 @@ export async function describeAcls(
           operation: nameOf(OPERATION_CODES, operation),
           host,
           principal,
-        }) as Acl, // a code that this build does not know is kept as a number
+        }) as Acl, // An unknown code is kept as its numeric text.
     ),
   );
   return { ...resultOf(response), acls };
@@ -54,7 +54,10 @@ export async function createAcls<const Acls extends readonly Acl[]>(
   return perItem(acls, (_, i) => resultOf(results[i]));
 }
 
-/** An ACL is the filter that matches only itself. @returns the first error of each filter or of a rule that it matches */
+/**
+ * To delete exactly one ACL, pass it as a filter.
+ * @returns for each filter, its own error or the first error of a matching ACL
+ */
 export async function deleteAcls<const Filters extends readonly AclFilter[]>(
   client: KafkaClient,
   filters: Filters,

@@ -1,22 +1,27 @@
-/** Summaries that cost a broker little even with 100,000 partitions, and its last hour. Only Kontiki has them. */
+/**
+ * DescribeActivity, a Kontiki-specific API. It summarizes a broker's partitions, groups and last hour of traffic, and
+ * is cheap even with 100,000 partitions.
+ */
 import type { Flows, Span } from "../../protocol/reports/live.js";
 import { DescribeActivityRequest, DescribeActivityResponse } from "../../protocol/wire/internal/describe-activity.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
 import { errorOf } from "../cluster/refusals.js";
 
-/** Names the parts that are wanted. */
+/** Selects the sections of the response. */
 export interface ActivityQuery {
-  /** The topics of layout, logs and traffic; all unless given. */
+  /** The topics to include in the layout, logs and traffic sections. Defaults to all topics. */
   readonly topics?: readonly string[] | null;
-  /** All groups unless given. */
+  /** The group to include. Defaults to all groups. */
   readonly group?: string;
-  /** The span of traffic and progress. */
+  /** The time range of the traffic and group progress histories. */
   readonly span?: Span;
   readonly wantsLayout?: boolean;
-  /** The position of an earlier layout: none is sent if the metadata is still there. */
+  /**
+   * The metadata position of a cached layout. The broker omits the layout if its metadata is still at this position.
+   */
   readonly knownPosition?: bigint;
   readonly wantsDisks?: boolean;
-  /** The broker also measures its disks, and looks at each replica. */
+  /** Makes the broker also measure its disks and check each replica. */
   readonly checksDisks?: boolean;
   readonly wantsLogs?: boolean;
   readonly wantsTraffic?: boolean;
@@ -24,14 +29,14 @@ export interface ActivityQuery {
 }
 
 export interface Activity {
-  /** The broker's wall time, at which the last step of each history runs. */
+  /** The broker's wall-clock time, which falls within the last interval of each history. */
   readonly nowMs: number;
-  /** How many replicas, topics and offsets the broker has looked at. */
+  /** The number of replicas, topics and offsets that the broker examined for this response. */
   readonly visited: number;
   readonly layout: { readonly position: bigint; readonly topics: readonly TopicSummary[] } | null;
-  /** A state is "ample", "near", "reserve", "none" or "failed". */
+  /** `state` is "failed", or the level of free disk space: "ample", "near" (the reserve), "reserve" or "none". */
   readonly disks: readonly { readonly state: string; readonly totalBytes: number; readonly freeBytes: number }[];
-  /** With `checksDisks`: DescribeLogDirs would show damage, strays or a failed compaction. */
+  /** Whether DescribeLogDirs would report corruption, stray replicas or a failed compaction. Requires `checksDisks`. */
   readonly hasDiskNotes: boolean;
   /** A topic that the query names is listed even where the broker leads none of its partitions. */
   readonly logs: readonly LedLogs[];
@@ -42,9 +47,9 @@ export interface Activity {
 export interface TopicSummary {
   readonly name: string;
   readonly isInternal: boolean;
-  /** It is 1 without DESCRIBE_CONFIGS. */
+  /** The topic's `min.insync.replicas`, or 1 if the user lacks DESCRIBE_CONFIGS. */
   readonly minIsr: number;
-  /** Partitions that are placed alike share one object. */
+  /** Partitions with the same leader, replicas and ISR share one object. */
   readonly partitions: readonly PartitionSummary[];
 }
 
@@ -56,10 +61,10 @@ export interface PartitionSummary {
   readonly isMoving: boolean;
 }
 
-/** The partitions of one topic that the broker leads, in columns, with their recent rates per second. */
+/** The partitions of one topic that the broker leads, as parallel arrays, with their recent rates per second. */
 export interface LedLogs extends Flows<number> {
   readonly name: string;
-  /** The wall time since which it leads all of them. */
+  /** The wall-clock time since which the broker has led all these partitions. */
   readonly ledSinceMs: number;
   readonly partitions: readonly number[];
   readonly starts: readonly number[];
@@ -67,10 +72,10 @@ export interface LedLogs extends Flows<number> {
   readonly bytes: readonly number[];
 }
 
-/** Amounts by step. */
+/** A broker's traffic history, with one total per time interval. */
 export interface BrokerTraffic extends Flows<readonly number[]> {
   readonly markers: readonly number[];
-  /** The wall time since which the broker counts. */
+  /** The wall-clock time at which the broker started counting. */
   readonly sinceMs: number;
   /** The recent rates per second. */
   readonly rates: Flows<number> | null;
@@ -78,24 +83,28 @@ export interface BrokerTraffic extends Flows<readonly number[]> {
 
 export interface GroupSummary {
   readonly name: string;
-  /** It is null where the broker only stores offsets of a share group, which another broker may coordinate. */
+  /**
+   * The group type, or null if the broker only stores share state for the group, which another broker may coordinate.
+   */
   readonly type: string | null;
   readonly state: string;
   readonly members: number;
-  /** Records of a share group that were given up and not dismissed. */
+  /** The number of a share group's dead-lettered or dropped records that an operator has not dismissed. */
   readonly givenUp: number;
-  /** An offset of a share group is the start offset, plus the records above it that are done. */
+  /**
+   * The committed offsets. For a share group, each is the start offset plus the number of completed records after it.
+   */
   readonly topics: readonly {
     readonly name: string;
     readonly partitions: readonly number[];
     readonly offsets: readonly number[];
   }[];
   readonly progressSinceMs: number;
-  /** The offsets that a group which the query names has committed, by step. */
+  /** How far the committed offsets advanced in each time interval. Only set for the group named in the query. */
   readonly progress: readonly number[];
 }
 
-/** @returns null where the broker does not know the API, and has closed the connection */
+/** @returns null if the broker does not support the API, in which case it has closed the connection */
 export async function describeActivity(broker: KafkaClient, query: ActivityQuery): Promise<Activity | null> {
   const response = await broker.askOwn(DescribeActivityRequest, DescribeActivityResponse, query);
   if (response === null) return null;
@@ -106,7 +115,7 @@ export async function describeActivity(broker: KafkaClient, query: ActivityQuery
     ...{ nowMs, visited, disks, hasDiskNotes, logs },
     layout: layout === undefined ? null : { position: layout.position, topics: unpack(layout) },
     traffic: traffic === undefined ? null : { ...traffic, rates: traffic.rates[0] ?? null },
-    // Without a type, the field for members carries the records that were given up.
+    // If `type` is empty, the `members` field carries the count of dead-lettered and dropped records.
     groups: response.groups.map(({ name, type, state, members, topics, progressSinceMs, progress }) =>
       type === ""
         ? { name, type: null, state, members: 0, givenUp: members, topics, progressSinceMs, progress }
@@ -120,6 +129,6 @@ function unpack({ topics, placements }: DescribeActivityResponse["layout"][numbe
     name,
     isInternal,
     minIsr,
-    partitions: partitions.map((index) => placements[index] as PartitionSummary), // the broker has numbered them
+    partitions: partitions.map((index) => placements[index] as PartitionSummary), // The broker sends valid indexes.
   }));
 }

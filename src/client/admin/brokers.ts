@@ -1,4 +1,4 @@
-/** Brokers: their removal, and what Kontiki's nodes report of themselves (events, metrics and slow requests). */
+/** Unregisters brokers, and reads the events, metrics and slow requests of Kontiki nodes. */
 import type { EventFilter, EventsView } from "../../platform/base/events.js";
 import { DescribeEventsRequest, DescribeEventsResponse } from "../../protocol/wire/internal/describe-events.js";
 import { DescribeMetricsRequest, DescribeMetricsResponse } from "../../protocol/wire/internal/describe-metrics.js";
@@ -11,7 +11,7 @@ import { UserError } from "../cluster/errors.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
 import { type Result, resultOf } from "./results.js";
 
-/** How long the response of a trace may take once its time is over. */
+/** How long to wait for the response after the tracing period has ended. */
 const TRACE_RESPONSE_MS = 30_000;
 
 export const canUnregisterBrokers = (client: KafkaClient): boolean => client.speaks(UnregisterBrokerRequest);
@@ -21,10 +21,10 @@ export async function unregisterBroker(client: KafkaClient, id: number): Promise
 }
 
 /**
- * A request of Kontiki's own: what has happened in the cluster, and why. Any broker answers for all nodes, also without
- * a quorum. It takes a second if a node does not answer.
+ * Reads recent cluster events with a Kontiki-specific API. Any broker collects them from all nodes, even without a
+ * quorum. An unresponsive node delays the response by a second.
  *
- * @throws UserError without DESCRIBE on what the filter asks for
+ * @throws UserError if the user lacks DESCRIBE on the resources in the filter
  */
 export async function describeEvents(client: KafkaClient, filter: EventFilter = {}): Promise<EventsView | null> {
   const response = await client.askOwn(DescribeEventsRequest, DescribeEventsResponse, {
@@ -39,13 +39,13 @@ export async function describeEvents(client: KafkaClient, filter: EventFilter = 
   if (response === null) return null;
   const { error, message } = resultOf(response);
   if (error !== "NONE") throw new UserError(`cannot read events: ${message ?? error}`);
-  return JSON.parse(Buffer.from(response.json).toString()) as EventsView; // a broker of ours has written it
+  return JSON.parse(Buffer.from(response.json).toString()) as EventsView; // A Kontiki broker wrote this JSON.
 }
 
 export interface NodeMetrics extends Result {
-  /** Of Kontiki. */
+  /** The Kontiki version. */
   readonly version: string;
-  /** The version of Node. */
+  /** The Node.js version. */
   readonly runtime: string;
   readonly system: string;
   readonly cores: number;
@@ -55,13 +55,13 @@ export interface NodeMetrics extends Result {
 
 export interface Metric {
   readonly name: string;
-  /** How many series it has. Only the largest are in `series`. */
+  /** The metric's total number of series. `series` contains only the largest. */
   readonly count: number;
   /** `labels` are in Prometheus's form, such as {topic="orders"}, or empty. */
   readonly series: readonly { readonly labels: string; readonly value: number }[];
 }
 
-/** A request of Kontiki's own. @param options `nodeId` is this broker, or a controller that has no broker */
+/** A Kontiki-specific API. @param options `nodeId` is this broker, or a controller-only node */
 export async function describeMetrics(
   broker: KafkaClient,
   options: { readonly nodeId: number; readonly seriesMax: number },
@@ -74,7 +74,7 @@ export async function describeMetrics(
 
 export interface Trace extends Result {
   readonly kinds: readonly RequestStatistics[];
-  /** The slowest first. */
+  /** The slow requests, slowest first. */
   readonly requests: readonly SlowRequest[];
 }
 
@@ -85,43 +85,46 @@ export interface RequestStatistics {
   readonly p99Ms: number;
   readonly maxMs: number;
   readonly slow: number;
-  /** The sum over all slow requests. Of syncs that ran at the same time only the later one counts. */
+  /** The time per stage, summed over all slow requests. If fsyncs overlap, only the one that finishes later counts. */
   readonly heldUp: Stages;
 }
 
-/** Syncs of the leader and of its followers run at the same time: both are counted from the write. */
+/**
+ * The time that a request spent in each stage. Leader and follower fsyncs overlap, and both are measured from the
+ * write.
+ */
 export type Stages = { readonly [stage in `${"queue" | "log" | "sync" | "followers" | "answer" | "send"}Ms`]: number };
 
 export interface SlowRequest {
   readonly api: "produce" | "fetch";
-  /** When it was received. */
+  /** When the broker received the request. */
   readonly atMs: number;
   readonly clientId: string | null;
   readonly host: string;
-  /** With `partition`: the slowest of its partitions, or the one with the most bytes. "" if it had none. */
+  /** The topic of the request's slowest or largest partition, or "" if the request had no partitions. */
   readonly topic: string;
   readonly partitions: number;
   readonly bytes: number;
   readonly totalMs: number;
-  /** It is still in progress. */
+  /** Whether the request is still in progress. */
   readonly isOpen: boolean;
   readonly stages: Stages;
-  /** Garbage collection meanwhile, and other work of the event loop. */
+  /** The time spent during the request on garbage collection (`pausedMs`) and on other event loop work (`busyMs`). */
   readonly pausedMs: number;
   readonly busyMs: number;
   readonly partition: number | null;
-  /** The slowest follower, if it waited for any. */
+  /** The slowest follower, or null if the request did not wait for followers. */
   readonly follower: number | null;
 }
 
 export interface TraceOptions {
-  /** The least duration of a slow request. */
+  /** The minimum duration of a slow request. */
   readonly overMs: number;
-  /** With 0 the broker responds at once, which shows whether it can trace. */
+  /** How long to trace. With 0, the broker responds immediately, which tests whether it supports tracing. */
   readonly forMs: number;
 }
 
-/** A request of Kontiki's own: for a while the broker records where its slowest requests spend their time. */
+/** A Kontiki-specific API that makes the broker record where its slowest requests spend their time. */
 export async function traceSlow(broker: KafkaClient, { overMs, forMs }: TraceOptions): Promise<Trace | null> {
   const response = await broker.askOwn(
     TraceSlowRequest,

@@ -1,4 +1,4 @@
-/** The offsets that groups have committed, at their coordinators. Share groups have start offsets instead. */
+/** Fetches, commits and deletes a group's offsets on its coordinator. Share groups have start offsets instead. */
 import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 import { OffsetCommitKey, OffsetCommitValue } from "../../protocol/wire/internal/offset-commit.js";
 import { decodeKey, decodeVersioned, OFFSET_COMMIT_KEY, prefixOf } from "../../protocol/wire/internal/prefix.js";
@@ -20,17 +20,17 @@ const LAST_WITH_NAMES = 9;
 const GROUPS_PER_REQUEST = 500;
 
 export interface CommittedOffset extends TopicPartition {
-  /** A client may commit any number, also a negative one. */
+  /** May be negative, because a client can commit any number. */
   readonly offset: number;
   readonly metadata: string | null;
 }
 
 export interface FetchOptions {
-  /** While a transaction is about to change an offset, the error is Retriable. */
+  /** Fails with a Retriable error while an open transaction has a pending offset. */
   readonly requireStable?: boolean;
 }
 
-/** All that a group has committed in the topics that this user may describe. @throws UserError, Retriable */
+/** Returns a group's committed offsets for all topics that the user may describe. @throws UserError, Retriable */
 export async function fetchOffsets(
   coordinator: KafkaClient,
   group: string,
@@ -42,7 +42,7 @@ export async function fetchOffsets(
   return found;
 }
 
-/** The same for groups of one coordinator. @returns for each group its offsets, or why they cannot be read */
+/** Fetches the offsets of several groups from one coordinator. @returns the offsets or an error for each group */
 export async function fetchOffsetsOfGroups(
   coordinator: KafkaClient,
   names: readonly string[],
@@ -80,15 +80,15 @@ export async function fetchOffsetsOfGroups(
 
 const isRefused = ({ errorCode }: { readonly errorCode: number }): boolean => errorCode !== 0;
 
-/** Makes the beginning of an error's message from the name of the partition or group that was refused. */
+/** Builds the prefix of an error message from the name of the partition or group that failed. */
 type Wording = (name: string) => string;
 
 /**
  * Commits offsets. No leader epochs are sent.
  *
- * @param member  left out: from outside the group, which must have no members
- * @param offsets without `metadata`, that of the last commit is lost
- * @throws UserError, Retriable for the first partition that is refused; the others may be committed
+ * @param member if omitted, commits as an admin client, which requires an empty group
+ * @param offsets omitting `metadata` discards the previous commit's metadata
+ * @throws UserError, Retriable for the first partition that fails; the others may have been committed
  */
 export async function commitOffsets(
   coordinator: KafkaClient,
@@ -138,11 +138,11 @@ function checkPartitions(
 /** A commit as __consumer_offsets stores it. */
 export interface OffsetRecord extends TopicPartition {
   readonly group: string;
-  /** It is null where the record deletes the offset. Its `topicId` is null where the commit has named none. */
+  /** Null for a tombstone. `topicId` is null if the commit has no topic id. */
   readonly commit: (Pick<CommittedOffset, "offset" | "metadata"> & { readonly topicId: Uuid | null }) | null;
 }
 
-/** @returns null for a record of __consumer_offsets that is about something else. @throws ProtocolError */
+/** @returns null if the record is not an offset commit. @throws ProtocolError */
 export function decodeOffsetRecord(key: Uint8Array | null, value: Uint8Array | null): OffsetRecord | null {
   if (key === null || prefixOf(key) > OFFSET_COMMIT_KEY) return null;
   const { group, topic, partition } = decodeKey(OffsetCommitKey, key);

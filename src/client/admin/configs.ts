@@ -13,39 +13,41 @@ import { type ChangeOptions, indexBy, type PerItem, perItem, type Result, result
 
 const RESOURCE_CODES = { topic: 2, broker: 4, group: 32 } as const;
 const SOURCES = { 1: "topic", 2: "broker", 3: "cluster", 4: "file", 5: "default", 8: "group" } as const;
-/** By their codes. */
+/** The config types, indexed by their protocol code. */
 const TYPES = ["unknown", "boolean", "string", "int", "short", "long", "double", "list", "class", "password"] as const;
 const [SET, DELETE] = [0, 1] as const;
-/** All settings of more resources than this make too large a response. */
+/** Limits the response size when all settings of each resource are requested. */
 const RESOURCES_PER_REQUEST = 500;
 const LISTS_ALL_TYPES_SINCE = 1;
 
 export type ResourceType = keyof typeof RESOURCE_CODES;
-/** `broker` and `cluster` were set while the broker ran, for it or for all; `file` is the broker's own file. */
+/**
+ * `broker` and `cluster` are dynamic per-broker and cluster-wide settings. `file` is the broker's static configuration.
+ */
 export type ConfigSource = (typeof SOURCES)[keyof typeof SOURCES] | "other";
 export type ConfigValues = ReadonlyMap<string, string | null>;
 
 export interface Config {
   readonly name: string;
-  /** Null for one that is secret or not set. */
+  /** Null if the setting is sensitive or unset. */
   readonly value: string | null;
   readonly source: ConfigSource;
   readonly type: (typeof TYPES)[number];
   readonly isSensitive: boolean;
   readonly isReadOnly: boolean;
-  /** With `withSynonyms`: every value that applies, the strongest first. */
+  /** With `withSynonyms`: every value that applies, in order of precedence. */
   readonly synonyms: readonly Pick<Config, "name" | "value" | "source">[];
 }
 
 export interface ResourceConfigs extends Result {
   readonly name: string;
-  /** None with an error. */
+  /** Empty on error. */
   readonly configs: readonly Config[];
 }
 
 export const canDescribeConfigs = (client: KafkaClient): boolean => client.speaks(DescribeConfigsRequest);
 
-/** A broker describes no other broker than itself. @param options `keys` left out: all settings */
+/** A broker cannot describe other brokers. @param options omit `keys` to request all settings */
 export async function describeConfigs<const Names extends readonly string[]>(
   client: KafkaClient,
   type: ResourceType,
@@ -89,7 +91,7 @@ function sourceOf(code: number): ConfigSource {
 export const valuesOf = (configs: readonly Config[]): ConfigValues =>
   new Map(configs.map(({ name, value }) => [name, value]));
 
-/** The values in force of some settings, by resource. A resource that cannot be described has none. */
+/** Returns the effective values of some settings, by resource. A resource that cannot be described has no values. */
 export async function configValues(
   client: KafkaClient,
   type: ResourceType,
@@ -103,7 +105,7 @@ export async function configValues(
 export interface ConfigChange {
   readonly type: ResourceType;
   readonly name: string;
-  /** A null value returns the setting to its default. Settings that are not listed stay. */
+  /** A null value resets the setting to its default. Unlisted settings are unchanged. */
   readonly configs: readonly (readonly [name: string, value: string | null])[];
 }
 
@@ -124,7 +126,7 @@ export async function incrementalAlterConfigs<const Changes extends readonly Con
   return perItem(changes, ({ type, name }) => resultOf(byResource.get(`${RESOURCE_CODES[type]} ${name}`)));
 }
 
-/** The names of those that may have settings; null where the cluster cannot list them, or not for this user. */
+/** Lists the resources that may have settings. Returns null if the API is unsupported or the user is not authorized. */
 export async function listConfigResources(client: KafkaClient, type: ResourceType): Promise<readonly string[] | null> {
   if ((client.broker.versions.newest(ListConfigResourcesRequest) ?? 0) < LISTS_ALL_TYPES_SINCE) return null;
   if (!(await client.may("describe-configs"))) return null;

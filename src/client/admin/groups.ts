@@ -1,4 +1,4 @@
-/** Groups of all four types and their members, at their coordinators. */
+/** Lists, describes and deletes classic, consumer, share and streams groups. */
 import type { GroupType } from "../../protocol/reports/groups.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { ConsumerProtocolAssignment } from "../../protocol/wire/internal/consumer-protocol.js";
@@ -26,13 +26,13 @@ import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js
 export interface ListedGroup {
   readonly group: string;
   readonly state: string;
-  /** A broker that does not report types has only classic groups. A newer one may name a type that is unknown here. */
+  /** "classic" if the broker does not report types. A newer broker may report a type that is not in `GroupType`. */
   readonly type: GroupType;
 }
 
 export interface GroupMember {
   readonly id: string;
-  /** Its client id and address. */
+  /** The member's client id and address. */
   readonly name: string;
   readonly partitions: readonly TopicPartition[];
   /** Only members of a streams group have tasks. */
@@ -41,21 +41,21 @@ export interface GroupMember {
 
 export interface GroupDescription {
   readonly type: GroupType;
-  /** It is null where there is no such group. */
+  /** The group state, or null if the group does not exist. */
   readonly state: string | null;
   readonly members: readonly GroupMember[];
-  /** Only a classic group has one. It is "" if the group was made by a commit, and has never had a member. */
+  /** Set only for classic groups. Empty if an offset commit created the group and it has never had a member. */
   readonly protocolType?: string;
 }
 
 /** The group does not exist, or is deleted. */
 export const isAbsent = ({ state }: GroupDescription): boolean => state === null || state === "Dead";
 
-/** Brokers write an address as Java does, with a slash in front. */
+/** Returns the client id and address, without the Java-style leading slash that brokers put in the address. */
 export const memberName = (member: { readonly clientId: string; readonly clientHost: string }): string =>
   `${member.clientId} ${member.clientHost.replace(/^\//, "")}`;
 
-/** A `memberName` with the slash, which scripts expect of `kontiki groups describe --json`. */
+/** Restores the slash in a `memberName`, because scripts expect it in `kontiki groups describe --json`. */
 export const releasedName = (name: string): string => name.replace(/ ([^ /]+)$/, " /$1");
 
 /** The members that read each partition, by `partitionKey`. Only in a share group can a partition have several. */
@@ -66,7 +66,7 @@ export function ownersOf({ members }: GroupDescription): ReadonlyMap<string, rea
   return owners;
 }
 
-/** The groups that this broker coordinates. @param what begins the message of an error */
+/** Lists the groups that this broker coordinates. @param what the prefix for error messages */
 export async function listGroups(broker: KafkaClient, what = "cannot list the groups"): Promise<ListedGroup[]> {
   const response = await broker.ask(ListGroupsRequest, ListGroupsResponse, {});
   if (response.errorCode !== 0) throw errorOf(what, response);
@@ -75,17 +75,19 @@ export async function listGroups(broker: KafkaClient, what = "cannot list the gr
   });
 }
 
-/** Each type of group has an API of its own, which knows no group of another type. So they are asked in turn. */
+/** Tries the describe API of each group type in turn, because each finds only groups of its own type. */
 export async function describeGroup(coordinator: KafkaClient, group: string): Promise<GroupDescription> {
   const usual = (await consumerGroup(coordinator, group)) ?? (await classicGroup(coordinator, group));
   if (!isAbsent(usual)) return usual;
   return (await shareGroup(coordinator, group)) ?? (await streamsGroup(coordinator, group)) ?? usual;
 }
 
-/** The first version that reports rights, and the last one that does so for a group that does not exist. */
+/**
+ * The first DescribeGroups version that reports authorized operations, and the last that does so for unknown groups.
+ */
 const RIGHTS_VERSIONS = { first: 3, last: 5 } as const;
 
-/** What this user may do with a group, which need not exist, as `isAuthorized` takes it. */
+/** Returns the user's authorized operations on a group, which need not exist, as a bit field for `isAuthorized`. */
 export async function describeGroupRights(coordinator: KafkaClient, group: string): Promise<number> {
   const { groups } = await coordinator.ask(
     DescribeGroupsRequest,
@@ -96,7 +98,7 @@ export async function describeGroupRights(coordinator: KafkaClient, group: strin
   return groups[0]?.authorizedOperations ?? UNKNOWN_OPERATIONS;
 }
 
-/** Deletes a group with its offsets. A group that is gone already is no error. @throws UserError: NON_EMPTY_GROUP */
+/** Deletes a group and its offsets. Succeeds if the group does not exist. @throws UserError: NON_EMPTY_GROUP */
 export async function deleteGroup(coordinator: KafkaClient, group: string): Promise<void> {
   const { results } = await coordinator.ask(DeleteGroupsRequest, DeleteGroupsResponse, { groupsNames: [group] });
   const refused = results.find(({ errorCode }) => errorCode !== 0 && errorName(errorCode) !== "GROUP_ID_NOT_FOUND");
@@ -104,7 +106,7 @@ export async function deleteGroup(coordinator: KafkaClient, group: string): Prom
     throw errorOf(`cannot delete group ${group}`, refused, rightTo(coordinator, "DeleteGroups", group));
 }
 
-/** @returns null for a group of another type. All four APIs need the same right */
+/** All four describe APIs require the same permission. @returns null for a group of another type */
 function groupIn<Group extends Refusal>(
   coordinator: KafkaClient,
   group: string,

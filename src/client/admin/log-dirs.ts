@@ -15,35 +15,35 @@ const LEVELS = ["ample", "near", "reserve", "none"] as const;
 /** Only Kontiki's brokers report `level`, `reserveBytes`, `failure` and `deletedEarly`. */
 export interface LogDir {
   readonly path: string;
-  /** KAFKA_STORAGE_ERROR for one that has failed. */
+  /** KAFKA_STORAGE_ERROR if the directory has failed. */
   readonly error: ErrorName;
   readonly failure: string | null;
-  /** These three are -1 where they are unknown. */
+  /** The three sizes are -1 if unknown. */
   readonly totalBytes: number;
   readonly freeBytes: number;
   readonly reserveBytes: number;
-  /** How much room is left, measured by the reserve. */
+  /** The level of free disk space, relative to the reserve. */
   readonly level: (typeof LEVELS)[number] | "unknown";
-  /** It takes no new partitions. */
+  /** Whether the directory is excluded from the placement of new partitions. */
   readonly isCordoned: boolean;
-  /** With those of stray topics, which the broker has set aside under another name. */
+  /** Includes stray replicas, which the broker has renamed. */
   readonly replicas: readonly ReplicaLog[];
-  /** Records that were deleted under pressure within the last day. */
+  /** Records that were deleted within the last day because disk space was low. */
   readonly deletedEarly: readonly EarlyDeletion[];
-  /** It was taken over from Kafka, whose files are not freed yet. */
+  /** Set if the directory was migrated in place from Kafka, and Kafka's files have not been deleted yet. */
   readonly keepsKafkaFiles?: true;
 }
 
-/** Only Kontiki's brokers report the last three. */
+/** Only Kontiki brokers report the last three fields. */
 export interface ReplicaLog extends TopicPartition {
   readonly bytes: number;
-  /** It is a copy that is going to replace the replica in another directory. */
+  /** Whether this is a future replica, which will replace the replica in another directory. */
   readonly isFuture: boolean;
   /** Null unless the topic is compacted. */
   readonly compaction: Compaction | null;
   /** The first offset with a corrupt record. */
   readonly damagedFrom: number | null;
-  /** Why its last move to another directory failed. */
+  /** Why the replica's last move to another directory failed. */
   readonly moveFailure: string | null;
 }
 
@@ -58,7 +58,7 @@ export interface Compaction {
 }
 
 export interface EarlyDeletion extends TopicPartition {
-  /** Offsets; `to` is exclusive. */
+  /** The range of deleted offsets. `to` is exclusive. */
   readonly from: number;
   readonly to: number;
   readonly records: number;
@@ -70,12 +70,14 @@ export interface EarlyDeletion extends TopicPartition {
 
 export const canDescribeLogDirs = (broker: KafkaClient): boolean => broker.speaks(DescribeLogDirsRequest);
 
-/** Whether the broker has the API, and this user the right. A broker logs each request that it denies. */
+/**
+ * Whether the broker supports the API and the user is authorized. Checking first avoids a denial in the broker's log.
+ */
 export async function mayDescribeLogDirs(broker: KafkaClient): Promise<boolean> {
   return canDescribeLogDirs(broker) && broker.may("describe");
 }
 
-/** @param partitions whose replicas are listed; null: all. @returns no directories with an error */
+/** @param partitions the partitions to list, or null for all. @returns an empty `dirs` if the request fails */
 export async function describeLogDirs(
   broker: KafkaClient,
   partitions: readonly TopicPartition[] | null = null,
@@ -135,13 +137,15 @@ export function partitionSizes(dirs: readonly LogDir[]): ReadonlyMap<string, num
   return sizes;
 }
 
-/** Whether it belongs to a topic that the broker has set aside, since the cluster does not have it there. */
+/**
+ * Whether the broker renamed the replica as a stray, because the cluster metadata does not assign it to this broker.
+ */
 export const isStray = ({ topic }: ReplicaLog): boolean => /\.[0-9a-f]{32}-stray$/.test(topic);
 
 /**
- * Begins to move replicas into a directory of their broker. Their present directory cancels a move.
+ * Starts moving replicas to another log directory of their broker. Specifying the current directory cancels a move.
  *
- * @param options `bytesPerSecond` is Kontiki's own; null: only the broker's setting limits the moves
+ * @param options `bytesPerSecond` is a Kontiki extension. If null, only the broker's setting throttles the moves.
  */
 export async function alterReplicaLogDirs(
   broker: KafkaClient,
@@ -158,12 +162,12 @@ export async function alterReplicaLogDirs(
 }
 
 export interface ReplacedLogDir extends Result {
-  /** Those that are fetched again, and those that have no leader to fetch from. */
+  /** `replicas` will be fetched again from their leaders, and `leaderless` have no leader to fetch from. */
   readonly replicas: readonly TopicPartition[];
   readonly leaderless: readonly TopicPartition[];
 }
 
-/** A request of Kontiki's own: the broker uses the empty disk that has taken the place of a failed one. */
+/** A Kontiki-specific API that makes the broker use an empty disk that has replaced a failed one. */
 export async function replaceLogDir(broker: KafkaClient, path: string): Promise<ReplacedLogDir | null> {
   const response = await broker.askOwn(ReplaceLogDirRequest, ReplaceLogDirResponse, { path });
   return response && { ...resultOf(response), replicas: response.replicas, leaderless: response.leaderless };

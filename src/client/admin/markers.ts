@@ -1,4 +1,4 @@
-/** Whether the last offsets of a partition hold anything for consumers. Only reading them tells. */
+/** Detects partitions whose last offsets contain only transaction markers and aborted records, by fetching them. */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import { AbortedRecords, type AbortedTransaction } from "../../protocol/records/aborted.js";
@@ -10,7 +10,7 @@ import type { TopicPartition } from "../cluster/topic-partition.js";
 
 /** A batch with one marker has 78 bytes. */
 const MARKER_MAX_BYTES = 128;
-/** Aborted records beyond this many bytes of a partition, or of all at one leader, count as records. */
+/** Fetch limits per partition and per leader. A tail that exceeds them is assumed to contain consumable records. */
 const TAIL_MAX_BYTES = 64 << 10;
 const RESPONSE_MAX_BYTES = 4 << 20;
 
@@ -22,8 +22,8 @@ export interface Tail extends TopicPartition {
 }
 
 /**
- * Those that hold only markers of transactions and aborted records. Such a tail ends with a marker, so its last offset
- * is read first, which costs little where there are no transactions. It needs the right to read the topics.
+ * Returns the tails that contain only transaction markers and aborted records. Such a tail ends with a marker, so its
+ * last offset is read first, which is cheap if there are no transactions. Requires READ on the topics.
  */
 export async function tailsWithoutRecords<T extends Tail>(
   leader: KafkaClient,
@@ -66,7 +66,9 @@ async function withoutRecords<T extends Tail>(
   });
 }
 
-/** The offset after the batches at the beginning that a read_committed consumer gets nothing of; -1 if there are none. */
+/**
+ * Returns the offset after the leading batches that are invisible to read_committed consumers, or -1 if there are none.
+ */
 function hiddenUpTo(fetched: Uint8Array, aborted: readonly AbortedTransaction[]): number {
   const transactions = new AbortedRecords(aborted);
   let end = -1;

@@ -1,4 +1,4 @@
-/** Offsets of partitions, from the brokers that lead them. */
+/** Queries partition leaders with ListOffsets. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
 import { ListOffsetsRequest, ListOffsetsResponse } from "../../protocol/wire/messages/02-list-offsets.js";
@@ -19,13 +19,13 @@ export interface OffsetOptions {
 
 export interface ListedOffset extends TopicPartition {
   readonly error: ErrorName;
-  /** It is -1 where no record is that late. */
+  /** -1 if no record has a timestamp at or after the requested time. */
   readonly offset: number;
   readonly timestamp: number;
   readonly leaderEpoch: number;
 }
 
-/** Sends one request, and does not throw for the error of a partition. @param spec may differ by topic */
+/** Sends one request, and returns partition errors instead of throwing them. @param spec may differ by topic */
 export async function listOffsets(
   leader: KafkaClient,
   partitions: readonly TopicPartition[],
@@ -65,7 +65,7 @@ export async function listKnownOffsets(...request: Parameters<typeof listOffsets
   return new Map(known.map((listed) => [partitionKey(listed), listed.offset]));
 }
 
-/** The same from each leader in turn, without the partitions whose leader does not answer. */
+/** Lists offsets from each leader in turn, omitting the partitions of leaders that do not respond. */
 export async function listOffsetsAtLeaders(
   cluster: ClusterClient,
   partitions: readonly LedPartition[],

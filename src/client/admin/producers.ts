@@ -1,4 +1,4 @@
-/** Producers: their ids, and their state in partitions, which the leaders keep. */
+/** Allocates producer ids, and describes the producer state of partitions. */
 import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
 import { InitProducerIdRequest, InitProducerIdResponse } from "../../protocol/wire/messages/22-init-producer-id.js";
 import {
@@ -10,21 +10,22 @@ import { errorOf } from "../cluster/refusals.js";
 import type { TopicPartition } from "../cluster/topic-partition.js";
 import { byTopic } from "./results.js";
 
-/** The response has all producers of each. */
+/** Limits the response size, because it lists every producer of each partition. */
 const PARTITIONS_PER_REQUEST = 1_000;
 
-/** As record batches have it. */
+/** A producer id and epoch, as stored in record batches. */
 export interface ProducerId {
   readonly id: bigint;
   readonly epoch: number;
 }
 
 /**
- * A new producer id, from any broker.
+ * Allocates a producer id on any broker.
  *
- * @param what begins the message of an error
- * @param transactional at its coordinator: the earlier producer with this id is fenced, and its transaction aborted
- * @throws UserError; Retriable for a moment after the cluster has started, and while a transaction is being ended
+ * @param what the prefix for error messages
+ * @param transactional fences the previous producer with this id and aborts its transaction. `client` must then be the
+ *   transaction coordinator.
+ * @throws UserError; Retriable shortly after the cluster has started, and while a transaction is completing
  */
 export async function initProducerId(
   client: KafkaClient,
@@ -40,11 +41,11 @@ export async function initProducerId(
 }
 
 export interface ProducerState {
-  /** The first offset of its open transaction; null if it has none. */
+  /** The first offset of the producer's open transaction, or null if it has none. */
   readonly startOffset: number | null;
   readonly producerId: number;
   readonly producerEpoch: number;
-  /** It is -1 until a coordinator has written a marker for this producer. */
+  /** -1 until a coordinator has written a marker for this producer. */
   readonly coordinatorEpoch: number;
   readonly lastWriteMs: number;
 }
@@ -54,7 +55,7 @@ export interface PartitionProducers extends TopicPartition {
   readonly producers: readonly ProducerState[];
 }
 
-/** Does not throw for the error of a partition. @returns none where the broker does not support the API */
+/** Returns partition errors instead of throwing them. @returns an empty list if the broker does not support the API */
 export async function describeProducers(
   leader: KafkaClient,
   partitions: readonly TopicPartition[],

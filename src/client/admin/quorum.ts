@@ -1,4 +1,4 @@
-/** The metadata quorum and its voters (KIP-595, KIP-853). Any broker passes these requests on. */
+/** Describes the metadata quorum and changes its voters (KIP-595, KIP-853). Any broker forwards these requests. */
 import type { Uuid } from "../../platform/base/ids.js";
 import type { BrokerReport } from "../../protocol/reports/coordinator-report.js";
 import {
@@ -19,7 +19,7 @@ export interface Quorum {
   readonly committed: number;
   readonly voters: readonly QuorumReplica[];
   readonly observers: readonly QuorumReplica[];
-  /** Where the other nodes reach each controller, by node. */
+  /** The listeners of each controller, by node id. */
   readonly listeners: ReadonlyMap<number, readonly Listener[]>;
 }
 
@@ -27,7 +27,7 @@ export interface QuorumReplica {
   readonly id: number;
   readonly directory: Uuid;
   readonly end: number;
-  /** Both are wall times by the leader's clock; null: not since its election. */
+  /** Both times use the leader's wall clock, and are null if the event has not occurred since the leader's election. */
   readonly lastFetchMs: number | null;
   readonly lastCaughtUpMs: number | null;
 }
@@ -41,7 +41,7 @@ export interface Listener {
 /** False for a cluster that ZooKeeper or another service coordinates. */
 export const hasQuorum = (client: KafkaClient): boolean => client.speaks(DescribeQuorumRequest);
 
-/** @returns a null quorum with an error, and while there is no leader */
+/** @returns a null quorum on error, or while there is no leader */
 export async function describeQuorum(client: KafkaClient): Promise<Result & { readonly quorum: Quorum | null }> {
   const response = await client.ask(DescribeQuorumRequest, DescribeQuorumResponse, {
     topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
@@ -80,14 +80,14 @@ export async function addRaftVoter(
   return resultOf(await client.ask(AddRaftVoterRequest, AddRaftVoterResponse, request));
 }
 
-/** Kontiki also removes a learner that has stopped with it. */
+/** In Kontiki, this request can also remove a stopped learner. */
 export async function removeRaftVoter(client: KafkaClient, { id, directory }: Voter): Promise<Result> {
   const request = { clusterId: null, voterId: id, voterDirectoryId: directory };
   return resultOf(await client.ask(RemoveRaftVoterRequest, RemoveRaftVoterResponse, request));
 }
 
 /**
- * A request of Kontiki's own: roles, terms and votes of the quorum, or what the broker sees of ZooKeeper.
+ * A Kontiki-specific API that returns the quorum's roles, terms and votes, or the broker's view of ZooKeeper.
  *
  * @param options without `asksCoordinator` the broker reports only on itself
  * @throws UserError
@@ -99,5 +99,6 @@ export async function describeCoordination(
   const response = await broker.askOwn(DescribeCoordinationRequest, DescribeCoordinationResponse, options);
   if (response === null) return null;
   if (response.errorCode !== 0) throw refusalOf("cannot describe the coordinator", { errorCode: response.errorCode });
-  return response.report && (JSON.parse(Buffer.from(response.report).toString()) as BrokerReport); // ours wrote it
+  // A Kontiki broker wrote this JSON, so the cast is safe.
+  return response.report && (JSON.parse(Buffer.from(response.report).toString()) as BrokerReport);
 }

@@ -11,12 +11,12 @@ import type { KafkaClient } from "../cluster/kafka-client.js";
 import { refusalOf, rightTo } from "../cluster/refusals.js";
 import { type ChangeOptions, indexBy, type PerItem, perItem, type Result, resultOf } from "./results.js";
 
-/** Whom a quota limits. A null name stands for all that have no quota of their own. */
+/** The entity that a quota applies to. A null name selects the default entity. */
 export type QuotaEntity = { readonly [type in "user" | "client-id" | "ip"]?: string | null };
 
 export interface Quota<Value = number> {
   readonly entity: QuotaEntity;
-  /** By Kafka's names, such as producer_byte_rate. */
+  /** The values by Kafka's quota name, such as producer_byte_rate. */
   readonly values: { readonly [name: string]: Value };
 }
 
@@ -36,7 +36,7 @@ export async function describeClientQuotas(client: KafkaClient): Promise<readonl
   }));
 }
 
-/** @param changes a null value deletes that quota; those that are not listed stay */
+/** @param changes a null value deletes that quota, and unlisted quotas are unchanged */
 export async function alterClientQuotas<const Changes extends readonly Quota<number | null>[]>(
   client: KafkaClient,
   changes: Changes,

@@ -1,4 +1,4 @@
-/** Moves of replicas between brokers (KIP-455). */
+/** Lists and alters partition reassignments (KIP-455). */
 import {
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponse,
@@ -19,12 +19,14 @@ export interface Reassignment extends TopicPartition {
   readonly removing: readonly number[];
 }
 
-/** Whether the broker has the API, and this user the right. A broker logs each request that it denies. */
+/**
+ * Whether the broker supports the API and the user is authorized. Checking first avoids a denial in the broker's log.
+ */
 export async function mayListReassignments(client: KafkaClient): Promise<boolean> {
   return client.speaks(ListPartitionReassignmentsRequest) && client.may("describe");
 }
 
-/** Those that are in progress; none with an error. @param partitions null: all */
+/** Lists the ongoing reassignments. The list is empty on error. @param partitions null for all partitions */
 export async function listPartitionReassignments(
   client: KafkaClient,
   partitions: readonly TopicPartition[] | null = null,
@@ -47,7 +49,7 @@ export interface ReassignmentTarget extends TopicPartition {
   readonly replicas: readonly number[] | null;
 }
 
-/** @returns the result of the whole request, and if that is no error, of each partition */
+/** @returns the request-level result and, if that is a success, the result of each partition */
 export async function alterPartitionReassignments(
   client: KafkaClient,
   targets: readonly ReassignmentTarget[],

@@ -1,4 +1,4 @@
-/** The last rebalances of a group and what its members have done last. Only Kontiki's coordinators tell them. */
+/** DescribeRebalances, a Kontiki-specific API that returns a group's recent rebalances and member activity. */
 import type { MemberActivity, Rebalance, RebalanceCause, Rebalances } from "../../protocol/reports/rebalances.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import {
@@ -9,7 +9,7 @@ import type { KafkaClient } from "../cluster/kafka-client.js";
 import { errorOf, rightTo } from "../cluster/refusals.js";
 import { memberName } from "./groups.js";
 
-/** A newer broker may name a reason, or something that it awaits, that is unknown here. So both are strings. */
+/** `reason` and `awaited` are plain strings, because a newer broker may report unknown values. */
 export interface GroupHistory extends Omit<Rebalances, "rebalances" | "members"> {
   readonly rebalances: readonly (Omit<Rebalance, "causes"> & { readonly causes: readonly ReportedCause[] })[];
   readonly members: readonly (Omit<MemberActivity, "awaited"> & { readonly awaited: string })[];
@@ -22,10 +22,10 @@ export interface ReportedCause extends Omit<RebalanceCause, "reason" | "text"> {
 }
 
 /**
- * Send it last on its connection, since an older build closes that.
+ * This must be the last request on its connection, because an older broker closes the connection.
  *
- * @returns null where the broker does not know the API, or has no such group
- * @throws UserError; Retriable where the broker is not the coordinator
+ * @returns null if the broker does not support the API, or the group does not exist
+ * @throws UserError; Retriable if the broker is not the coordinator
  */
 export async function describeRebalances(coordinator: KafkaClient, group: string): Promise<GroupHistory | null> {
   if (coordinator.broker.greeting.state === null) return null;

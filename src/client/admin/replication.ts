@@ -1,4 +1,4 @@
-/** Stalled partitions and catch-ups. Only Kontiki reports them. */
+/** DescribeReplication, a Kontiki-specific API that reports stalled partitions and replicas that are catching up. */
 import {
   DescribeReplicationRequest,
   DescribeReplicationResponse,
@@ -8,7 +8,10 @@ import type { KafkaClient } from "../cluster/kafka-client.js";
 
 export type ReplicationReport = Omit<DescribeReplicationResponse, "throttleTimeMs">;
 
-/** For a broker whose state has `hasReplicationReport`: older builds close the connection. @throws Retriable */
+/**
+ * Requires `hasReplicationReport` in the broker's state, because older brokers close the connection.
+ * @throws Retriable
+ */
 export async function describeReplication(broker: KafkaClient): Promise<ReplicationReport> {
   const response = await broker.askOwn(DescribeReplicationRequest, DescribeReplicationResponse, {});
   if (response === null) throw new Retriable("the broker closed the connection instead of describing replication");

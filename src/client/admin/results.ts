@@ -1,19 +1,19 @@
 /**
- * The admin library: one file for each noun, and one function for each of Kafka's requests, under Kafka's name.
+ * The admin library has one file per resource type, and one function per Kafka request, named after the request.
  *
  *     const [created] = await createTopics(client, [{ name: "orders", partitions: 6 }]);
  *     if (created.error !== "NONE") throw refusalOf("cannot create orders", created);
  *
- * Functions take and return plain values, whichever version the broker speaks, and send to the connection that they
- * are given: ClusterClient chooses the broker and retries. A function for several items returns one `Result` for each,
- * in the order of the items, and throws only if the connection fails. A function that reads one thing throws a
- * UserError if that is refused. Kontiki's own requests return null from a broker that does not know them, which has
- * closed the connection then.
+ * Functions take and return plain values, independent of the API version. They use the connection that they are given,
+ * and ClusterClient chooses the broker and retries. A function for several items returns one `Result` per item, in
+ * order, and throws only if the connection fails. A function that reads a single resource throws a UserError for an
+ * error response. Kontiki-specific requests return null if the broker does not support them, in which case it has
+ * closed the connection.
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import { errorName, type ErrorName } from "../../protocol/wire/errors.js";
 
-/** What a broker says about a request, or about one of its items. */
+/** The error code and message for a request, or for one of its items. */
 export interface Result {
   /** "NONE" for success. */
   readonly error: ErrorName;
@@ -24,11 +24,11 @@ export interface Result {
 export type PerItem<Items extends readonly unknown[], Value> = { readonly [index in keyof Items]: Value };
 
 export interface ChangeOptions {
-  /** The cluster checks the change, and does not make it. */
+  /** Validates the change without applying it. */
   readonly validateOnly?: boolean;
 }
 
-/** @param part of a response; undefined for an item that the response lacks */
+/** @param part a response or one of its items, or undefined if the item is missing from the response */
 export function resultOf(
   part: { readonly errorCode: number; readonly errorMessage?: string | null } | undefined,
 ): Result {
@@ -42,15 +42,15 @@ export function perItem<Items extends readonly unknown[], Value>(
   items: Items,
   valueOf: (item: Items[number], index: number) => Value,
 ): PerItem<Items, Value> {
-  return items.map(valueOf) as PerItem<Items, Value>; // map keeps the length, which its type does not say
+  return items.map(valueOf) as PerItem<Items, Value>; // `map` preserves the length, but its type does not.
 }
 
-/** Brokers need not answer in the order of the request. */
+/** Indexes a response's items by key, because brokers may return them in any order. */
 export function indexBy<Part>(parts: readonly Part[], keyOf: (part: Part) => string | null) {
   return new Map(parts.map((part) => [keyOf(part), part]));
 }
 
-/** Nests partitions under their topics, as most requests have them. */
+/** Groups partitions by topic, which is the format of most requests. */
 export function byTopic<Item extends { readonly topic: string }, Entry>(
   items: readonly Item[],
   entryOf: (item: Item) => Entry,

@@ -1,6 +1,6 @@
 /**
- * The progress of share groups. The coordinator has the start offsets: all below one is done, and of the records from
- * there on some may be. The leader of a partition knows which records are in flight.
+ * Describes and alters the progress of share groups. The coordinator reports the start offsets, below which all records
+ * are complete. Partition leaders report which later records are in flight.
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import { errorName } from "../../protocol/wire/errors.js";
@@ -37,11 +37,11 @@ export interface ShareOffset extends TopicPartition {
   /** The start offset. It is null until the group has fetched from the partition. */
   readonly offset: number | null;
   readonly lag: number | null;
-  /** It is null where the broker does not count them. */
+  /** The counts of dead-lettered and dropped records, or null if the broker does not report them. */
   readonly givenUp: GivenUp | null;
 }
 
-/** @returns none where there is no such group */
+/** @returns an empty list if the group does not exist */
 export async function describeShareGroupOffsets(coordinator: KafkaClient, group: string): Promise<ShareOffset[]> {
   const { groups } = await coordinator.ask(DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, {
     groups: [{ groupId: group, topics: null }],
@@ -73,7 +73,7 @@ export async function fetchStartOffsets(coordinator: KafkaClient, group: string)
   );
 }
 
-/** Forgets all deliveries and acknowledgements in these partitions. Creates the group where there is none. */
+/** Sets start offsets and clears the delivery state of these partitions. Creates the group if it does not exist. */
 export async function alterShareGroupOffsets(
   coordinator: KafkaClient,
   group: string,
@@ -91,7 +91,7 @@ export async function alterShareGroupOffsets(
     for (const partition of partitions) check(partition, topicName);
 }
 
-/** The group then begins these topics where its share.auto.offset.reset says. */
+/** Deletes the group's offsets for these topics, so that `share.auto.offset.reset` applies again. */
 export async function deleteShareGroupOffsets(
   coordinator: KafkaClient,
   group: string,
@@ -105,7 +105,7 @@ export async function deleteShareGroupOffsets(
     if (errorName(topic.errorCode) !== "UNKNOWN_TOPIC_OR_PARTITION") check(topic, topic.topicName);
 }
 
-/** @param like the request for consumer groups that needs the same rights */
+/** @param like the consumer group API that requires the same permissions */
 function checker(coordinator: KafkaClient, group: string, like: "OffsetCommit" | "OffsetDelete") {
   return (refusal: Refusal, topic = ""): void => {
     if (refusal.errorCode === 0) return;
@@ -119,17 +119,17 @@ function checker(coordinator: KafkaClient, group: string, like: "OffsetCommit" |
   };
 }
 
-/** Words a refusal to change the offsets of a group, of any type, that has members. */
+/** Builds the error for an offset change that failed because the group, of any type, has members. */
 export const memberHasJoined = (group: string, { fault }: UserError): UserError =>
   new UserError(
     `the offsets of group ${group} are unchanged, because a member has joined: stop its consumers first`,
     fault,
   );
 
-/** Totals and not differences, so that a retry changes nothing, and what is given up meanwhile stays. */
+/** The counts are totals, not increments, so a retry is idempotent and does not dismiss records discarded meanwhile. */
 export type Dismissal = Pick<GivenUp, "letteredDismissed" | "droppedDismissed"> & { readonly partition: number };
 
-/** Marks records that were given up as dealt with. @returns false where the broker does not know the API */
+/** Marks dead-lettered or dropped records as handled. @returns false if the broker does not support the API */
 export async function dismissGivenUp(
   coordinator: KafkaClient,
   group: string,
@@ -151,16 +151,18 @@ export async function dismissGivenUp(
   throw errorOf(`cannot dismiss the discarded records of group ${group} in ${topic}`, response, ...rights);
 }
 
-/** Records in a row that are in flight. The fields from `memberId` on are null unless they are held. */
+/**
+ * A range of in-flight records. The fields from `memberId` onward are null unless a member has acquired the records.
+ */
 export interface HeldRange {
   readonly first: number;
   readonly last: number;
-  /** "held"; "waiting" to be delivered again; "archiving" while their dead letters are written. */
+  /** "held" (acquired by a member), "waiting" (for redelivery), or "archiving" (while dead letters are written). */
   readonly state: string;
   readonly deliveryCount: number;
   readonly failures: number;
   readonly memberId: string | null;
-  /** Its client id and address. */
+  /** The member's client id and address. */
   readonly member: string | null;
   readonly heldMs: number | null;
   readonly lockLeftMs: number | null;
@@ -176,9 +178,10 @@ export interface HeldPartition extends TopicPartition {
 }
 
 /**
- * What is in flight in the partitions that this broker leads. Nothing is held in a partition that is left out.
+ * Returns the group's in-flight records in the partitions that this broker leads. Omitted partitions have no acquired
+ * records.
  *
- * @returns null where the broker does not know the API, or refuses
+ * @returns null if the broker does not support the API, or responds with an error
  */
 export async function describeHeld(leader: KafkaClient, group: string): Promise<readonly HeldPartition[] | null> {
   if (leader.broker.greeting.state === null) return null;

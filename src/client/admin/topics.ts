@@ -1,4 +1,6 @@
-/** Topics and their partitions: describe, create, extend, shorten, delete, and give up what is lost. */
+/**
+ * Describes, creates and deletes topics, adds partitions, deletes records, and accepts the loss of a partition's data.
+ */
 import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 import { errorName, type ErrorName } from "../../protocol/wire/errors.js";
 import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "../../protocol/wire/internal/give-up-partition.js";
@@ -19,7 +21,7 @@ import { byTopic, type ChangeOptions, indexBy, type PerItem, perItem, type Resul
 
 export { FIRST_NEW_OFFSET_MAX } from "../../protocol/wire/internal/give-up-partition.js";
 
-/** It is below the time for which clients wait, so that the broker's response arrives. */
+/** The broker-side timeout. It is below the client's request timeout, so that the response arrives in time. */
 const TIMEOUT_MS = 25_000;
 const DELETES_BY_ID_SINCE = 6;
 
@@ -32,14 +34,14 @@ export interface TopicDescription extends Result {
   readonly name: string;
   readonly id: Uuid;
   readonly isInternal: boolean;
-  /** In the order of their numbers; none with an error. */
+  /** Sorted by partition number. Empty on error. */
   readonly partitions: readonly PartitionDescription[];
-  /** What this user may do with it, for `isAuthorized`. */
+  /** The user's authorized operations on the topic, as a bit field for `isAuthorized`. */
   readonly rights: number;
 }
 
 export interface PartitionDescription extends TopicPartition {
-  /** -1: none. */
+  /** The leader's broker id, or -1 if there is no leader. */
   readonly leader: number;
   readonly epoch: number;
   readonly replicas: readonly number[];
@@ -48,15 +50,15 @@ export interface PartitionDescription extends TopicPartition {
 }
 
 export interface Metadata {
-  /** The ids of those that are up. */
+  /** The ids of the live brokers. */
   readonly brokers: readonly number[];
-  /** Brokers without ZooKeeper name any broker here. -1: none. */
+  /** The controller's id, or -1. A cluster without ZooKeeper reports an arbitrary broker. */
   readonly controller: number;
-  /** In the broker's order. */
+  /** In the order of the broker's response. */
   readonly topics: readonly TopicDescription[];
 }
 
-/** No topic is created by this. @param names null: all that this user may describe */
+/** Never auto-creates topics. @param names null for all topics that the user may describe */
 export async function describeMetadata(
   client: KafkaClient,
   names: readonly string[] | null,
@@ -111,7 +113,7 @@ export async function eligibleLeaderReplicas(
 
 export interface NewTopic {
   readonly name: string;
-  /** Left out, null or -1: the cluster's default. The same holds for `replicas`. */
+  /** If `partitions` or `replicas` is omitted, null or -1, the cluster's default applies. */
   readonly partitions?: number | null;
   readonly replicas?: number | null;
   readonly configs?: Iterable<readonly [name: string, value: string | null]>;
@@ -120,12 +122,12 @@ export interface NewTopic {
 export interface CreatedTopic extends Result {
   readonly name: string;
   readonly id: Uuid;
-  /** These three are -1, -1 and empty for a user who may not describe the topic's settings. */
+  /** `partitions` and `replicas` are -1, and `configs` is empty, if the user may not describe the topic's settings. */
   readonly partitions: number;
   readonly replicas: number;
-  /** All settings in force, with the defaults. */
+  /** The effective settings, including defaults. */
   readonly configs: ReadonlyMap<string, string | null>;
-  /** Why they are not shown; "NONE" if they are. */
+  /** Why `configs` could not be returned, or "NONE". */
   readonly configsError: ErrorName;
 }
 
@@ -181,7 +183,7 @@ export async function deleteTopics<const Topics extends readonly (string | { rea
 export const canDeleteById = (client: KafkaClient): boolean =>
   (client.broker.versions.newest(DeleteTopicsRequest) ?? 0) >= DELETES_BY_ID_SINCE;
 
-/** @param topics with the number of partitions that each has afterwards */
+/** @param topics each with its new total partition count */
 export async function createPartitions<
   const Topics extends readonly { readonly name: string; readonly partitions: number }[],
 >(
@@ -199,9 +201,9 @@ export async function createPartitions<
 }
 
 /**
- * Deletes the records below an offset of each partition; -1 stands for the high watermark.
+ * Deletes the records below an offset of each partition. Offset -1 means the high watermark.
  *
- * @returns where each log begins afterwards
+ * @returns the new log start offsets
  */
 export async function deleteRecords<const Partitions extends readonly (TopicPartition & { readonly offset: number })[]>(
   leader: KafkaClient,
@@ -222,16 +224,19 @@ export async function deleteRecords<const Partitions extends readonly (TopicPart
   });
 }
 
-/** A partition as one broker sees it before or after it is given up. POLICY_VIOLATION means that it cannot be. */
+/**
+ * One broker's view of a partition before or after `kontiki topics give-up`, which accepts data loss to restore
+ * availability. POLICY_VIOLATION means that the partition does not qualify.
+ */
 export interface LostPartition extends Result {
   readonly partitionEpoch: number;
-  /** -1: none. */
+  /** The leader's broker id, or -1 if there is no leader. */
   readonly leader: number;
-  /** From an earlier time that it was given up; else 0. */
+  /** The minimum offset for new records that an earlier give-up set, or 0. */
   readonly firstNewOffset: number;
   /** `state` is up, down, gone or failed disk. A complete replica is in the ISR or the ELR. */
   readonly replicas: readonly { readonly broker: number; readonly state: string; readonly isComplete: boolean }[];
-  /** The replica of the broker that was asked, if it has one. */
+  /** The responding broker's replica, if it has one. */
   readonly copy: ReplicaCopy | null;
 }
 
@@ -240,23 +245,25 @@ export interface ReplicaCopy {
   readonly start: number;
   readonly end: number;
   readonly intactEnd: number;
-  /** The first offset of each. */
+  /** The first offset of each open transaction. */
   readonly openTransactions: readonly number[];
-  /** Ranges of offsets, which only a leader reports. */
+  /** The corrupt offset ranges. Only a leader reports them. */
   readonly damaged: readonly { readonly base: number; readonly next: number; readonly isKept: boolean }[];
 }
 
-/** The loss that was agreed to. The broker refuses it if the partition has changed since it was described. */
+/**
+ * The data loss that the operator accepted. The broker rejects it if the partition has changed since it was described.
+ */
 export interface AcceptedLoss {
   readonly partitionEpoch: number;
   /** The broker whose replica is to lead; null: a new, empty replica. */
   readonly keep: number | null;
-  /** No record gets a lower offset from now on. */
+  /** The minimum offset for new records. */
   readonly firstNewOffset: number;
   readonly damagedOffsets: number;
 }
 
-/** A request of Kontiki's own. @param loss left out: it only describes the partition */
+/** A Kontiki-specific API that accepts data loss to restore a partition. @param loss if omitted, only describes it */
 export async function giveUpPartition(
   broker: KafkaClient,
   { topic, partition }: TopicPartition,

@@ -1,4 +1,4 @@
-/** Transactional ids at their coordinators, and the markers that end transactions. */
+/** Lists and describes transactions, writes abort markers, and pauses commits for backups. */
 import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
 import { HoldCommitsRequest, HoldCommitsResponse } from "../../protocol/wire/internal/backup.js";
 import { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from "../../protocol/wire/messages/27-write-txn-markers.js";
@@ -29,7 +29,7 @@ export interface ListedTransaction {
 export interface TransactionDescription extends ListedTransaction {
   readonly producerEpoch: number;
   readonly timeoutMs: number;
-  /** It is null while no transaction is open. */
+  /** When the transaction started, or null if none is open. */
   readonly startedMs: number | null;
   /** The partitions of the open transaction that have no marker yet. */
   readonly partitions: readonly TopicPartition[];
@@ -48,7 +48,7 @@ const OPEN_STATES: ReadonlySet<string> = new Set(["Ongoing", "PrepareCommit", "P
 export const isOpen = ({ state }: Pick<ListedTransaction, "state">): boolean => OPEN_STATES.has(state);
 
 /**
- * The transactional ids that one broker coordinates, and the states of the filter that it does not know.
+ * Lists the transactional ids that one broker coordinates, and any filter states that it does not recognize.
  *
  * @param coordinator the id of that broker
  * @throws UserError, such as INVALID_REGULAR_EXPRESSION
@@ -79,7 +79,7 @@ export async function listTransactions(
 const tooOld = (broker: number, lack: string): UserError =>
   new UserError(`the version that broker ${broker} runs ${lack}; upgrade first`);
 
-/** Does not throw for the error of an id, whose `transaction` then has only that id. */
+/** Returns per-id errors instead of throwing them. On error, only the id in `transaction` is meaningful. */
 export async function describeTransactions(
   client: KafkaClient,
   coordinator: number,
@@ -104,7 +104,7 @@ export async function describeTransactions(
   }));
 }
 
-/** Ends a producer's transaction in one partition without its coordinator. @param what begins an error's message */
+/** Aborts a transaction in one partition, bypassing its coordinator. @param what the prefix for error messages */
 export async function writeAbortMarker(
   leader: KafkaClient,
   open: TopicPartition & ProducerState,
@@ -129,15 +129,15 @@ export interface CommitHold {
   readonly message: string | null;
   /** The number of partitions of __transaction_state; 0 before it exists. */
   readonly partitionCount: number;
-  /** Those of them that this broker leads. */
+  /** The partitions of `__transaction_state` that this broker leads. */
   readonly coordinated: readonly { readonly partition: number; readonly leaderEpoch: number }[];
 }
 
 /**
- * Makes the transactions that this broker coordinates wait with their commit. The hold belongs to the connection.
+ * Pauses the commits of the transactions that this broker coordinates. The pause, or hold, is tied to the connection.
  *
- * @param forMs 0 ends the hold. A negative time holds nothing, and only waits so long for markers
- * @returns null where the broker does not know the API
+ * @param forMs the duration, or 0 to end the hold. A negative value only waits that long for pending markers.
+ * @returns null if the broker does not support the API
  */
 export async function holdCommits(broker: KafkaClient, forMs: number): Promise<CommitHold | null> {
   const response = await broker.askOwn(HoldCommitsRequest, HoldCommitsResponse, { forMs });

@@ -1,4 +1,4 @@
-/** Users that log in with SCRAM. A password is salted and hashed here: the cluster never sees it. */
+/** Manages SCRAM credentials. Passwords are salted and hashed on the client, so the cluster never sees them. */
 import {
   SALT_DRAW_BYTES,
   saltFrom,
@@ -33,7 +33,7 @@ export interface User {
 
 export const canDescribeUsers = (client: KafkaClient): boolean => client.speaks(DescribeUserScramCredentialsRequest);
 
-/** @param names null: all. @returns those that exist, by name. @throws UserError */
+/** @param names null for all users. @returns the users that exist, sorted by name. @throws UserError */
 export async function describeUserScramCredentials(
   client: KafkaClient,
   names: readonly string[] | null,
@@ -60,7 +60,7 @@ export type CredentialChange = { readonly name: string; readonly mechanism: Scra
   { readonly password: string; readonly iterations: number } | { readonly password: null }
 );
 
-/** @param changes at most one for each user: Apache Kafka refuses a request that changes a user twice */
+/** @param changes at most one per user, because Apache Kafka rejects a request that changes a user twice */
 export async function alterUserScramCredentials<const Changes extends readonly CredentialChange[]>(
   client: KafkaClient,
   changes: Changes,
@@ -90,7 +90,7 @@ export interface StoredCredential {
   readonly credential: string;
 }
 
-/** A request of Kontiki's own: the hashes of all users, for a backup. */
+/** A Kontiki-specific API that exports all users' hashed credentials for a backup. */
 export async function exportCredentials(
   client: KafkaClient,
 ): Promise<(Result & { readonly credentials: readonly StoredCredential[] }) | null> {
@@ -98,7 +98,7 @@ export async function exportCredentials(
   return response && { ...resultOf(response), credentials: response.credentials };
 }
 
-/** A request of Kontiki's own. @returns the first error */
+/** A Kontiki-specific API that imports hashed credentials. @returns the first error */
 export async function importCredentials(
   client: KafkaClient,
   credentials: readonly StoredCredential[],

@@ -1,4 +1,7 @@
-/** A connection to one broker that speaks for itself: after the handshake it sends each request in the newest version that both sides know, and renews its login in time. */
+/**
+ * A connection to one broker with version negotiation and authentication. It sends each request in the highest version
+ * that both sides support, and reauthenticates before its SASL session expires.
+ */
 import type { BufferPool } from "../../platform/base/buffer-pool.js";
 import type { Message } from "../../protocol/wire/schema.js";
 import { SaslAuthenticateRequest } from "../../protocol/wire/messages/36-sasl-authenticate.js";
@@ -18,29 +21,29 @@ import {
 import { LoginRefused, logIn } from "./sasl-login.js";
 
 const RESPONSE_MAX_BYTES = 100 * 1024 * 1024;
-/** Part of a login's lifetime after which it is renewed: early enough for a slow login. */
+/** The fraction of the SASL session lifetime after which to reauthenticate, leaving time for a slow exchange. */
 const RENEW_AFTER = 0.85;
 
 export interface Reach {
   readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
-  /** Lends memory for large responses, which the caller gives back. Left out: each response has its own. */
+  /** A pool of buffers for large responses, which the caller must recycle. By default, each response is allocated. */
   readonly memory?: BufferPool;
 }
 
 interface BrokerClientOptions {
   readonly clientId: string;
   readonly software: ClientSoftware;
-  /** Of a request. */
+  /** The request timeout. */
   readonly timeoutMs: number;
-  /** Left out: plain text. */
+  /** Omit for plaintext. */
   readonly tls?: TlsClientOptions;
-  /** Left out: anonymous. */
+  /** The SASL credentials. Omit to skip authentication. */
   readonly login?: SaslLogin;
 }
 
-/** The broker does not speak this API, or only in versions that the caller does not understand. */
+/** The broker does not support this API in any version that the caller supports. */
 export class UnsupportedApi extends Error {
   override readonly name = "UnsupportedApi";
   constructor(readonly key: number) {
@@ -60,9 +63,9 @@ export class BrokerClient {
   ) {}
 
   /**
-   * Connects and shakes hands. Where there is a login, `logIn` comes next.
+   * Connects and performs the ApiVersions handshake. With SASL, the caller must then call `logIn`.
    *
-   * @param withinMs for both together
+   * @param withinMs the timeout for both steps together
    * @throws NetworkFault, ConnectionLost, ProtocolError
    */
   static async open(
@@ -107,7 +110,11 @@ export class BrokerClient {
     this.#renewAtMs = lifetimeMs > 0 ? clock.nowMs() + lifetimeMs * RENEW_AFTER : Infinity;
   }
 
-  /** The same connection and login for another user of it, after a new handshake. This client must not be used any more. @throws ConnectionLost, ProtocolError */
+  /**
+   * Repeats the handshake, and returns a new client for the same authenticated connection. This client must not be used
+   * afterwards.
+   * @throws ConnectionLost, ProtocolError
+   */
   async reuse(timeoutMs: number, withinMs: number): Promise<BrokerClient> {
     const greeting = await handshake(this.connection, this.options.software, withinMs);
     const next = new BrokerClient(this.reach, { ...this.options, timeoutMs }, this.connection, greeting);
@@ -115,15 +122,15 @@ export class BrokerClient {
     return next;
   }
 
-  /** Its state now, where the handshake asked for one. */
+  /** Requests the broker's current state. Returns null unless `software.asksState` is set and the broker reports it. */
   async state(): Promise<ReportedState | null> {
     const { software, timeoutMs } = this.options;
     return (await handshake(this.connection, software, timeoutMs)).state;
   }
 
   /**
-   * @param value  may depend on the version that is spoken
-   * @param newest the last version that the caller understands, where that is not the last one declared
+   * @param value the request body, or a function of the negotiated version
+   * @param newest the highest version that the caller supports; defaults to the highest declared version
    * @throws UnsupportedApi, ConnectionLost, LoginRefused, ProtocolError
    */
   async request<Q, QIn extends object, R, RIn>(
@@ -133,12 +140,12 @@ export class BrokerClient {
     newest = request.versions[1],
   ): Promise<R> {
     if (this.reach.clock.nowMs() >= this.#renewAtMs)
-      this.#renewal ??= this.logIn().finally(() => (this.#renewal = null)); // KIP-368
+      this.#renewal ??= this.logIn().finally(() => (this.#renewal = null)); // Reauthentication (KIP-368).
     if (this.#renewal !== null) await this.#renewal;
     return this.#send(request, response, value, newest);
   }
 
-  /** Closes once all that was sent has left this side. */
+  /** Closes the connection after flushing pending writes. */
   close(): void {
     this.connection.finish();
   }

@@ -1,11 +1,11 @@
-/** The cluster as Metadata responses describe it: where brokers are, and who leads each partition. */
+/** A cache of broker addresses and partition leaders from Metadata responses. */
 import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 import type { MetadataResponse } from "../../protocol/wire/messages/03-metadata.js";
 import type { Remote } from "../../platform/world/network.js";
 
 export interface PartitionLeader {
   readonly index: number;
-  /** The broker; -1: none leads. */
+  /** The leader's broker id, or -1 if there is no leader. */
   readonly id: number;
   readonly epoch: number;
   /** How many replicas are in sync. */
@@ -14,7 +14,7 @@ export interface PartitionLeader {
 
 interface KnownTopic {
   readonly id: Uuid;
-  /** By index. */
+  /** Sorted by partition index. */
   readonly partitions: readonly PartitionLeader[];
 }
 
@@ -22,7 +22,7 @@ export class ClusterMetadata {
   #brokers: ReadonlyMap<number, Remote> = new Map();
   readonly #topics = new Map<string, KnownTopic>();
 
-  /** By id. */
+  /** The broker addresses, by broker id. */
   get brokers(): ReadonlyMap<number, Remote> {
     return this.#brokers;
   }
@@ -42,7 +42,7 @@ export class ClusterMetadata {
     return [...this.#topics.values()].some(({ partitions }) => partitions.some(({ id }) => id === broker));
   }
 
-  /** Brokers may be behind: a leader of an older epoch than the known one is ignored (KIP-320). */
+  /** A response may be stale, so a leader with an older epoch than the cached one is ignored (KIP-320). */
   update({ brokers, topics }: Pick<MetadataResponse, "brokers" | "topics">): void {
     if (brokers.length > 0) this.#brokers = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
     for (const { name, topicId: id, errorCode, partitions } of topics) {
@@ -54,7 +54,7 @@ export class ClusterMetadata {
     }
   }
 
-  /** It was deleted. */
+  /** Removes a deleted topic from the cache. */
   forget(topic: string): void {
     this.#topics.delete(topic);
   }

@@ -1,5 +1,5 @@
 /**
- * One connection to a broker, for all that speak Kafka's protocol as a client: followers, links between brokers, commands, probes and simulated clients.
+ * One client connection to a broker, used by followers, inter-broker links, commands, probes and simulated clients.
  *
  *     send() ──▶ correlation id, frame, deadline ──▶ broker ──▶ responses, in the order of requests ──▶ callbacks
  *
@@ -22,8 +22,8 @@ const SLOW_TRANSFER_MS = 250;
 const UPLOAD_BACKOFF = { factor: 4, max: 16 } as const;
 
 /**
- * The network's reasons, and ours: no response in time, bytes that are no response to the oldest request, and a TLS alert in answer to plain text.
- * "closed" also where this side has closed it.
+ * Why a connection ended: a network event, a request timeout, an invalid response, or a TLS alert in response to
+ * plaintext. "closed" includes a local close.
  */
 type LossReason = ConnectionEnd | "no-response" | "malformed" | "speaks-tls";
 
@@ -31,9 +31,9 @@ export class ConnectionLost extends Error {
   override readonly name = "ConnectionLost";
 
   /**
-   * @param detail    for people: how long a response was waited for, or what was wrong with it
-   * @param sent      false: the connection had ended before, and the broker has not received the request
-   * @param responses that had come over the connection before it ended
+   * @param detail a human-readable timeout or protocol error
+   * @param sent false if the connection had already ended, so that the broker cannot have received the request
+   * @param responses the number of responses received before the connection ended
    */
   constructor(
     readonly reason: LossReason,
@@ -44,7 +44,7 @@ export class ConnectionLost extends Error {
     super(`connection lost: ${reason}${detail === "" ? "" : `${reason === "malformed" ? ":" : ""} ${detail}`}`);
   }
 
-  /** The broker or the network has ended it, not this side. */
+  /** False if the client ended the connection because of a timeout or an invalid response. */
   get isRemote(): boolean {
     return this.reason !== "no-response" && this.reason !== "malformed" && this.reason !== "speaks-tls";
   }
@@ -53,11 +53,11 @@ export class ConnectionLost extends Error {
 export interface ConnectionOptions {
   readonly clientId: string;
   readonly responseMaxBytes: number;
-  /** Lends memory for large responses, which `recycle` gives back. Left out: every response has memory of its own. */
+  /** A pool of buffers for large responses, which `recycle` returns. By default, each response is allocated. */
   readonly memory?: BufferPool;
-  /** What a late response costs: the whole connection, as in Kafka's clients, or that request alone. */
+  /** Whether a timeout closes the connection, as in Kafka's clients, or fails only that request. */
   readonly lateResponse?: "close" | "skip";
-  /** May throw, where a broker that breaks the protocol is a bug to be found. Otherwise the connection ends. */
+  /** Called on a protocol violation, before the connection is closed. It may throw to report the violation as a bug. */
   readonly onMalformed?: (error: ProtocolError) => void;
 }
 
@@ -68,15 +68,15 @@ interface InFlight {
   /** For a large request: the position in the outgoing stream at which it ends. Otherwise 0. */
   readonly uploadEnd: number;
   timer: Timer | null;
-  /** Null once its deadline has passed. */
+  /** Handles the response. Null after the request has timed out. */
   respond: ((frame: Uint8Array) => void) | null;
   readonly fail: (error: ConnectionLost) => void;
 }
 
 export class BrokerConnection {
-  /** Called when it ends, after the requests in flight have failed. */
+  /** Called when the connection ends, after the requests in flight have failed. */
   onLost: (() => void) | null = null;
-  /** Is shown each frame first. @returns true if it has taken it, since it is no response. @throws ProtocolError */
+  /** Intercepts frames that are not responses. @returns true if it consumed the frame. @throws ProtocolError */
   onFrame: ((frame: Uint8Array) => boolean) | null = null;
   #correlationId = 0;
   readonly #inFlight: InFlight[] = [];
@@ -85,7 +85,7 @@ export class BrokerConnection {
   #receivedBytes = 0;
   #receivedForMs = 0;
   #writtenBytes = 0;
-  /** Of `#writtenBytes`, how many had reached the broker at the last poll. */
+  /** How many of `#writtenBytes` had reached the broker at the last poll. */
   #uploadedBytes = 0;
   #progressMs = -Infinity;
   /** When the first byte of the incomplete frame arrived. */
@@ -96,14 +96,14 @@ export class BrokerConnection {
   #hasUploadTimedOut = false;
   #lost: { readonly reason: LossReason; readonly detail: string } | null = null;
 
-  /** To be made in the turn in which the connection was opened. */
+  /** Must be called in the same event loop iteration in which the connection was opened. */
   constructor(
     readonly clock: Clock,
     readonly connection: Connection,
     readonly options: ConnectionOptions,
   ) {
     this.#splitter = new FrameSplitter(options.responseMaxBytes, options.memory ?? null);
-    this.#splitter.willRecycle = () => this.onFrame !== null; // a follower's deliveries
+    this.#splitter.willRecycle = () => this.onFrame !== null; // A follower recycles tail replication frames.
     connection.onData((chunk) => this.#receive(chunk));
     connection.onDrain(() => undefined);
     connection.onFinish(() => connection.destroy());
@@ -128,7 +128,7 @@ export class BrokerConnection {
     return this.#inFlight.length;
   }
 
-  /** Part of a response has come. */
+  /** Whether a response has been partially received. */
   get isReceiving(): boolean {
     return this.#splitter.isWithinFrame;
   }
@@ -138,7 +138,7 @@ export class BrokerConnection {
     return this.isOpen && this.isReceiving ? this.#progressMs - this.#frameBeganMs : 0;
   }
 
-  /** Includes incomplete responses. */
+  /** The total bytes received, including incomplete responses. */
   get receivedBytes(): number {
     return this.#receivedBytes;
   }
@@ -182,10 +182,10 @@ export class BrokerConnection {
   }
 
   /**
-   * The same without a promise. One of the callbacks is called, once.
+   * The callback form of `request`. Exactly one of the callbacks is called, once.
    *
-   * @param timeoutMs  longest time without progress. Infinity: it waits for as long as the connection lasts
-   * @param onResponse `frame` is what the body's byte fields point into
+   * @param timeoutMs the maximum time without progress, or Infinity to wait until the connection ends
+   * @param onResponse also receives the frame that the body's byte fields point into
    */
   send<Q, QIn, R, RIn>(
     request: Message<Q, QIn>,
@@ -230,22 +230,22 @@ export class BrokerConnection {
     return true;
   }
 
-  /** Sends a frame that is no request, unless the connection has ended. */
+  /** Sends a raw frame that is not a request, unless the connection has ended. */
   sendFrame(parts: readonly Uint8Array[]): void {
     if (this.#lost === null) this.#write(parts);
   }
 
-  /** Nothing of this response is used any more. */
+  /** Returns a response's buffer to the pool. The caller must hold no references into it. */
   recycle(frame: Uint8Array): void {
     this.#splitter.recycle(frame);
   }
 
-  /** At once: requests in flight fail. */
+  /** Closes the connection immediately. Requests in flight fail. */
   close(): void {
     this.#close("closed");
   }
 
-  /** Closes once all that was sent has left this side. */
+  /** Closes the connection after flushing pending writes. */
   finish(): void {
     this.connection.finish();
   }
@@ -269,7 +269,7 @@ export class BrokerConnection {
       for (const frame of this.#splitter.push(chunk)) {
         this.#receivedForMs += this.#progressMs - this.#frameBeganMs;
         this.#frameBeganMs = this.#progressMs;
-        if (this.#lost !== null) return; // a callback has closed it
+        if (this.#lost !== null) return; // A callback closed the connection.
         if (this.onFrame?.(frame) !== true) this.#respond(frame);
       }
     } catch (error) {
@@ -318,7 +318,7 @@ export class BrokerConnection {
   #late(one: InFlight, timeoutMs: number): void {
     const loss = { reason: "no-response", detail: `within ${seconds(timeoutMs)} s` } as const;
     if (this.options.lateResponse !== "skip") return this.#close(loss.reason, loss.detail);
-    one.respond = null; // it stays in its place, since responses are matched in order
+    one.respond = null; // The request stays queued, because responses are matched in order.
     one.fail(this.#loss(loss));
   }
 
@@ -347,7 +347,7 @@ const sizeOf = (parts: readonly Uint8Array[]): number => parts.reduce((sum, part
 
 const seconds = (ms: number): string => (ms / 1000).toFixed(1).replace(".0", "");
 
-/** What a TLS server answers to plain text: a record of type 21, version 3.x. */
+/** Detects a TLS server's response to plaintext: an alert record (type 21) with version 3.x. */
 function isTlsAlert(chunk: Uint8Array): boolean {
   return chunk[0] === 21 && chunk[1] === 3 && chunk.length < 64;
 }

@@ -1,17 +1,20 @@
-/** ApiVersions, the first request on every connection: who asks, what the broker speaks, and in which state it is. */
+/**
+ * ApiVersions, the first request on every connection. It identifies the client, and returns the broker's versions and
+ * state.
+ */
 import { errorName, type ErrorName } from "../../protocol/wire/errors.js";
 import { ProtocolError } from "../../protocol/wire/frame.js";
 import { ApiVersionsRequest, ApiVersionsResponse } from "../../protocol/wire/messages/18-api-versions.js";
 import type { Message } from "../../protocol/wire/schema.js";
 import type { BrokerConnection } from "./connection.js";
 
-/** The first version with the client's name, which brokers of ours read a state request and a replica's token from. */
+/** The first version with the client software name. Kontiki needs it for state requests and replica tokens. */
 const NAMED_VERSION = 3;
 
 export interface ClientSoftware {
   readonly name: string;
   readonly version: string;
-  /** Ask for the broker's state. Brokers that are not Kontiki skip this. */
+  /** Requests the broker's state. Only Kontiki brokers report it. */
   readonly asksState?: boolean;
 }
 
@@ -22,7 +25,7 @@ export interface Handshake {
   readonly versions: SupportedVersions;
   /** Finalized levels of the cluster's features. */
   readonly features: ReadonlyMap<string, number>;
-  /** Null unless it was asked for, and the broker is Kontiki. */
+  /** The broker's state, or null unless it was requested from a Kontiki broker. */
   readonly state: ReportedState | null;
 }
 
@@ -59,10 +62,10 @@ async function apiVersions(
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
   }
-  return ask(0); // a broker that does not know the version has answered in version 0
+  return ask(0); // The broker does not support the version, and responded in version 0.
 }
 
-/** The versions that a broker speaks of each API. */
+/** The version range that a broker supports for each API. */
 export class SupportedVersions {
   readonly #ranges: ReadonlyMap<number, readonly [least: number, most: number]>;
 
@@ -70,15 +73,15 @@ export class SupportedVersions {
     this.#ranges = new Map(apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, [minVersion, maxVersion]]));
   }
 
-  /** In whichever version. */
+  /** Whether the broker supports the API in any version. */
   has(key: number): boolean {
     return this.#ranges.has(key);
   }
 
   /**
-   * The newest version that both sides speak, or null.
+   * Returns the highest version that both sides support, or null.
    *
-   * @param most the last version that the caller understands, where that is not the last one declared
+   * @param most the highest version that the caller supports; defaults to the highest declared version
    */
   newest({ key, versions }: Pick<Message<unknown, unknown>, "key" | "versions">, most = versions[1]): number | null {
     const range = this.#ranges.get(key);

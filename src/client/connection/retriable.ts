@@ -1,11 +1,14 @@
-/** Which errors of a response are worth another try, and what has to be looked up before it. Kafka's own clients sort errors alike. */
+/**
+ * Classifies error codes as retriable, and by the lookup needed before a retry. Kafka's clients classify them
+ * similarly.
+ */
 import type { ErrorName } from "../../protocol/wire/errors.js";
 
-/** `wait`: nothing, the same broker may accept it a little later. */
+/** The action before a retry. With `wait`, the same broker may accept the request after a backoff. */
 type Remedy = "find-leader" | "find-coordinator" | "find-controller" | "wait";
 
 const REMEDIES: { readonly [name in ErrorName]?: Remedy } = {
-  UNKNOWN_TOPIC_OR_PARTITION: "find-leader", // not every broker knows a new topic at once
+  UNKNOWN_TOPIC_OR_PARTITION: "find-leader", // A new topic may not have reached every broker yet.
   UNKNOWN_TOPIC_ID: "find-leader",
   INCONSISTENT_TOPIC_ID: "find-leader",
   LEADER_NOT_AVAILABLE: "find-leader",
@@ -31,7 +34,7 @@ const REMEDIES: { readonly [name in ErrorName]?: Remedy } = {
   CORRUPT_MESSAGE: "wait",
 };
 
-/** Null: the error is final. */
+/** Returns null if the error is not retriable. */
 export function remedyFor(error: ErrorName): Remedy | null {
   return REMEDIES[error] ?? null;
 }

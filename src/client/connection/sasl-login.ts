@@ -1,4 +1,7 @@
-/** A SASL login: SaslHandshake selects the mechanism, SaslAuthenticate carries the messages of security/sasl-client.ts. */
+/**
+ * SASL authentication: SaslHandshake selects the mechanism, and SaslAuthenticate carries the messages of
+ * security/sasl-client.ts.
+ */
 import { errorName } from "../../protocol/wire/errors.js";
 import { SaslHandshakeRequest, SaslHandshakeResponse } from "../../protocol/wire/messages/17-sasl-handshake.js";
 import {
@@ -8,17 +11,17 @@ import {
 import type { Message } from "../../protocol/wire/schema.js";
 import { beginSasl, SaslClientError, type SaslLogin } from "../../protocol/security/sasl-client.js";
 
-/** Longer exchanges than any mechanism has. */
+/** The maximum number of round trips, which is more than any mechanism needs. */
 const STEPS_MAX = 5;
 
 export type LoginRefusal =
   /** The broker is too old for SaslAuthenticate. */
   | { readonly kind: "unsupported" }
   | { readonly kind: "no-such-mechanism"; readonly offered: readonly string[] }
-  /** The listener takes no logins. */
+  /** The listener does not use SASL. */
   | { readonly kind: "not-wanted" }
   | { readonly kind: "bad-credentials"; readonly message: string | null }
-  /** The broker breaks the rules of the mechanism, or does not know the password itself. */
+  /** The broker violated the mechanism, or failed to prove that it knows the credentials. */
   | { readonly kind: "bad-server"; readonly message: string };
 
 export class LoginRefused extends Error {
@@ -34,7 +37,7 @@ type Request = <Q, QIn extends object, R, RIn>(
   value: QIn,
 ) => Promise<R>;
 
-/** @returns how long the login is valid, in ms; 0: as long as the connection. @throws LoginRefused, ConnectionLost */
+/** @returns the session lifetime in ms, or 0 if it is unlimited. @throws LoginRefused, ConnectionLost */
 export async function logIn(request: Request, login: SaslLogin, nonce: string): Promise<number> {
   const { errorCode, mechanisms } = await request(SaslHandshakeRequest, SaslHandshakeResponse, {
     mechanism: login.mechanism,

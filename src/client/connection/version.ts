@@ -1,2 +1,2 @@
-/** The version of this program, also in its ApiVersions requests. */
+/** Kontiki's version, which ApiVersions requests also report. */
 export const VERSION = "0.5.0";

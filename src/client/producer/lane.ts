@@ -1,4 +1,7 @@
-/** Records that wait for one partition, in order: split into batches that fit, and into smaller ones where the leader refuses a batch. Pure. */
+/**
+ * The producer's queue of records for one partition. It builds batches within the size limit, and splits a batch that
+ * the leader rejects. It performs no I/O.
+ */
 import { assert } from "../../platform/base/assert.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { type CodecName, HEADER_BYTES } from "../../protocol/records/batch.js";
@@ -9,7 +12,7 @@ import { maxBytesOf } from "./limits.js";
 export interface Answer {
   readonly error: ErrorName;
   readonly message: string | null;
-  /** Records of the batch that were refused, where the leader names them. */
+  /** The invalid records of the batch, if the leader identifies them. */
   readonly wrong: readonly { readonly index: number; readonly message: string | null }[];
 }
 
@@ -18,7 +21,7 @@ export interface Refused<Entry> {
   readonly reason: string;
 }
 
-/** Errors about the records themselves: a smaller batch may pass. */
+/** Errors caused by the records themselves, so that a smaller batch may succeed. */
 const RECORD_ERRORS: ReadonlySet<ErrorName> = new Set<ErrorName>([
   "MESSAGE_TOO_LARGE",
   "RECORD_LIST_TOO_LARGE",
@@ -27,15 +30,17 @@ const RECORD_ERRORS: ReadonlySet<ErrorName> = new Set<ErrorName>([
 ]);
 const EPOCH_MAX = 0x7fff;
 
-/** Idempotent: a batch keeps its sequence number until it is acknowledged or refused. One batch in flight. */
+/**
+ * One batch is in flight at a time. For idempotence, it keeps its sequence number until it is acknowledged or rejected.
+ */
 export class Lane<Entry extends { readonly record: NewRecord }> {
   #waiting: Entry[] = [];
   #flight: { readonly entries: readonly Entry[]; readonly bytes: Uint8Array } | null = null;
   #producer: ProducerId;
   #sequence = 0;
-  /** How often the batch was sent. */
+  /** How many times the in-flight batch has been sent. */
   #attempts = 0;
-  /** How many records a batch may have, after one was refused. */
+  /** The maximum number of records per batch. It is halved when a batch is split, and doubled after each success. */
   #most = Infinity;
 
   constructor(
@@ -54,7 +59,7 @@ export class Lane<Entry extends { readonly record: NewRecord }> {
     return this.#flight === null && this.#waiting.length === 0;
   }
 
-  /** It needs another producer id before its next batch. */
+  /** Whether the producer epoch is exhausted, so that the next batch needs a new producer id. */
   get isExhausted(): boolean {
     return this.#producer.epoch >= EPOCH_MAX;
   }
@@ -64,7 +69,10 @@ export class Lane<Entry extends { readonly record: NewRecord }> {
     this.#producer = producer;
   }
 
-  /** The batch to send: the same one until it is acknowledged or refused. @param maxBytes of a batch with several records */
+  /**
+   * Returns the batch to send, which stays the same until it is acknowledged or rejected.
+   * @param maxBytes the size limit, which a batch with a single record may exceed
+   */
   next(maxBytes: number): Uint8Array {
     if (this.#flight === null) {
       let bytes = HEADER_BYTES;
@@ -84,19 +92,21 @@ export class Lane<Entry extends { readonly record: NewRecord }> {
     return this.#flight.bytes;
   }
 
-  /** @returns what is in the log now, in the order of its offsets */
+  /** Completes the in-flight batch. @returns its entries, in offset order */
   acknowledged(): readonly Entry[] {
     const entries = this.#land();
-    this.#sequence = (this.#sequence + entries.length) & 0x7fffffff; // after the largest int32 comes 0
+    this.#sequence = (this.#sequence + entries.length) & 0x7fffffff; // Wraps to 0 after the largest int32.
     this.#most *= 2;
     return entries;
   }
 
   /**
-   * No record of the batch is in the log: those that may pass in another batch wait again. Only if the batch was sent before, and the error is not about its
-   * records, an earlier attempt may have written it.
+   * Handles the rejection of the in-flight batch, and requeues the records that may succeed in another batch. If the
+   * batch was a retry and the error is not about its records, it stays in flight, because an earlier attempt may have
+   * written it.
    *
-   * @returns the refused records; null where the error is not about the records, so that no other batch would pass
+   * @returns the rejected records, or null if the error is not about the records, so that any other batch would also
+   *   fail
    */
   refused({ error, message, wrong }: Answer): readonly Refused<Entry>[] | null {
     const isRepeated = this.#attempts > 1;
@@ -108,7 +118,8 @@ export class Lane<Entry extends { readonly record: NewRecord }> {
     const reasons = new Map(wrong.map((one) => [one.index, one.message ?? message]));
     const isAtFault = (i: number) => entries.length === 1 || reasons.has(i);
     if (!entries.some((_, i) => isAtFault(i))) this.#most = Math.max(1, Math.floor(entries.length / 2));
-    // If the topic's limits have changed between two attempts, the first may be in the log. Other records must not pass as its duplicate.
+    // If the topic's limits changed between attempts, the first attempt may be in the log. A new epoch prevents other
+    // records from being dropped as its duplicate.
     else if (isRepeated) this.#nextEpoch();
     this.#waiting = [...entries.filter((_, i) => !isAtFault(i)), ...this.#waiting];
     return entries.flatMap((entry, i) =>
@@ -116,26 +127,32 @@ export class Lane<Entry extends { readonly record: NewRecord }> {
     );
   }
 
-  /** Numbers the waiting records anew, for a leader that does not know the earlier ones. @returns false if a batch may be in the log */
+  /**
+   * Restarts the sequence numbers in a new epoch, after the leader has lost the producer's state.
+   * @returns false if an in-flight batch may be in the log
+   */
   restart(): boolean {
     if (this.#flight === null) this.#nextEpoch();
     return this.#flight === null;
   }
 
-  /** The same for a topic that was made anew, which has no batch of the old one. */
+  /** Requeues the in-flight batch and restarts the sequence numbers, after the topic was recreated. */
   rewind(): void {
     this.#waiting = [...this.#land(), ...this.#waiting];
     this.#nextEpoch();
   }
 
-  /** Gives up all records. Later ones have a new epoch, so that they are neither taken for duplicates of these nor overtaken by them. */
+  /**
+   * Removes all records. If a batch was in flight, the epoch is bumped, so that later records are neither mistaken for
+   * its duplicates nor written before it.
+   */
   abandon(): { readonly inDoubt: readonly Entry[]; readonly unsent: readonly Entry[] } {
     const inDoubt = this.#land();
     if (inDoubt.length > 0) this.#nextEpoch();
     return { inDoubt, unsent: this.#waiting.splice(0) };
   }
 
-  /** A producer without transactions raises its epoch itself, KIP-360. */
+  /** A non-transactional producer bumps its own epoch (KIP-360). */
   #nextEpoch(): void {
     this.#producer = { ...this.#producer, epoch: this.#producer.epoch + 1 };
     this.#sequence = 0;

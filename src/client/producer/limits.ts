@@ -1,22 +1,24 @@
-/** Limits of a topic, from its settings: a record that the topic would refuse is reported before later ones are written. */
+/**
+ * Checks records against a topic's settings, so that an invalid record is reported before later records are written.
+ */
 import { type CodecName, HEADER_BYTES } from "../../protocol/records/batch.js";
 import { buildBatch, type NewRecord } from "../../protocol/records/builder.js";
 import { canDescribeConfigs, configValues } from "../admin/configs.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
 import type { TopicLeaders } from "../cluster/topic-leaders.js";
 
-/** The default limit of Kafka's clients, for users that may not read settings. */
+/** The default batch limit of Kafka's clients, for users who may not read the topic's settings. */
 export const USUAL_BATCH_BYTES = 1_000_000;
-/** Lengths, deltas and flags of a record without headers, at most. */
+/** The maximum size of a record's lengths, deltas and attributes, excluding headers. */
 const RECORD_OVERHEAD_BYTES = 36;
 const HEADER_OVERHEAD_BYTES = 10;
 
 export interface TopicLimits {
   readonly topic: string;
-  /** Of any batch, compressed; Infinity where it is unknown. */
+  /** The maximum size of a batch after compression, or Infinity if unknown. */
   readonly maxBytes: number;
   readonly needsKeys: boolean;
-  /** Infinity where records stay for ever, or it is unknown. */
+  /** Infinity if retention is unlimited or unknown. */
   readonly retentionMs: number;
   /** True: the broker's clock replaces the timestamps of records. */
   readonly isLogAppendTime: boolean;
@@ -24,7 +26,7 @@ export interface TopicLimits {
   readonly isUnknown?: true;
 }
 
-/** @param leaders whose metadata was read */
+/** @param leaders must already have been refreshed */
 export async function topicLimits(client: KafkaClient, leaders: TopicLeaders): Promise<TopicLimits> {
   const { topic } = leaders;
   const isReadable = canDescribeConfigs(client) && leaders.may("describe-configs");
@@ -42,7 +44,7 @@ export async function topicLimits(client: KafkaClient, leaders: TopicLeaders): P
   };
 }
 
-/** What a record adds to a batch without compression, at most. */
+/** Returns an upper bound for a record's size in an uncompressed batch. */
 export function maxBytesOf({ key, value, headers }: NewRecord): number {
   let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
   for (const header of headers ?? [])
@@ -50,7 +52,9 @@ export function maxBytesOf({ key, value, headers }: NewRecord): number {
   return bytes;
 }
 
-/** Why the topic would refuse a record, after "line 7 " or "the record "; null: no reason is known before it is sent. */
+/**
+ * Returns why the topic would reject a record, as text to follow "line 7 " or "the record ", or null if it seems valid.
+ */
 export function violationOf(
   record: NewRecord,
   { topic, maxBytes, needsKeys }: TopicLimits,
@@ -67,7 +71,7 @@ export function violationOf(
     : `is too large: its batch has ${bytes} bytes, and ${topic} accepts at most ${maxBytes} (max.message.bytes, segment.bytes): "kontiki topics alter ${topic} --config max.message.bytes=${bytes}" raises the limit`;
 }
 
-/** Why a record cannot go to this partition; null if it can. */
+/** Returns an error message if the partition does not exist, otherwise null. */
 export const missingPartition = (topic: string, partition: number, count: number): string | null =>
   Number.isInteger(partition) && partition >= 0 && partition < count
     ? null

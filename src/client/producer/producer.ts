@@ -1,12 +1,12 @@
 /**
- * The one producer: idempotent, with acks=all, for one topic. The command line, the console and `kontiki/queue` write through it.
+ * An idempotent producer for one topic, with acks=all. The command line, the console and `kontiki/queue` all use it.
  *
- *     send() ─▶ lane of its partition (lane.ts) ─▶ one request a leader ─▶ acknowledged, or refused ─▶ settle()
- *                         ▲                                │
- *                         └─── pause, look up leaders ◀────┘ any other failure, until `giveUpMs` is over
+ *     send() ─▶ partition's queue ─▶ one request per leader ─▶ acknowledged or rejected ─▶ settle()
+ *                      ▲                              │
+ *                      └─ back off, refresh leaders ◀─┘ retriable failure, until `giveUpMs` has passed
  *
- * Records that are sent in one turn of the event loop, or while a request is under way, share a batch. Leaders do not wait for each other.
- * The caller limits how many records wait.
+ * Records that are sent in one event loop iteration, or while a request is in flight, share a batch. Requests to
+ * different leaders are independent. The caller must limit the number of queued records.
  */
 import { Coalesced } from "../../platform/base/coalesced.js";
 import { groupBy } from "../../platform/base/group-by.js";
@@ -30,59 +30,59 @@ import { USUAL_BATCH_BYTES } from "./limits.js";
 
 const ALL_IN_SYNC = -1;
 const ACKS_MS = 8_000;
-/** The leader does not know this producer's earlier records. */
+/** Errors that mean that the leader has no state for this producer's earlier records. */
 const GAPS: ReadonlySet<ErrorName> = new Set<ErrorName>(["OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_PRODUCER_ID"]);
 
-/** A topic in a cluster, such as TopicLeaders. Requests to its brokers must have a deadline of more than 8 s. */
+/** A topic and its cluster, such as TopicLeaders. The cluster's request timeout must exceed 8 s (ACKS_MS). */
 export interface Route {
   readonly cluster: ClusterClient;
   readonly topic: string;
-  /** Looks up the leaders once. @throws Retriable; any other error fails the records that wait */
+  /** Looks up the leaders once. @throws Retriable; any other error fails the queued records */
   refresh(): Promise<void>;
 }
 
 export interface Written {
   readonly partition: number;
-  /** -1 where an old broker does not repeat it for a batch that was sent again. */
+  /** -1 if an old broker does not return the offset of a duplicate batch. */
   readonly offset: number;
-  /** As it is stored: the broker's in a topic with LogAppendTime. */
+  /** The stored timestamp, which is the broker's time if the topic uses LogAppendTime. */
   readonly timestamp: number;
 }
 
 export type Outcome =
   | ({ readonly kind: "written" } & Written)
-  /** The topic does not accept this record. Others go on. */
+  /** The topic rejected this record. Other records are not affected. */
   | { readonly kind: "refused"; readonly reason: string }
-  /** All records that waited for the partition fail with the same error. Those in doubt may be in the log. */
+  /** All queued records of the partition failed with this error. With `isInDoubt`, the record may have been written. */
   | { readonly kind: "failed"; readonly error: Error; readonly isInDoubt: boolean };
 
 export interface Entry {
   readonly record: NewRecord;
-  /** Is called once, and must not throw. */
+  /** Called once with the record's outcome. Must not throw. */
   readonly settle: (outcome: Outcome) => void;
 }
 
 export interface ProducerOptions {
-  /** How long a partition may fail before its records are given up. */
+  /** How long to retry a failing partition before its records fail. */
   readonly giveUpMs: number;
   /** `initCodecs` must have run for zstd. */
   readonly codec?: CodecName | undefined;
-  /** The topic's limit, where it is known. */
+  /** The topic's maximum batch size, if known. */
   readonly maxBytes?: number;
-  /** Picks the partition of the first records without a key. Left out: 0. */
+  /** The initial round-robin position for records without a key. Defaults to 0. */
   readonly firstTurn?: number;
-  /** Is called for each failure that is retried, with how long the partition has been failing. */
+  /** Called for each retriable failure, with the time for which the partition has been failing. */
   readonly onRetry?: (error: UserError, lastedMs: number) => void;
   /**
-   * Is called when a leader has forgotten the producer, and the producer goes on. That happens after a long silence, and when
-   * acknowledged records were lost. Left out: the records fail.
+   * Called when a leader has lost the producer's state, which happens after a long idle period or a loss of
+   * acknowledged records. The producer then continues. Without this callback, the records fail instead.
    */
   readonly onGap?: (error: UserError) => void;
 }
 
 interface Partition {
   readonly lane: Lane<Entry>;
-  /** Of the topics of this name that it has sent to. A broker that is behind may report an earlier one again. */
+  /** All ids that the topic has had while producing. A broker with stale metadata may report an earlier id again. */
   readonly topicIds: Set<Uuid>;
   /** True from the start of a request to the end of the pause after its failure. */
   isBusy: boolean;
@@ -97,12 +97,12 @@ export class Producer {
   readonly #refreshing = new Coalesced(() => this.route.refresh());
   #partitionCount: number;
   #turn: number;
-  /** The partition for records without a key, until the next requests leave. */
+  /** The sticky partition for records without a key, until the next requests are sent. */
   #keyless: number | null = null;
   #isDispatchDue = false;
   #closedBy: Error | null = null;
 
-  /** @param route was refreshed; its cluster stays the caller's to close */
+  /** @param route must already have been refreshed. The caller remains responsible for closing its cluster. */
   constructor(
     readonly route: Route,
     private readonly id: ProducerId,
@@ -112,7 +112,10 @@ export class Producer {
     this.#turn = options.firstTurn ?? 0;
   }
 
-  /** The records of one partition are written in the order of these calls. @param partition must exist. Left out: by the key */
+  /**
+   * Queues a record. The records of one partition are written in call order.
+   * @param partition must exist. By default, it is chosen by the key.
+   */
   send(entry: Entry, partition = this.#partitionOf(entry.record)): void {
     if (this.#closedBy !== null) return entry.settle({ kind: "failed", error: this.#closedBy, isInDoubt: false });
     let state = this.#partitions.get(partition);
@@ -125,17 +128,17 @@ export class Producer {
     this.#dispatchSoon();
   }
 
-  /** Fails all records that have no outcome yet, before it returns. */
+  /** Synchronously fails all pending records. */
   close(error: Error): void {
     this.#closedBy ??= error;
     for (const state of this.#partitions.values()) this.#abandon(state, error);
   }
 
-  /** Keys go to the same partitions as with Java's client. Records without a key that are sent together stay together. */
+  /** Partitions keys like the Java client. Records without a key that are sent together go to the same partition. */
   #partitionOf({ key }: NewRecord): number {
     if (key === null && this.#keyless !== null) return this.#keyless;
     const partitions = this.route.cluster.metadata.topic(this.route.topic)?.partitions ?? [];
-    this.#partitionCount = partitions.length || this.#partitionCount; // a broker that is behind does not know the topic
+    this.#partitionCount = partitions.length || this.#partitionCount; // Stale metadata may lack the topic.
     if (key !== null) return partitionOfKey(key, this.#partitionCount);
     const led = partitions.filter(({ id }) => id >= 0);
     return (this.#keyless = led[this.#turn++ % led.length]?.index ?? 0);
@@ -178,8 +181,8 @@ export class Producer {
   }
 
   /**
-   * @param attempt its start moves to the last progress of the upload, whose duration does not count towards `giveUpMs`
-   * @returns for each partition why it has failed, or null
+   * @param attempt `sinceMs` is advanced to the upload's last progress, so upload time does not count toward `giveUpMs`
+   * @returns an error or null for each partition
    */
   async #ask(
     leader: number,
@@ -209,7 +212,7 @@ export class Producer {
       });
     const results = new Map((responses[0]?.partitionResponses ?? []).map((result) => [result.index, result]));
     const faults = states.map(({ lane }) => this.#onResult(lane, results.get(lane.partition)));
-    // The broker reads no request during a quota's delay, so one that was sent now might time out.
+    // The broker reads no requests while it throttles the client, so a request sent now could time out.
     if (throttleTimeMs > 0 && states.some(({ lane }) => !lane.isEmpty)) await cluster.clock.sleep(throttleTimeMs);
     return faults;
   }
@@ -238,7 +241,7 @@ export class Producer {
     return new Retriable(fault.message, fault.fault);
   }
 
-  /** Gives up, or pauses and looks up the leaders. It never rejects. */
+  /** Backs off and refreshes the leaders, or fails the partition's records if it cannot retry. Never rejects. */
   async #recover(state: Partition, fault: Error, beganMs: number): Promise<void> {
     state.isBusy = true;
     state.failingSinceMs ??= beganMs;
@@ -275,7 +278,10 @@ export class Producer {
 
 export class NotAcknowledged extends UserError {}
 
-/** A producer id from any broker, with a few seconds of patience for a cluster that has just started. @throws UserError */
+/**
+ * Allocates a producer id on any broker, retrying for a few seconds in case the cluster has just started.
+ * @throws UserError
+ */
 export function newProducerId({ cluster, topic }: Route): Promise<ProducerId> {
   return cluster.anyBroker((client) => producerIdOf(client, topic), SHORT.forMs);
 }

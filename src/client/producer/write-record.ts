@@ -1,4 +1,4 @@
-/** Writes one record, for a person who waits. */
+/** Produces a single record for an interactive user. */
 import type { NewRecord } from "../../protocol/records/builder.js";
 import { UserError } from "../cluster/errors.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
@@ -6,13 +6,13 @@ import { TopicLeaders } from "../cluster/topic-leaders.js";
 import { missingPartition, topicLimits, violationOf } from "./limits.js";
 import { newProducerId, type Outcome, Producer, type Written } from "./producer.js";
 
-/** Longer than a failover takes. */
+/** The delivery timeout, which is longer than a failover. */
 const GIVE_UP_MS = 15_000;
 
 export interface RecordToWrite extends Pick<NewRecord, "key" | "value" | "headers"> {
-  /** Left out: by the key, or any for a record without one. */
+  /** By default, the partition is chosen by the key, or arbitrarily if there is no key. */
   readonly partition?: number | undefined;
-  /** Milliseconds since 1970. Left out: now. */
+  /** Milliseconds since 1970. Defaults to now. */
   readonly timestamp?: number | undefined;
 }
 

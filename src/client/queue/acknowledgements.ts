@@ -1,4 +1,4 @@
-/** Which locks the next ShareAcknowledge is about, and its batches. Pure. */
+/** Selects the locks for the next ShareAcknowledge request, and builds its acknowledgement batches. */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { ShareAcknowledgeRequest } from "../../protocol/wire/messages/79-share-acknowledge.js";
 import { ACKNOWLEDGE, keyOf, type Lock } from "./lock.js";
@@ -7,14 +7,14 @@ type Topics = ShareAcknowledgeRequest["topics"];
 type Batch = Topics[number]["partitions"][number]["acknowledgementBatches"][number];
 
 export interface Acknowledgements {
-  /** By partition. */
+  /** The locks in the request, by partition. */
   readonly locks: ReadonlyMap<string, readonly Lock[]>;
-  /** Those without an answer. They may get one while the request is under way. */
+  /** The locks that are only being renewed. The worker may acknowledge them while the request is in flight. */
   readonly renewed: ReadonlySet<Lock>;
   readonly topics: Topics;
 }
 
-/** All answers, and renewals that are due. @returns null: there is nothing to send */
+/** Collects all pending acknowledgements and due renewals. @returns null if there is nothing to send */
 export function acknowledgementsOf(held: Iterable<Lock>, nowMs: number): Acknowledgements | null {
   const due: Lock[] = [];
   for (const lock of held) if (lock.dueAnswer !== null || lock.renewAtMs <= nowMs) due.push(lock);
@@ -35,7 +35,7 @@ export function acknowledgementsOf(held: Iterable<Lock>, nowMs: number): Acknowl
   return { locks, renewed: new Set(all.filter(({ dueAnswer }) => dueAnswer === null)), topics };
 }
 
-/** Neighbours with the same answer share a batch. @param locks ascending */
+/** Adjacent offsets with the same acknowledgement share a batch. @param locks in ascending offset order */
 function batchesOf(locks: readonly Lock[]): readonly Batch[] {
   const runs: { first: number; last: number; type: number; reason: string | null; delayMs: number }[] = [];
   for (const { first, last, dueAnswer: answer } of locks) {

@@ -1,4 +1,4 @@
-/** Failures of connections and errors of brokers, as sentences that say what to do. */
+/** Converts connection failures and broker errors to QueueErrors whose messages suggest a fix. */
 import { UnsupportedApi } from "../connection/broker-client.js";
 import { ConnectionLost } from "../connection/connection.js";
 import { type LoginRefusal, LoginRefused } from "../connection/sasl-login.js";
@@ -11,19 +11,22 @@ import { QueueError } from "./queue-error.js";
 export const NO_SHARE_GROUPS =
   "the cluster does not support share groups with lock renewal: upgrade all its brokers to a current Kontiki, or to Apache Kafka 4.2 with share.version=1";
 
-/** As a shell takes it. */
+/** Quotes a word for the shell if necessary. */
 const quoted = (word: string): string => (/^[\w@+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
-/** A command about one group or topic, in quotes. This library loads nothing of the command line, whose `commandOn` does the same. */
+/**
+ * Formats a suggested command for a group or topic. It duplicates `commandOn`, because this library must not load the
+ * CLI.
+ */
 export function commandText(command: string, name: string, ...options: readonly string[]): string {
   const words = name.startsWith("-") ? [...options, "--", quoted(name)] : [quoted(name), ...options];
   return `"kontiki ${command} ${words.join(" ")}"`;
 }
 
-/** Whether trying again may help. */
+/** Whether the error is transient, so that a retry may succeed. */
 export const isPassing = ({ code }: QueueError): boolean => code === "unreachable";
 
-/** @throws what is no failure of a connection */
+/** @throws `cause` if it is not a connection failure */
 export function connectionError(cause: unknown, where: string, settings: ClientSettings): QueueError {
   if (cause instanceof QueueError) return cause;
   const error = (code: QueueError["code"], text: string) => new QueueError(code, `${where} ${text}`, { cause });
@@ -72,7 +75,7 @@ export interface Refusal {
 export const refusalText = ({ errorCode, errorMessage }: Refusal): string =>
   `${errorName(errorCode)}${errorMessage ? `: ${errorMessage}` : ""}`;
 
-/** An error that is not known to be final counts as passing: a worker outlives its brokers' troubles. */
+/** Converts an error response. Unrecognized errors count as transient, so that a worker survives broker problems. */
 export function brokerError(refusal: Refusal, { group, login }: QueueSettings, topics: readonly string[]): QueueError {
   const user = login !== null && "user" in login ? login.user : "USER";
   const denied = (type: string, names: readonly string[]) =>

@@ -1,4 +1,4 @@
-/** The cluster of one loop, or of a queue's sends: connections to its brokers, and who leads the partitions of the topics. */
+/** The broker connections and partition leaders of one worker loop, or of a queue's sender. */
 import { BrokerClient } from "../connection/broker-client.js";
 import type { ClusterMetadata } from "../connection/cluster-metadata.js";
 import { VERSION } from "../connection/version.js";
@@ -18,7 +18,7 @@ import type { ClientSettings } from "./options.js";
 import { QueueError } from "./queue-error.js";
 
 const CONNECT_MS = 3_000;
-/** For lookups, which any other broker could answer as well. */
+/** The timeout of lookups, which any other broker could also serve. */
 const LOOKUP_MS = 5_000;
 const TOKEN_MAX_MS = 60_000;
 
@@ -47,7 +47,7 @@ export class Brokers {
     return this.cluster.metadata;
   }
 
-  /** Connects and logs in. @param timeoutMs of each request. @throws QueueError */
+  /** Connects and authenticates. @param timeoutMs the request timeout. @throws QueueError */
   async open(address: Remote, timeoutMs: number): Promise<BrokerClient> {
     const { world, settings } = this.context;
     const options = {
@@ -79,12 +79,12 @@ export class Brokers {
     });
   }
 
-  /** Has another broker answer lookups. @param address left out: whichever does now */
+  /** Switches lookups to another broker. @param address the broker to avoid; defaults to the current one */
   avoid(address?: Remote): void {
     this.cluster.avoid(address);
   }
 
-  /** Learns the leaders of these topics. Those with an error are returned too. @throws QueueError */
+  /** Refreshes the leaders of these topics. The result includes topics with an error. @throws QueueError */
   async describe(names: readonly string[]): Promise<MetadataResponse["topics"]> {
     const request = { topics: names.map((name) => ({ name })), allowAutoTopicCreation: false };
     const answer = await this.lookUp((client) => client.request(MetadataRequest, MetadataResponse, request));
@@ -105,15 +105,15 @@ export class Brokers {
   }
 }
 
-/** The first failure of `open` that no retry would mend, or else all of them. */
+/** Returns the first non-retriable connection error, or otherwise an error that lists all failures. */
 function noBroker({ cause }: Retriable): unknown {
-  const failures: readonly unknown[] = (cause as AggregateError).errors; // as KafkaClient.connect makes it
+  const failures: readonly unknown[] = (cause as AggregateError).errors; // `KafkaClient.connect` sets this cause.
   const lasting = failures.find((failure) => !(failure instanceof QueueError && isPassing(failure)));
   const text = `no broker responds; check that the cluster is running and that the brokers option is correct: ${failures.map(errorMessage).join("; ")}`;
   return lasting ?? new QueueError("unreachable", text, { cause: failures[0] });
 }
 
-/** A token comes from the user's function. If that hung, so would the loop, and without a word. */
+/** Adds a timeout to the user's OAuth token callback, which could otherwise hang the worker loop silently. */
 function impatient(login: SaslLogin, { world, settings }: ClientContext): SaslLogin {
   if (login.mechanism !== "OAUTHBEARER") return login;
   const ms = Math.min(settings.connectTimeoutMs, TOKEN_MAX_MS);

@@ -1,10 +1,10 @@
-/** What the parts of one loop share, and how each of them paces its retries. */
+/** The shared context of a worker loop's components, and their retry backoff. */
 import type { World } from "../../platform/world/world.js";
 import { isPassing } from "./advice.js";
 import type { LoopSettings, QueueSettings } from "./options.js";
 import type { QueueError } from "./queue-error.js";
 
-/** It is halted when the loop ends, which stops all timers and connections. */
+/** A worker loop's World. It is halted when the loop ends, which stops all timers and connections. */
 export type LoopWorld = Pick<World, "clock" | "network" | "random" | "own" | "halt">;
 
 export interface Context {
@@ -17,13 +17,13 @@ export interface Context {
 
 const PAUSE_MIN_MS = 10;
 const PAUSE_MAX_MS = 1_000;
-/** A pause adds at most this part to an outage. */
+/** The backoff is this fraction of the outage's duration so far. */
 const PAUSE_SHARE = 0.1;
-/** A failover is not worth a warning. */
+/** Shorter outages, such as a failover, cause no warning. */
 export const WARN_AFTER_MS = 5_000;
 export const WARN_EVERY_MS = 60_000;
 
-/** Failures in a row. */
+/** Tracks consecutive failures, to compute the backoff and to rate-limit warnings. */
 export class Outage {
   #sinceMs: number | null = null;
   #warnAtMs = Infinity;
@@ -34,7 +34,11 @@ export class Outage {
     return this.#sinceMs === null ? 0 : this.context.world.clock.nowMs() - this.#sinceMs;
   }
 
-  /** Ends the loop if the error is final. @param error null: nothing to report. @returns how long to pause */
+  /**
+   * Records a failure, and ends the loop if the error is fatal.
+   * @param error null to back off without a warning
+   * @returns the backoff in ms
+   */
   failed(error: QueueError | null): number {
     const nowMs = this.context.world.clock.nowMs();
     if (this.#sinceMs === null) [this.#sinceMs, this.#warnAtMs] = [nowMs, nowMs + WARN_AFTER_MS];

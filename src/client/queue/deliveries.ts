@@ -1,4 +1,7 @@
-/** What a fetch has acquired in one partition. Brokers send whole batches, and name the offsets in them that are this member's. Pure. */
+/**
+ * Extracts the acquired records from one partition of a ShareFetch response. Brokers send whole batches, with the
+ * offset ranges that this member has acquired.
+ */
 import { errorMessage } from "../../platform/base/realm.js";
 import { isIntact, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
 import { CodecError } from "../../protocol/records/codecs.js";
@@ -10,14 +13,17 @@ export interface Acquired {
   readonly deliveryCount: number;
 }
 
-/** `last` is inclusive. gap: markers of transactions, and what compaction has removed. */
+/** `last` is inclusive. A gap consists of transaction markers or offsets that compaction has removed. */
 export type Delivery = { readonly first: number; readonly last: number } & (
   | { readonly kind: "record"; readonly record: RecordView; readonly deliveryCount: number }
   | { readonly kind: "gap" }
   | { readonly kind: "unreadable"; readonly why: string }
 );
 
-/** Every acquired offset is in exactly one delivery, in ascending order. A gap is final, so only offsets that intact batches prove empty are one. */
+/**
+ * Every acquired offset is in exactly one delivery, in ascending order. Acknowledging a gap is irreversible, so offsets
+ * count as a gap only if intact batches prove that they have no record.
+ */
 export function deliveriesOf(bytes: Uint8Array, acquired: readonly Acquired[]): readonly Delivery[] {
   const ranges = acquired
     .map((one) => ({ first: Number(one.firstOffset), last: Number(one.lastOffset), count: one.deliveryCount }))
@@ -45,7 +51,8 @@ export function deliveriesOf(bytes: Uint8Array, acquired: readonly Acquired[]): 
       isAfterDamage = true;
       continue;
     }
-    if (isAfterDamage) unreadable(baseOffset - 1, "wrong checksum"); // the damaged header may have ended it too early
+    // The corrupt batch's header may have understated its last offset.
+    if (isAfterDamage) unreadable(baseOffset - 1, "wrong checksum");
     isAfterDamage = false;
     for (const record of records) {
       gap(record.offset - 1);

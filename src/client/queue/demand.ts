@@ -1,44 +1,53 @@
-/** How many jobs to fetch. A worker holds only what it is about to begin, since no other worker can have a job that waits here. Pure. */
+/**
+ * Computes how many jobs to fetch. A worker acquires only jobs that it will start soon, because other workers cannot
+ * receive a prefetched job.
+ */
 
-/** Jobs are fetched ahead for so much work. */
+/** The amount of work to prefetch, as processing time. */
 const AHEAD_MS = 100;
-/** The weight of a job that was quicker than the estimate. */
+/** The moving average's weight for a job that was faster than the estimate. */
 const QUICKER_WEIGHT = 0.25;
 
 export interface Demand {
   /** Jobs that could begin now. */
   readonly needed: number;
-  /** With those that are fetched ahead. */
+  /** The number of jobs to fetch, including prefetched jobs. */
   readonly wanted: number;
 }
 
 export interface Load {
-  /** Room for jobs that the loop is asking for. */
+  /** The free concurrency slots, or 0 if the application is not waiting for a job. */
   readonly free: number;
-  /** Fetched, and not handed out. */
+  /** The jobs that were fetched but not yet passed to the application. */
   readonly waiting: number;
-  /** How many are worth fetching ahead. */
+  /** The target number of prefetched jobs. */
   readonly ahead: number;
 }
 
 export function demandOf({ free, waiting, ahead }: Load): Demand {
   const needed = Math.max(0, free - waiting);
-  const isLow = needed > 0 || waiting - free <= ahead / 2; // or each job would cost a fetch
+  const isLow = needed > 0 || waiting - free <= ahead / 2; // Refill only when half empty, to avoid a fetch per job.
   return { needed, wanted: isLow ? Math.max(0, free + ahead - waiting) : 0 };
 }
 
-/** How long jobs take. Not how many are done in a second: with a distant broker that stays low until more are fetched ahead. */
+/**
+ * Estimates the duration of a job. Throughput would be a poor measure, because with a distant broker it stays low until
+ * more jobs are prefetched.
+ */
 export class Pace {
   #jobMs = 0;
   #jobs = 0;
 
-  /** One slow job counts in full. */
+  /** A slower job raises the estimate immediately, while faster jobs lower it gradually. */
   add(tookMs: number): void {
     this.#jobMs = Math.max(tookMs, this.#jobMs + (tookMs - this.#jobMs) * QUICKER_WEIGHT);
     this.#jobs++;
   }
 
-  /** At most half as many as it has seen: the first may be the only quick one. */
+  /**
+   * Returns the prefetch target. It is at most half the number of finished jobs, because the first may be unusually
+   * fast.
+   */
   ahead({ concurrency, prefetch }: { readonly concurrency: number; readonly prefetch: number }): number {
     return Math.floor(Math.min(prefetch, this.#jobs / 2, (concurrency * AHEAD_MS) / this.#jobMs));
   }

@@ -1,4 +1,6 @@
-/** The locks that one broker has given this member: what its responses mean for them, and their expiry. */
+/**
+ * Tracks the acquisition locks that this member holds on one broker: applies the broker's responses, and expires locks.
+ */
 import { remedyFor } from "../connection/retriable.js";
 import { errorName, type ErrorName } from "../../protocol/wire/errors.js";
 import type { ShareAcknowledgeResponse } from "../../protocol/wire/messages/79-share-acknowledge.js";
@@ -12,14 +14,20 @@ import { keyOf, Lock, type LockOwner, type Place } from "./lock.js";
 import { QueueError } from "./queue-error.js";
 import type { Job } from "./types.js";
 
-/** Parts of a lock's duration: after which it is renewed, and between two looks at all locks. */
+/** The renewal time and the interval between expiry checks, as fractions of the lock duration. */
 const RENEW_AFTER = 1 / 3;
 const LOOK_EVERY = 1 / 10;
 
-/** With share.renew.acknowledge.enable=false a renewal gets the error of a lost lock. Only the message tells them apart. */
+/**
+ * With share.renew.acknowledge.enable=false, a renewal fails with the same code as a lost lock. Only the message
+ * differs.
+ */
 const NO_RENEWALS = /renew.*(not enabled|disabled)|renew\.acknowledge\.enable/i;
 
-/** The second is for offsets beyond those in flight, as after a leader has loaded its state again. */
+/**
+ * Errors for a lost lock. INVALID_REQUEST is for offsets beyond the in-flight range, as after a leader reloads its
+ * state.
+ */
 const NOT_HELD: readonly ErrorName[] = ["INVALID_RECORD_STATE", "INVALID_REQUEST"];
 
 export interface Fetched {
@@ -27,7 +35,7 @@ export interface Fetched {
   readonly lock: Lock;
 }
 
-/** A lock began between the two times. */
+/** The timing of an acquisition or renewal. The lock started between the request and the response. */
 export interface Grant {
   readonly askedMs: number;
   readonly answeredMs: number;
@@ -36,12 +44,12 @@ export interface Grant {
 
 export class HeldLocks implements LockOwner {
   readonly locks = new Set<Lock>();
-  /** The broker delays releases itself. With any other, the job waits here under its lock. */
+  /** Whether the broker supports delayed releases. If not, the client keeps the lock until the delay has passed. */
   hasDelays = false;
   #lockMs = 0;
   #timer: Timer | null = null;
 
-  /** @param wake called for an answer, and when a renewal may be due */
+  /** @param wake called when an acknowledgement is ready to send, or a renewal may be due */
   constructor(
     private readonly context: Context,
     private readonly wake: () => void,
@@ -59,7 +67,7 @@ export class HeldLocks implements LockOwner {
     this.wake();
   }
 
-  /** Before the session ends, and all its locks with it. */
+  /** Makes delayed releases due immediately, before the session and its locks end. */
   withholdNothing(): void {
     for (const lock of this.locks) lock.isWithheld = false;
   }
@@ -68,10 +76,12 @@ export class HeldLocks implements LockOwner {
     this.locks.delete(lock);
   }
 
-  /** Offsets that are no job are answered here. */
+  /**
+   * Creates locks for the deliveries and returns the jobs. Gaps are acknowledged and unreadable offsets are released.
+   */
   acquire(place: Place, deliveries: readonly Delivery[], grant: Grant): readonly Fetched[] {
     const [from, to] = [deliveries[0]?.first ?? 0, deliveries.at(-1)?.last ?? -1];
-    // Brokers know members and not deliveries: a late answer to the old one would count for the new one.
+    // Brokers track locks per member, so a late acknowledgement of the old delivery would apply to the new one.
     for (const old of this.#in(place))
       if (
         old.last >= from &&
@@ -94,7 +104,7 @@ export class HeldLocks implements LockOwner {
     });
   }
 
-  /** @returns errors that are about a whole partition */
+  /** Applies a ShareAcknowledge response. @returns the partition-level errors */
   acknowledged(sent: Acknowledgements, { responses }: ShareAcknowledgeResponse, grant: Grant) {
     const results = new Map<string, Refusal>(
       responses.flatMap(({ topicId, partitions }) =>
@@ -113,7 +123,7 @@ export class HeldLocks implements LockOwner {
         else if (error === "NONE") confirm(lock, grant);
         else if (!isNotHeld) {
           lock.mayBeStored ||= !isRenewal;
-          if (lock.expiresAtMs <= grant.answeredMs) lock.lose(refusalText(refusal)); // until then it is sent again
+          if (lock.expiresAtMs <= grant.answeredMs) lock.lose(refusalText(refusal)); // Retried until the lock expires.
         } else if (NO_RENEWALS.test(refusal.errorMessage ?? "")) {
           if (isRenewal) lock.renewAtMs = Infinity;
           lock.goesAlone = false;
@@ -125,7 +135,10 @@ export class HeldLocks implements LockOwner {
     return troubles;
   }
 
-  /** Locks are in the memory of a partition's leader. @returns whether the error says that it is another one now */
+  /**
+   * Drops a partition's locks if its leader changed, because they exist only in the leader's memory.
+   * @returns whether the error indicates a leader change
+   */
   loseIfMoved(place: Place, refusal: Refusal): boolean {
     if (remedyFor(errorName(refusal.errorCode)) !== "find-leader") return false;
     for (const lock of this.#in(place))
@@ -161,7 +174,10 @@ export class HeldLocks implements LockOwner {
   }
 }
 
-/** Brokers accept any answer to a record that is finished. So after the end of a lock, the one that counts may be another worker's. */
+/**
+ * Brokers accept any acknowledgement for a completed record. After the lock has expired, a success may therefore mean
+ * that another worker completed the record.
+ */
 function confirm(lock: Lock, { askedMs }: Grant): void {
   if (askedMs < lock.expiresAtMs) return lock.stored();
   lock.mayBeStored = true;

@@ -1,4 +1,4 @@
-/** A record and its lock, as a worker sees them. */
+/** The Job implementation, which combines a record with its acquisition lock. */
 import { errorMessage, isError } from "../../platform/base/realm.js";
 import { asBuffer } from "../../protocol/records/batch.js";
 import type { RecordView } from "../../protocol/records/record.js";
@@ -59,7 +59,7 @@ export class LockedJob implements Job {
     return this.#lock.give({ type: "accept" });
   }
 
-  /** @param given JavaScript may pass a delay, which must not be ignored */
+  /** @param given detects JavaScript callers that mistakenly pass a delay */
   retry(given?: unknown): Promise<boolean> {
     if (given !== undefined && !isError(given))
       throw new QueueError("misuse", "job.retry() takes no options: to delay the job, call job.retryLater(ms)");

@@ -1,4 +1,7 @@
-/** Offsets that a broker has locked for this member, from their delivery until their answer is stored or they are lost. */
+/**
+ * An acquisition lock on a range of offsets, from their delivery until the acknowledgement is stored or the lock is
+ * lost.
+ */
 import type { Uuid } from "../../platform/base/ids.js";
 import { QueueError, type QueueErrorCode } from "./queue-error.js";
 
@@ -10,39 +13,42 @@ export interface Place {
 
 export const keyOf = ({ topicId, partition }: Omit<Place, "topic">): string => `${topicId} ${partition}`;
 
-/** By their numbers in the protocol. gap: the offsets have no record. */
+/** The protocol codes of the acknowledgement types. `gap` means that the offsets have no record. */
 export const ACKNOWLEDGE = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const;
 
 export interface Answer {
   readonly type: Exclude<keyof typeof ACKNOWLEDGE, "renew">;
   readonly reason?: string;
-  /** Of a release: for so long no worker gets the job. */
+  /** For a release, the delay before the job is redelivered to any worker. */
   readonly delayMs?: number;
 }
 
 export interface LockOwner {
-  /** It has an answer to send. */
+  /** Called when the lock has an acknowledgement to send. */
   onAnswer(lock: Lock): void;
   onEnd(lock: Lock): void;
 }
 
 export class Lock {
   answer: Answer | null = null;
-  /** The answer is held back, and the lock renewed meanwhile: its broker cannot delay a release. */
+  /** Whether the client is delaying the release and renewing the lock, because the broker does not support delays. */
   isWithheld = false;
-  /** By then the broker has given it up. */
+  /** The time by which the lock has certainly expired on the broker. */
   expiresAtMs = Infinity;
   renewAtMs = Infinity;
-  /** Its answer has reached a broker that did not refuse it. */
+  /** Whether an acknowledgement was sent whose outcome is unknown. */
   mayBeStored = false;
-  /** A broker refuses all offsets of a partition if one is wrong. After that each is sent by itself. */
+  /**
+   * Whether to acknowledge this lock separately. One invalid offset makes the broker reject a partition's whole
+   * request.
+   */
   goesAlone = false;
-  /** Called once: when it is answered, or lost without an answer. */
+  /** Called once, when the job is acknowledged or the lock is lost before that. */
   onSettled: (() => void) | null = null;
   #end: "stored" | QueueError | null = null;
   #outcome: { readonly promise: Promise<boolean>; readonly resolve: (isStored: boolean) => void } | null = null;
   #reason: QueueError | null = null;
-  /** Made on demand, since it costs more than all else of a job. */
+  /** Created lazily, because an AbortController costs more than the rest of a job. */
   #controller: AbortController | null = null;
 
   /** @param last inclusive */
@@ -57,7 +63,7 @@ export class Lock {
     return this.answer === null && this.#end === null;
   }
 
-  /** Null: at most a renewal is to be sent. */
+  /** The acknowledgement to send now, or null if there is none and the lock can only be renewed. */
   get dueAnswer(): Answer | null {
     return this.isWithheld ? null : this.answer;
   }
@@ -68,7 +74,7 @@ export class Lock {
     return this.#controller.signal;
   }
 
-  /** Only the first answer counts. @returns whether this one was stored */
+  /** Acknowledges the offsets. Only the first call has an effect. @returns whether this acknowledgement was stored */
   give(answer: Answer): Promise<boolean> {
     if (this.isOpen) this.#answer(answer);
     if (this.#reason !== null || this.answer?.type !== answer.type) return Promise.resolve(false);
@@ -81,7 +87,7 @@ export class Lock {
     return this.#outcome.promise;
   }
 
-  /** Takes it from its worker, and gives it back to the group. */
+  /** Aborts the job's signal, and releases the job for redelivery. */
   revoke(code: QueueErrorCode, why: string, delayMs = 0): void {
     if (!this.isOpen) return;
     this.#reason = new QueueError(code, `${this.#name()} was released: ${why}`);

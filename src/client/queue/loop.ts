@@ -1,9 +1,10 @@
 /**
- * One loop over jobs, which is one member of the group.
+ * A worker loop, which is one member of the share group and yields its jobs.
  *
- *     start.ts ─▶ membership.ts ─▶ sessions.ts ─▶ session.ts ─▶ deliveries.ts ─▶ waiting ─▶ next() ─▶ running
- *                                      ▲              ▲                                                  │
- *                                  demand.ts          └──────── acknowledgements.ts ◀── lock.ts ◀────────┘
+ * 1. start.ts checks the cluster, and membership.ts joins the group.
+ * 2. sessions.ts keeps a share session (session.ts) with each leader, and fetches as many jobs as demand.ts computes.
+ * 3. deliveries.ts extracts the jobs, which wait until `next` returns them.
+ * 4. lock.ts records each job's result, and acknowledgements.ts builds the request that reports it.
  *
  *     new ─▶ open ─▶ draining (the signal has aborted) ─▶ closing (also by break, close() or an error) ─▶ closed
  */
@@ -21,15 +22,15 @@ import { Sessions } from "./sessions.js";
 import { prepare } from "./start.js";
 import type { Job } from "./types.js";
 
-/** After that, brokers take the jobs back when they see the connections end. */
+/** The timeout for a graceful close. After it, brokers release the jobs when they see the connections close. */
 const CLOSE_MS = 5_000;
-/** A job that was fetched ahead and has not begun by then is left to other workers. */
+/** A prefetched job that has not started within this time is released to other workers. */
 const WAITS_MAX_MS = 5_000;
 const LOOK_MS = 500;
 const END = { done: true, value: undefined } as const;
 
 export interface LoopHost {
-  /** @param onFault called after a bug has halted it */
+  /** @param onFault called after an unexpected error has halted the World */
   readonly makeWorld: (onFault: (cause: unknown) => void) => LoopWorld;
   readonly warn: (warning: QueueError) => void;
 }
@@ -47,9 +48,9 @@ export class Loop implements AsyncIterableIterator<Job> {
   readonly #running = new Set<Lock>();
   readonly #takers: Taker[] = [];
   #pace = new Pace();
-  /** Runs while jobs wait. */
+  /** The timer that releases stale prefetched jobs. It runs only while there are prefetched jobs. */
   #giveBack: Timer | null = null;
-  /** Thrown once, by `next`. */
+  /** The error that ended the loop. `next` throws it once. */
   #error: Error | null = null;
   #onClosed: () => void = () => undefined;
   readonly closed = new Promise<void>((resolve) => (this.#onClosed = resolve));
@@ -163,12 +164,15 @@ export class Loop implements AsyncIterableIterator<Job> {
     this.#serve();
   }
 
-  /** That costs a delivery, so it happens to a job at most once, and never in its last. */
+  /**
+   * Releases prefetched jobs that have waited too long. This uses up a delivery attempt, so it applies only to first
+   * deliveries.
+   */
   #giveBackWaiting({ clock }: LoopWorld): void {
     this.#giveBack = null;
     for (const [lock, { job, sinceMs }] of [...this.#waiting]) {
       if (job.deliveryCount > 1 || clock.nowMs() - sinceMs < WAITS_MAX_MS) continue;
-      this.#pace = new Pace(); // or this worker would fetch it ahead again
+      this.#pace = new Pace(); // Reset the estimate, or this worker would prefetch the job again.
       lock.revoke("closed", "the prefetched job waited too long for a free worker");
     }
     this.#serve();
@@ -185,7 +189,7 @@ export class Loop implements AsyncIterableIterator<Job> {
     if (this.#state !== "open" || this.#world === null) return;
     for (const [lock, { job }] of this.#waiting) {
       if (this.#takers.length === 0 || this.#running.size >= this.settings.concurrency) break;
-      expireIfDue(lock, this.#world.clock.nowMs()); // no timer has run, if the last job has blocked the thread
+      expireIfDue(lock, this.#world.clock.nowMs()); // The expiry timer cannot run if a job blocks the event loop.
       if (lock.isOpen) this.#handOut(this.#world, lock, job);
     }
     const world = this.#world;

@@ -1,4 +1,7 @@
-/** One member of a share group: its heartbeats, and the partitions that they assign. Without a coordinator it keeps what it was assigned last. */
+/**
+ * Sends a share group member's heartbeats and tracks its assignment. While the coordinator is unavailable, the member
+ * keeps its last assignment.
+ */
 import type { BrokerClient } from "../connection/broker-client.js";
 import { remedyFor } from "../connection/retriable.js";
 import { errorName } from "../../protocol/wire/errors.js";
@@ -25,7 +28,7 @@ export class Membership {
   #coordinator: BrokerClient | null = null;
   #isLeaving = false;
   #topics: readonly string[];
-  /** Those that the coordinator has confirmed. */
+  /** The subscription that the coordinator has confirmed. */
   #subscribed: readonly string[] | null = null;
   #endPause: () => void = () => undefined;
 
@@ -48,7 +51,7 @@ export class Membership {
       try {
         pauseMs = await this.#heartbeat();
         outage.end();
-        // The partitions of a new group are assigned a moment after it was joined: that is not worth a whole interval.
+        // A new group's partitions are assigned shortly after the join, so poll sooner than the heartbeat interval.
         if (this.assignment.length >= topics.length) unassigned.end();
         else pauseMs = Math.min(pauseMs, unassigned.failed(null));
       } catch (error) {
@@ -62,13 +65,15 @@ export class Membership {
     }
   }
 
-  /** It stays a member, so that the group's offsets cannot be reset under the jobs that it still has. */
+  /**
+   * Clears the subscription but stays in the group, so that its offsets cannot be reset while jobs are still running.
+   */
   unsubscribe(): void {
     this.#topics = [];
     this.#endPause();
   }
 
-  /** If it fails, the member stays in the group until its session ends. */
+  /** Leaves the group. If the request fails, the member remains until its session times out. */
   async leave(): Promise<void> {
     const { settings } = this.context;
     this.#isLeaving = true;
@@ -82,7 +87,7 @@ export class Membership {
     }
   }
 
-  /** @returns the time until the next */
+  /** @returns the delay until the next heartbeat */
   async #heartbeat(): Promise<number> {
     const { settings } = this.context;
     const isNew = this.#coordinator?.isOpen !== true;
@@ -93,7 +98,8 @@ export class Membership {
       groupId: settings.group,
       memberId: this.id,
       memberEpoch: this.#epoch,
-      subscribedTopicNames: isNew || this.#epoch === JOIN || topics !== this.#subscribed ? topics : null, // with them, the whole assignment comes
+      // Sending the subscription makes the coordinator return the full assignment.
+      subscribedTopicNames: isNew || this.#epoch === JOIN || topics !== this.#subscribed ? topics : null,
     });
     const error = errorName(answer.errorCode);
     if (error === "NONE") {

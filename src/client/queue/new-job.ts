@@ -1,10 +1,13 @@
-/** The arguments of `queue.send()` as a record. Bytes are copied, so that the caller may reuse its buffer at once. */
+/**
+ * Converts the arguments of `queue.send()` to a record. Bytes are copied, so the caller may reuse its buffer
+ * immediately.
+ */
 import { errorMessage } from "../../platform/base/realm.js";
 import type { RecordToWrite } from "../producer/write-record.js";
 import { isName, refuseOthers, whole, wrong } from "./options.js";
 import type { SendOptions } from "./types.js";
 
-/** JSON.stringify makes `{}` of these. */
+/** Types that JSON.stringify would silently encode as `{}`. */
 const WITHOUT_JSON: ReadonlySet<string> = new Set(["Promise", "Map", "Set", "Blob", "File"]);
 
 const kindOf = (given: unknown) => Object.prototype.toString.call(given).slice("[object ".length, -1);
@@ -45,7 +48,7 @@ function bytesOf(what: string, given: unknown): Uint8Array | null {
 
 function valueOf(given: unknown): Uint8Array | null {
   const kind = kindOf(given);
-  if (kind === "ArrayBuffer") return bytesOf("the value", new Uint8Array(given as ArrayBuffer)); // of any realm
+  if (kind === "ArrayBuffer") return bytesOf("the value", new Uint8Array(given as ArrayBuffer)); // Works across realms.
   if (given === null || typeof given === "string" || ArrayBuffer.isView(given)) return bytesOf("the value", given);
   let text: string | undefined;
   try {

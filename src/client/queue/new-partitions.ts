@@ -23,7 +23,7 @@ interface Change {
   readonly text: string;
   /** The lowest offset seen in each new partition; Infinity before the first. */
   readonly lowest: Map<number, number>;
-  /** The group's setting, or null if it is unknown. */
+  /** The group's `share.auto.offset.reset`, or null if it is unknown. */
   reset: string | null;
 }
 
@@ -34,11 +34,11 @@ function noteOffset({ lowest }: Change, partition: number, offset: number): void
 }
 
 export class NewPartitions {
-  /** By topic id, because a broker that is behind may still report an earlier topic of the same name. */
+  /** Partition counts by topic id, because stale metadata may still report an earlier topic with the same name. */
   readonly #counts = new Map<string, number>();
   readonly #unreported = new Set<Change>();
 
-  /** @param brokers have looked up the topics */
+  /** @param brokers must already have the topics' metadata */
   constructor(
     private readonly context: Context,
     private readonly brokers: Brokers,
@@ -46,7 +46,7 @@ export class NewPartitions {
     this.#changes();
   }
 
-  /** After each lookup. */
+  /** Checks for new partitions. Call it after each metadata refresh. */
   check(): void {
     const { world, settings } = this.context;
     for (const change of this.#changes())

@@ -1,4 +1,4 @@
-/** Checks what a program has given, which JavaScript does not do by types. */
+/** Validates the options at runtime, because JavaScript callers are not type-checked. */
 import { didYouMean } from "../../platform/base/similar-names.js";
 import { DELAY_MAX_MS } from "../../protocol/wire/messages/78-share-fetch.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
@@ -11,7 +11,10 @@ import type { QueueOptions, QueueSasl, QueueTls, TakeOptions } from "./types.js"
 const PORT = 9092;
 const INT32_MAX = 2 ** 31 - 1;
 const MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"] as const;
-/** Within the default five deliveries they outlast a minute's outage, even if a new leader or a stopping worker cuts one of them short. */
+/**
+ * The default backoff. With the default five deliveries, it outlasts a one-minute outage, even if a leader change or a
+ * stopping worker cuts one delay short.
+ */
 const RETRY_DELAYS_MS: readonly number[] = [1_000, 10_000, 50_000, 120_000];
 
 export interface ClientSettings {
@@ -38,7 +41,7 @@ export interface LoopSettings {
   readonly concurrency: number;
   readonly prefetch: number;
   readonly jobTimeoutMs: number;
-  /** At least one. */
+  /** The backoff after each failed delivery. Never empty. */
   readonly retryDelaysMs: readonly number[];
 }
 
@@ -86,12 +89,12 @@ export function loopSettings(topics: string | readonly string[], options: TakeOp
 /** @throws QueueError */
 export const checkedDelay = (name: string, ms: number): number => whole(name, ms, 0, DELAY_MAX_MS);
 
-/** The wait after this delivery has failed. */
+/** Returns the backoff after the given delivery attempt has failed. */
 export function retryDelayMs({ retryDelaysMs }: LoopSettings, deliveryCount: number): number {
   return retryDelaysMs[Math.min(deliveryCount, retryDelaysMs.length) - 1] ?? 0;
 }
 
-/** Names in other Kafka clients. */
+/** Maps option names of other Kafka clients to ours, for suggestions in error messages. */
 const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ["groupId", "group"],
   ["ssl", "tls"],
@@ -100,7 +103,7 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ["fromBeginning", "from"],
 ]);
 
-/** A misspelled `tls` would send passwords in plain text. */
+/** Throws on unknown options. Ignoring a misspelled `tls` would send passwords in plaintext. */
 export function refuseOthers(of: string, given: unknown, known: string): void {
   const names = known.split(" ");
   if (typeof given !== "object" || given === null) throw wrong(`${of} takes an object with ${names.join(", ")}`);

@@ -1,4 +1,7 @@
-/** A share group as a program uses it: any number of loops (loop.ts), which share nothing but their settings, and a sender (sender.ts). */
+/**
+ * The Queue implementation: any number of worker loops (loop.ts), which share only their settings, and one sender
+ * (sender.ts).
+ */
 import { errorMessage } from "../../platform/base/realm.js";
 import { Loop, type LoopHost } from "./loop.js";
 import { newJob } from "./new-job.js";
@@ -48,7 +51,7 @@ export class ShareQueue implements Queue {
       throw new QueueError("bad-option", "work() requires a handler function as its second argument");
     const loop = this.#loop(topics, options);
     const { concurrency = 1 } = options;
-    // A handler keeps its place until it returns, also where its job was lost or answered before.
+    // A handler occupies a concurrency slot until it returns, even if its job was already lost or acknowledged.
     const running = new Set<Promise<void>>();
     let onRoom: () => void = () => undefined;
     void loop.closed.then(() => onRoom());

@@ -1,4 +1,7 @@
-/** `queue.send()`: the connections of a queue's sends, and a Producer for each topic. Nothing is opened before the first send. */
+/**
+ * Implements `queue.send()` with shared connections and one Producer per topic. Nothing is opened before the first
+ * send.
+ */
 import { toError } from "../../platform/base/realm.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { isDenied, refusalIn, Retriable, UserError } from "../cluster/errors.js";
@@ -16,18 +19,18 @@ import { QueueError } from "./queue-error.js";
 import { missingText, NEWS_MS } from "./start.js";
 import type { Sent } from "./types.js";
 
-/** Of all jobs without an outcome. Less than a broker takes in one request. */
+/** The maximum total size of unacknowledged jobs, which is below a broker's request size limit. */
 export const UNSENT_MAX_BYTES = 64 * 1024 * 1024;
-/** What a job takes beside its record, so that the limit holds for empty ones too. */
+/** The memory overhead per job, so that the limit also bounds the number of empty jobs. */
 const JOB_BYTES = 200;
-/** After that a send has the topic looked up again, which finds added partitions. */
+/** The metadata age after which a send triggers a refresh, to discover added partitions. */
 const REFRESH_MS = 60_000;
 const PAUSE_MS = 50;
 
 interface Topic {
   readonly name: string;
   producer: Producer | null;
-  /** Jobs that wait for a lookup, in order. Null: none is under way. */
+  /** The jobs that await a metadata lookup, in order, or null if no lookup is in progress. */
   waiting: (Entry & { readonly partition: number | undefined })[] | null;
   refreshedMs: number;
 }
@@ -39,7 +42,7 @@ export class Sender {
   #unsentBytes = 0;
   #onDrained: () => void = () => undefined;
   #closed: Promise<void> | null = null;
-  /** The bug that has halted its world. */
+  /** The unexpected error that halted the sender's World. */
   #fault: Error | null = null;
   #warnAtMs = -Infinity;
 
@@ -95,10 +98,10 @@ export class Sender {
     topic.producer.send(job, job.partition);
     if (this.#world.clock.nowMs() - topic.refreshedMs < REFRESH_MS) return;
     topic.refreshedMs = this.#world.clock.nowMs();
-    this.#refresh(topic).catch(() => undefined); // the producer meets the same trouble, and reports it
+    this.#refresh(topic).catch(() => undefined); // The producer will encounter and report the same error.
   }
 
-  /** Looks up the topic, and passes on the jobs that have waited for that. */
+  /** Looks up the topic, and passes the waiting jobs to its producer. */
   async #open(topic: Topic): Promise<void> {
     const patience = { forMs: this.settings.connectTimeoutMs, everyMs: 2 * PAUSE_MS };
     const opened = await retryFor(this.#world.clock, patience, async () => {
@@ -122,7 +125,7 @@ export class Sender {
     const id = await newProducerId(route);
     return new Producer(route, id, {
       giveUpMs: this.settings.sendTimeoutMs,
-      firstTurn: Number(id.id % 0x7fffffffn), // or all processes that send one job would fill partition 0
+      firstTurn: Number(id.id % 0x7fffffffn), // Otherwise all processes that send one job would use partition 0.
       onRetry: (error, lastedMs) => this.#warnOfRetry(topic.name, error, lastedMs),
       onGap: (cause) => {
         const text = `${cause.message}: the partition's leader has no record of previously sent jobs, which may be lost; sending continues`;
@@ -131,7 +134,7 @@ export class Sender {
     });
   }
 
-  /** @throws Retriable for what may pass */
+  /** @throws Retriable for transient errors */
   async #refresh(topic: Topic): Promise<void> {
     const { clock } = this.#world;
     const { name } = topic;
@@ -164,7 +167,7 @@ export class Sender {
   }
 }
 
-/** Only `unconfirmed` may have been written. */
+/** Converts a failed outcome to an error. The job may have been written only if the code is `unconfirmed`. */
 function sendError(topic: string, outcome: Exclude<Outcome, { kind: "written" }>): Error {
   if (outcome.kind === "refused") return new QueueError("refused", `${topic} rejected the job: ${outcome.reason}`);
   const { error: cause, isInDoubt } = outcome;

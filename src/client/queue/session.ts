@@ -1,7 +1,9 @@
 /**
- * The share session with one broker: one request at a time, on one connection, with which all its locks end.
+ * The share session with one broker. It sends one request at a time on one connection, and loses all its locks if that
+ * connection closes.
  *
- * An answer cannot overtake a fetch that waits at the broker. So a fetch only waits there while nothing is held; otherwise it returns at once, and the pause is here.
+ * An acknowledgement cannot overtake a fetch that is waiting on the broker. Fetches therefore long-poll only while no
+ * locks are held. Otherwise they return immediately, and the client waits between them.
  */
 import { assert } from "../../platform/base/assert.js";
 import { groupBy } from "../../platform/base/group-by.js";
@@ -25,46 +27,48 @@ import { keyOf, type Place } from "./lock.js";
 import { QueueError } from "./queue-error.js";
 
 const REQUEST_MS = 30_000;
-/** Short, since a partition that moves to this broker joins the session only with the next fetch. */
+/**
+ * The maximum fetch wait. It is short, because a partition that moves to this broker is added only by the next fetch.
+ */
 const WAIT_MS = 100;
-/** The same while a partition is looking for its leader. */
+/** The maximum fetch wait while partition leaders may be changing. */
 const UNSETTLED_WAIT_MS = 10;
-/** A leader that has just taken over has nothing while it loads the partition's state, though records have piled up. */
+/** How long a new leader may return empty responses while it loads the share state, even if records are available. */
 const LOAD_MS = 250;
-/** Between fetches that find nothing and cannot wait at the broker. */
+/** The delay between empty fetches that cannot long-poll. */
 const POLL_MS = 50;
-/** Without a response for so long, other brokers are asked whether this one still leads. */
+/** After this time without a response, the client checks with other brokers whether this broker is still a leader. */
 const OVERDUE_MS = 1_000;
 const FETCH_MAX_BYTES = 16 * 1024 * 1024;
 const RECORD_LIMIT = 1;
 const OPEN = 0;
 const CLOSE = -1;
 
-/** A "poll" pause also ends with the last lock: then a fetch can wait at the broker. */
+/** A "poll" pause also ends when the last lock ends, because the next fetch can then long-poll. */
 type Pause = "fetch" | "poll" | "acknowledge";
 
 export interface SessionHost {
   readonly memberId: string;
   readonly brokers: Brokers;
   readonly isUnsettled: () => boolean;
-  /** Some session may have something to send. */
+  /** Signals that a session may have a request to send. */
   readonly wake: () => void;
-  /** Leaders may have moved. */
+  /** Triggers a metadata refresh, because leaders may have moved. */
   readonly suspect: () => void;
   readonly deliver: (jobs: readonly Fetched[]) => void;
 }
 
 export class Session {
   readonly held: HeldLocks;
-  /** How many records the fetch under way is expected to bring. */
+  /** The number of records that the in-flight fetch is expected to return. */
   expected = 0;
   fetchedMs = -Infinity;
-  /** Its last fetch found nothing. */
+  /** Whether the last fetch returned no records. */
   #isDry = false;
-  /** Until then that says nothing. */
+  /** Until this time, an empty response may only mean that the leader is still loading. */
   #loadsUntilMs = -Infinity;
   #assigned: ReadonlyMap<string, Place> = new Map();
-  /** What the broker has in the session. */
+  /** The partitions in the broker's side of the session. */
   #subscribed: ReadonlyMap<string, Place> = new Map();
   #client: BrokerClient | null = null;
   #epoch = OPEN;
@@ -83,12 +87,12 @@ export class Session {
     this.#outage = new Outage(context);
   }
 
-  /** Its next fetch will probably find nothing. */
+  /** Whether the next fetch will probably return no records. */
   get isDry(): boolean {
     return this.#isDry && this.context.world.clock.nowMs() >= this.#loadsUntilMs;
   }
 
-  /** Locks of a partition that is taken away stay, and are answered. */
+  /** Sets the partitions to fetch. Locks on a removed partition remain valid, and are still acknowledged. */
   assign(places: readonly Place[]): void {
     const before = this.#assigned;
     this.#assigned = new Map(places.map((one) => [keyOf(one), one]));
@@ -101,7 +105,10 @@ export class Session {
     if (this.#isOverdue && !this.host.brokers.metadata.leads(this.broker)) this.#client?.connection.close();
   }
 
-  /** Sends the next request, unless one is under way. Answers and fetches take turns. @param wanted records to fetch */
+  /**
+   * Sends the next request, unless one is in flight. Acknowledgements and fetches alternate.
+   * @param wanted the number of records to fetch
+   */
   step(wanted: number): void {
     if (this.#running !== null) return;
     if (this.held.locks.size === 0) this.#pause("poll", 0);
@@ -112,7 +119,7 @@ export class Session {
     this.#run(() => (sent === null ? this.#fetch(wanted) : this.#acknowledge(sent)));
   }
 
-  /** Sends all answers, then ends the session. No `step` may follow. */
+  /** Sends all pending acknowledgements, then closes the session. `step` must not be called afterwards. */
   async close(): Promise<void> {
     this.held.withholdNothing();
     for (;;) {
@@ -205,7 +212,8 @@ export class Session {
       }
     if (pauseMs === null) this.#outage.end();
     if (!this.#isDry) return;
-    const isEarly = waits && grant.answeredMs - askedMs < UNSETTLED_WAIT_MS / 2; // such a broker is not asked in a spin
+    // Avoid a busy loop if the broker returns an empty response without waiting.
+    const isEarly = waits && grant.answeredMs - askedMs < UNSETTLED_WAIT_MS / 2;
     if (pauseMs === null && this.held.locks.size > 0) this.#pause("poll", POLL_MS);
     else this.#pause("fetch", pauseMs ?? (isEarly ? UNSETTLED_WAIT_MS : 0));
   }
@@ -216,7 +224,7 @@ export class Session {
     const client = await this.host.brokers.open(address, REQUEST_MS);
     this.#client = client;
     client.connection.onLost = () => {
-      if (this.#client !== client || this.#running !== null) return; // the request under way says more
+      if (this.#client !== client || this.#running !== null) return; // An in-flight request reports a better error.
       this.#reset(new QueueError("unreachable", `${addressText(address)} has closed the connection`));
       this.#suspect();
     };
@@ -239,14 +247,17 @@ export class Session {
     if (troubles.length === 0) this.#outage.end();
   }
 
-  /** After an error of the whole request it is unknown whether the broker has counted it, so the session ends. */
+  /**
+   * Increments the session epoch. After a request-level error the broker's epoch is unknown, so this throws to end the
+   * session.
+   */
   #advance(answer: Refusal): void {
     const { settings } = this.context;
     if (errorName(answer.errorCode) !== "NONE") throw brokerError(answer, settings, settings.topics);
     this.#epoch = this.#epoch === 2 ** 31 - 1 ? 1 : this.#epoch + 1;
   }
 
-  /** @returns how long to pause */
+  /** Handles a partition error. @returns the backoff in ms */
   #refused(place: Place, refusal: Refusal): number {
     if (this.held.loseIfMoved(place, refusal)) this.host.suspect();
     return this.#outage.failed(brokerError(refusal, this.context.settings, [place.topic]));

@@ -12,11 +12,14 @@ import { QueueError } from "./queue-error.js";
 import { Session, type SessionHost } from "./session.js";
 import { missingText } from "./start.js";
 
-/** Between lookups of leaders, at least. */
+/** The minimum interval between metadata lookups. */
 const LOOKUP_PAUSE_MS = 10;
-/** For so long after a sign of trouble, leaders may still move. */
+/** How long after an error the partition leaders are assumed to be changing. */
 const UNSETTLED_MS = 1_500;
-/** A broker whose answers have not ended the trouble by then may be behind: the next one is asked. */
+/**
+ * If lookups on one broker have not resolved the errors within this time, its metadata may be stale and another is
+ * used.
+ */
 const SAME_GUIDE_MS = 3_000;
 
 interface Customer {
@@ -33,7 +36,7 @@ export class Sessions {
   #isWoken = false;
   #isClosing = false;
   #isStale = false;
-  /** The lookup that is under way, or the pause after it. */
+  /** "running" during a metadata lookup, then the timer of the backoff after it. */
   #lookup: Timer | "running" | null = null;
   #suspectedMs = -Infinity;
   #guidedSinceMs = 0;
@@ -60,7 +63,7 @@ export class Sessions {
     context.world.own(this.#membership.run(), "heartbeats");
   }
 
-  /** At the end of the tick, so that all answers of one tick leave together. */
+  /** Schedules requests for the end of the tick, so that all acknowledgements of one tick are batched. */
   wake(): void {
     if (this.#isWoken || this.#isClosing) return;
     this.#isWoken = true;
@@ -70,26 +73,29 @@ export class Sessions {
     });
   }
 
-  /** Leaves the partitions to other members. The sessions go on, and their locks with them. */
+  /** Lets the coordinator reassign the partitions to other members. The sessions and their locks remain valid. */
   unsubscribe(): void {
     this.#membership.unsubscribe();
   }
 
-  /** Sends all answers, and leaves the group. */
+  /** Sends all pending acknowledgements, and leaves the group. */
   async close(): Promise<void> {
     this.#isClosing = true;
     await Promise.all([...this.#sessions.values()].map((one) => one.close()));
     await this.#membership.leave();
   }
 
-  /** Needs no World. */
+  /** Marks all locks as lost without any I/O, so it works after the World has halted. */
   abandon(why: string): void {
     this.#isClosing = true;
     this.#newPartitions.close();
     for (const { held } of this.#sessions.values()) held.loseAll(why);
   }
 
-  /** A broker that has had nothing may wait a long time: it is asked for little, and others are asked all the same. */
+  /**
+   * Divides the demand among the sessions. A fetch from a broker that had no records may wait long, so it requests few
+   * records and does not reduce the other sessions' share.
+   */
   #step(): void {
     const sessions = [...this.#sessions.values()].sort((a, b) => Math.sign(a.fetchedMs - b.fetchedMs) || 0);
     const { needed, wanted } = this.customer.demand();

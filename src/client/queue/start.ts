@@ -1,4 +1,7 @@
-/** Before a loop joins its group: the cluster answers and has share groups, the topics exist, and the group begins where `from` says. */
+/**
+ * Before a worker loop joins its group, checks that the cluster supports share groups and that the topics exist, and
+ * applies the `from` option.
+ */
 import type { BrokerClient } from "../connection/broker-client.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { DescribeConfigsRequest, DescribeConfigsResponse } from "../../protocol/wire/messages/32-describe-configs.js";
@@ -22,7 +25,7 @@ import type { Brokers } from "./brokers.js";
 import { type Context, Outage } from "./context.js";
 import { QueueError } from "./queue-error.js";
 
-/** The version with renewed locks and a strict limit of records. */
+/** The first ShareFetch version with lock renewal and a strict record limit. */
 const RENEWS_SINCE = 2;
 /** How long a new topic or setting may be unknown to some brokers. */
 export const NEWS_MS = 2_000;
@@ -60,7 +63,10 @@ async function findTopics({ world: { clock }, settings }: Context, brokers: Brok
   }
 }
 
-/** A leader reads the setting once, at the group's first fetch. So every broker has to know it before. */
+/**
+ * Sets `share.auto.offset.reset` and waits until every broker has applied it, because a leader reads it only at the
+ * group's first fetch.
+ */
 async function setStart(context: Context, brokers: Brokers): Promise<void> {
   const { world, settings } = context;
   const { group, from } = settings;

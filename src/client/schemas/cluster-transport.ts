@@ -1,4 +1,4 @@
-/** The cluster's own registry, over Kafka's protocol and with the connection's login. */
+/** Calls the cluster's built-in schema registry over the Kafka protocol, with the connection's credentials. */
 import type { RegistryCall, RegistryResponse } from "../../protocol/schemas/call.js";
 import { CallRegistryRequest, CallRegistryResponse } from "../../protocol/wire/internal/call-registry.js";
 import type { ClusterClient } from "../cluster/cluster-client.js";
@@ -7,10 +7,10 @@ import type { KafkaClient } from "../cluster/kafka-client.js";
 import { SHORT } from "../cluster/retry.js";
 import type { RegistryTransport } from "./transport.js";
 
-/** A broker looks for the registry's leader for 30 s before it answers with an error. */
+/** The request timeout. A broker tries to reach the registry's leader for 30 s before it responds with an error. */
 const RESPONSE_MS = 40_000;
 
-/** By the handshake, so it costs no request. */
+/** Whether the built-in registry is enabled. The handshake reports this, so no request is needed. */
 export const hasRegistry = (client: KafkaClient): boolean => client.broker.greeting.state?.registry === "on";
 
 export function clusterTransport(cluster: ClusterClient): RegistryTransport {
@@ -28,7 +28,7 @@ async function callAt(broker: KafkaClient, { method, target, body }: RegistryCal
   return response.isOff ? null : { status: response.status, body: Buffer.from(response.body).toString() };
 }
 
-/** A deletion is not sent twice: the second would be refused because of the first. */
+/** Prevents retries of deletions, because a retry would fail if the first attempt succeeded. */
 function failed({ method }: RegistryCall): (error: unknown) => never {
   return (error) => {
     if (method !== "DELETE" || !(error instanceof Retriable)) throw error;

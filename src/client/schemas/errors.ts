@@ -1,7 +1,7 @@
-/** Why a registry has not done what it was asked. */
+/** The errors of the schema registry client. */
 import { UserError } from "../cluster/errors.js";
 
-/** Confluent's codes that callers decide by. */
+/** The Confluent error codes that callers check for. */
 export const REGISTRY_CODES = {
   noSubject: 40401,
   noVersion: 40402,
@@ -15,10 +15,10 @@ export const REGISTRY_CODES = {
   referenced: 42206,
 } as const;
 
-/** The registry has answered with an error. */
+/** An error response from the registry. */
 export class RegistryRefusal extends UserError {
   /**
-   * @param code   Confluent's; the status where the response has none
+   * @param code the Confluent error code, or the HTTP status if the response has none
    * @param detail the registry's own message
    */
   constructor(
@@ -42,7 +42,9 @@ export class NoRegistry extends UserError {
 export const isRefusal = (error: unknown, ...codes: readonly number[]): error is RegistryRefusal =>
   error instanceof RegistryRefusal && codes.includes(error.code);
 
-/** @returns null where the registry says that it has no such thing. A bare 404 is from another kind of server */
+/**
+ * @returns null for a registry's "not found" error. A 404 without a registry code is thrown: it is from another server.
+ */
 export function unlessMissing<T>(work: Promise<T>): Promise<T | null> {
   return work.catch((error: unknown) => {
     if (error instanceof RegistryRefusal && error.status === 404 && error.code !== 404) return null;

@@ -1,8 +1,8 @@
 /**
- * Confluent's REST API with types, for any registry.
+ * A typed client for any schema registry that implements Confluent's REST API.
  *
- * Each method throws NoRegistry where the cluster has none, RegistryRefusal for an error of the registry, and the
- * errors of its transport. `unlessMissing` turns "not found" into null.
+ * Each method throws NoRegistry if the cluster has no registry, RegistryRefusal for an error response, and the errors
+ * of its transport. `unlessMissing` turns "not found" into null.
  */
 import type { RegistryResponse } from "../../protocol/schemas/call.js";
 import { SCHEMA_LIMITS, type SchemaImport, type SchemaSource } from "../../protocol/schemas/format.js";
@@ -16,7 +16,7 @@ import type { RegistryTransport } from "./transport.js";
 export type Version = number | "latest";
 
 interface Deleted {
-  /** Also what is soft-deleted. */
+  /** Includes soft-deleted subjects and versions. */
   readonly deleted?: boolean | undefined;
 }
 
@@ -58,7 +58,7 @@ export class RegistryClient {
     }
   }
 
-  /** @param subject lets a registry with contexts, in each of which ids begin at 1, find the right one */
+  /** @param subject selects the context in a registry with several, because ids are unique only within a context */
   schemaById(id: number, subject?: string): Promise<Schema> {
     const hint = subject === undefined ? "" : `?subject=${encodeURIComponent(subject)}`;
     return this.#get(`/schemas/ids/${id}${hint}`, shapes.schema);
@@ -84,35 +84,38 @@ export class RegistryClient {
     return unlessMissing(this.#call("POST", target, bodyOf(schema), shapes.registeredSchema));
   }
 
-  /** Compares as a registration would, by the subject's level. @param version compares with this one alone */
+  /**
+   * Checks compatibility at the subject's level, as a registration would.
+   * @param version checks only against this version
+   */
   async check(subject: string, schema: Schema, version?: Version): Promise<Compatibility> {
     const target = `/compatibility${pathOf(subject)}/versions${version === undefined ? "" : `/${version}`}`;
     return this.#call("POST", `${target}?verbose=true`, bodyOf(schema), shapes.compatibility);
   }
 
-  /** The level of subjects that have none of their own. */
+  /** Returns the default compatibility level. */
   defaultLevel(): Promise<Level> {
     return this.#get("/config", shapes.level);
   }
 
-  /** @returns null if the subject has no level of its own */
+  /** @returns null if the subject does not override the compatibility level */
   levelOf(subject: string): Promise<Level | null> {
     return unlessMissing(this.#get(`/config/${encodeURIComponent(subject)}`, shapes.level));
   }
 
-  /** All settings in force. @param subject null for the whole registry */
+  /** Returns the effective settings. @param subject null for the whole registry */
   config(subject: string | null): Promise<{ readonly [name: string]: unknown }> {
     const target = subject === null ? "/config" : `/config/${encodeURIComponent(subject)}?defaultToGlobal=true`;
     return this.#get(target, (json) => (typeof json === "object" ? { ...json } : {}));
   }
 
-  /** The mode in force. @param subject null: of the whole registry */
+  /** Returns the effective mode. @param subject null for the whole registry */
   mode(subject: string | null): Promise<string> {
     const target = subject === null ? "/mode" : `/mode/${encodeURIComponent(subject)}?defaultToGlobal=true`;
     return this.#get(target, (json) => text(field(json, "mode")));
   }
 
-  /** The schema with the texts of all that it refers to, as a SchemaFormat parses it. */
+  /** Fetches all schemas that a schema references, transitively, and returns the input for a SchemaFormat's parser. */
   async sourceOf(schema: Pick<Schema, "text" | "references">): Promise<SchemaSource> {
     const imports: SchemaImport[] = [];
     const seen = new Set<string>();
@@ -130,9 +133,9 @@ export class RegistryClient {
     return { text: schema.text, imports };
   }
 
-  // ---- Changing
+  // ---- Writing
 
-  /** @returns its id, also if the subject has it already */
+  /** @returns the schema id, even if the schema was already registered under the subject */
   register(subject: string, schema: Schema, { normalize }: Normalize = {}): Promise<number> {
     const target = `${pathOf(subject)}/versions${query({ normalize })}`;
     return this.#call("POST", target, bodyOf(schema), (json) => integer(field(json, "id")));
@@ -142,12 +145,12 @@ export class RegistryClient {
     return this.#call("PUT", `/config/${encodeURIComponent(subject)}`, { compatibility: level }, () => undefined);
   }
 
-  /** The subject follows the default level again. */
+  /** Resets the subject to the default compatibility level. */
   removeLevel(subject: string): Promise<void> {
     return this.#call("DELETE", `/config/${encodeURIComponent(subject)}`, null, () => undefined);
   }
 
-  /** For good only after a soft deletion. @returns the versions */
+  /** A permanent deletion requires a prior soft deletion. @returns the deleted versions */
   deleteSubject(subject: string, { permanent = false } = {}): Promise<readonly number[]> {
     return this.#call("DELETE", `${pathOf(subject)}${query({ permanent })}`, null, listOf(integer));
   }
@@ -180,7 +183,7 @@ function query(flags: { readonly [name: string]: boolean | undefined }): string 
   return set.length === 0 ? "" : `?${set.map((name) => `${name}=true`).join("&")}`;
 }
 
-/** Registries from before Protobuf refuse the fields that came with it. */
+/** Omits `schemaType` and `references` if possible, because registries that predate Protobuf support reject them. */
 function bodyOf({ type, text, references }: Schema): object {
   return { schema: text, ...(type !== "AVRO" && { schemaType: type }), ...(references.length > 0 && { references }) };
 }

@@ -1,4 +1,4 @@
-/** What a registry answers, checked and typed: it may be any server that a user has named. Pure. */
+/** Types and validators for registry responses. Responses are untrusted, because a user can specify any server. */
 import { LEVELS, type Level } from "../../protocol/schemas/levels.js";
 import { SCHEMA_TYPES, type SchemaType } from "../../protocol/schemas/format.js";
 
@@ -39,7 +39,7 @@ export interface RegisteredSchema extends Schema, SubjectVersion {
 
 export interface Compatibility {
   readonly isCompatible: boolean;
-  /** As the registry words them. */
+  /** The registry's descriptions of the incompatibilities. */
   readonly messages: readonly string[];
 }
 

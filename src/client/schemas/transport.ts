@@ -1,9 +1,9 @@
-/** How tools reach a registry: by its URL, or through the cluster's brokers with the cluster's login. */
+/** Sends requests to a registry, either by URL or through the cluster's brokers with the cluster's credentials. */
 import type { RegistryCall, RegistryResponse } from "../../protocol/schemas/call.js";
 
 export interface RegistryTransport {
-  /** For messages: the URL without its login, or "the cluster's registry". */
+  /** The name for messages: the URL without credentials, or "the cluster's registry". */
   readonly name: string;
-  /** @returns null if the cluster has no registry: it is off, or the brokers are older or not Kontiki's */
+  /** @returns null if the cluster's registry is disabled, or its brokers do not have one */
   call(call: RegistryCall): Promise<RegistryResponse | null>;
 }
