@@ -3,12 +3,12 @@ export class InvariantError extends Error {
   override readonly name = "InvariantError";
 }
 
-/** States what must hold; stays on in production. */
+/** Checks an invariant. Assertions stay enabled in production. */
 export function assert(holds: boolean, says: string): asserts holds {
   if (!holds) throw new InvariantError(says);
 }
 
-/** Ends a switch over a union: a new member does not compile until it has its case. */
+/** Makes a switch over a union exhaustive: a missing case is a compile error. */
 export function unreachable(value: never): never {
   throw new InvariantError(`unreachable: ${String(value)}`);
 }

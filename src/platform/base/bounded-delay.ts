@@ -1,6 +1,6 @@
 /**
- * Delays from settings, bounded to what a timer takes. Kafka accepts nearly any number there: 0 or less would make a loop spin, and a number that means
- * "never" overflows a timer. After the longest delay the caller checks again.
+ * Clamps configured delays to the range of a timer. Kafka accepts nearly any value, but 0 or less would make a loop
+ * spin, and a huge value that means "never" overflows the timer. The caller checks again after the maximum delay.
  */
 const LONGEST_MS = 2 ** 31 - 1;
 

@@ -1,4 +1,4 @@
-/** Reuses buffers: touching a page for the first time costs far more than a warm page, and so does collecting it. */
+/** Reuses buffers, because new ones incur page faults and garbage collection. */
 import { assert } from "./assert.js";
 
 const SMALLEST_BYTES = 4096;
@@ -13,7 +13,7 @@ export class BufferPool {
   readonly #keepMaxBytes: number;
   readonly #largestBytes: number;
   readonly #free: Buffer[][] = [];
-  /** Lent buffers. One that was given back twice would have two owners. */
+  /** The buffers currently on loan. Tracked to detect a double release, which would give a buffer two owners. */
   readonly #out = new WeakMap<ArrayBufferLike, Buffer>();
   readonly #share: SharedLimit | null;
   #kept = 0;
@@ -38,7 +38,7 @@ export class BufferPool {
     return this.takeKept(bytes) ?? this.#lend(Buffer.allocUnsafeSlow(this.sizeFor(bytes)));
   }
 
-  /** The same, or null if none is free. */
+  /** Like `take`, but returns null instead of allocating. */
   takeKept(bytes: number): Buffer | null {
     assert(bytes <= this.#largestBytes, "a pooled buffer has at most the pool's largest size");
     const found = this.#free[levelOf(bytes)]?.pop();
@@ -47,7 +47,7 @@ export class BufferPool {
     return this.#lend(found);
   }
 
-  /** Takes back a buffer, or a view of it from its first byte. */
+  /** Returns a buffer to the pool. The view must start at the buffer's first byte. */
   give(view: Uint8Array): void {
     const buffer = this.#out.get(view.buffer);
     assert(buffer !== undefined && view.byteOffset === 0, "a buffer comes back once, to the pool that lent it");
@@ -58,12 +58,12 @@ export class BufferPool {
     (this.#free[levelOf(buffer.length)] ??= []).push(buffer);
   }
 
-  /** Ends the use of a buffer that may come from elsewhere. The simulator overwrites it either way. */
+  /** Releases a buffer that may not belong to this pool. The simulator overwrites it either way. */
   giveIfLent(view: Uint8Array): void {
     if (this.lent(view)) this.give(view);
   }
 
-  /** It belongs to this pool and was not given back. */
+  /** Whether the buffer is currently on loan from this pool. */
   lent(view: Uint8Array): boolean {
     return this.#out.has(view.buffer);
   }

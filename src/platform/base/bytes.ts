@@ -1,4 +1,4 @@
-/** Small functions over bytes. */
+/** Byte array helpers. */
 
 /** Equal in length and content. */
 export function bytesEqual(a: Uint8Array, b: Uint8Array): boolean {
@@ -22,12 +22,12 @@ export function bytesTotal(parts: readonly Uint8Array[]): number {
   return total;
 }
 
-/** The same memory as a Buffer. */
+/** A Buffer view of the same memory. */
 export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** Lower case, two digits a byte. */
+/** Lowercase, two digits per byte. */
 export function toHex(bytes: Uint8Array): string {
   return asBuffer(bytes).toString("hex");
 }

@@ -1,4 +1,7 @@
-/** Merges calls for the same work: one run at a time. Calls during a run share the next one, so that it begins after each of them. */
+/**
+ * Coalesces concurrent calls, with one run at a time. Calls made during a run share the next run, so every caller's run
+ * starts after its call.
+ */
 export class Coalesced<T = void> {
   #running: Promise<T> | null = null;
   #next: Promise<T> | null = null;

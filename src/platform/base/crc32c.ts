@@ -1,6 +1,6 @@
 /**
- * CRC-32C (Castagnoli), the checksum of record batches and of our own files. A native build is used where its package is installed; the
- * table version gives the same values.
+ * CRC-32C (Castagnoli), the checksum of record batches and of our own files. A native build is used where its package
+ * is installed; the table version gives the same values.
  */
 
 /** Below this size the native call costs more than the checksum. */
@@ -34,21 +34,23 @@ export interface WrongByte {
 }
 
 /**
- * Each change of one byte that would explain a wrong checksum. Other damage yields one by chance, once in 16 million bytes: the caller needs a second witness.
- * @param difference the stored checksum XOR the computed one
- * @param length of the bytes that it covers
+ * Finds every single-byte error that would explain a checksum mismatch. Other corruption yields one false match per 16
+ * million bytes, so the caller needs independent confirmation.
+ * @param difference the stored checksum XOR the computed checksum
+ * @param length the number of bytes that the checksum covers
  */
 export function wrongBytes(difference: number, length: number): readonly WrongByte[] {
   const found: WrongByte[] = [];
   let crc = difference;
   for (let position = length - 1; position >= 0; position--) {
-    for (let bit = 0; bit < 8; bit++) crc = crc >>> 31 ? ((crc ^ 0x82f63b78) << 1) | 1 : crc << 1; // a step of makeTables, backwards
+    // The inverse of one step of `makeTables`.
+    for (let bit = 0; bit < 8; bit++) crc = crc >>> 31 ? ((crc ^ 0x82f63b78) << 1) | 1 : crc << 1;
     if (crc >>> 8 === 0) found.push({ position, mask: crc });
   }
   return found;
 }
 
-/** Slicing by eight. */
+/** The slicing-by-8 algorithm. */
 export function crc32cTable(bytes: Uint8Array, seed = 0): number {
   const [t0, t1, t2, t3, t4, t5, t6, t7] = tables;
   let crc = ~seed;
@@ -82,7 +84,7 @@ function makeTables(): readonly Uint32Array[] {
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
     (made[0] as Uint32Array)[n] = crc >>> 0;
   }
-  // Table k holds a byte followed by k zeros; the loop above needs table 0 whole, so the others are made after it.
+  // Table k holds the CRC of a byte followed by k zeros. It is derived from table 0, which must be complete first.
   const first = made[0] as Uint32Array;
   for (let n = 0; n < 256; n++) {
     let crc = first[n] as number;

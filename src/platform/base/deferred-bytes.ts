@@ -1,4 +1,4 @@
-/** Bytes of a file that take their place in a list of parts, and are read only when a socket has space for them. */
+/** A placeholder for file contents in a list of buffers. The file is read only when the socket can accept the data. */
 
 /** Bytes of an open file. Valid only until the current callback returns, since the descriptor may be closed then. */
 export interface FileRegion {
@@ -13,8 +13,8 @@ export const DEFERRED_MAX_BYTES = 1 << 20;
 const ZEROS = new ArrayBuffer(DEFERRED_MAX_BYTES);
 
 /**
- * It has the length of the bytes but contains only zeros, so it must not be copied. `from` counts from its first byte.
- * The reads return false if the file no longer has the bytes.
+ * The array has the right length but contains only zeros, so it must not be copied. `from` is relative to its start.
+ * Reads return false if the file no longer contains the data.
  */
 export abstract class DeferredBytes extends Uint8Array {
   constructor(length: number) {
@@ -26,6 +26,6 @@ export abstract class DeferredBytes extends Uint8Array {
   /** For sendfile. Null if the bytes have to be read, which also reports any error. */
   abstract region(from: number): FileRegion | null;
   abstract readNow(from: number, into: Uint8Array): boolean;
-  /** Through the thread pool. */
+  /** Reads in the thread pool. */
   abstract read(from: number, into: Uint8Array): Promise<boolean>;
 }

@@ -1,25 +1,26 @@
 /**
- * What has happened in a cluster and why, as its nodes remember it: in memory, since they started. Times are ms since 1970 by the clock of the node that noted the event.
- * Facts never hold the name of a topic, so that they can be shown to whoever may see the event. A newer build may send kinds and causes that are not listed here.
+ * Cluster events and their causes. Each node keeps the events since its startup in memory. Timestamps are Unix
+ * milliseconds on the recording node's clock. The `Facts` types never contain topic names, so they need no filtering by
+ * permission. Newer versions may send kinds and causes that are not listed here.
  */
 
 /** Why a broker was fenced. */
 export type FenceCause =
-  /** Its connection broke and its port refuses: the process is gone. */
+  /** The broker's connection broke and its port refuses connections, so its process has exited. */
   | "refused"
-  /** No heartbeat for a whole session: it is frozen or cut off, or its machine is gone. */
+  /** No heartbeat for a whole session timeout: the broker is frozen or isolated, or its machine is down. */
   | "silence"
-  | "session-expired" // with ZooKeeper, for any of these reasons
-  | "stopped" // on request
+  | "session-expired" // in ZooKeeper mode, for any of the reasons above
+  | "stopped" // a requested shutdown
   | "restarted"
-  /** It has reported damaged or missing logs, and registers again. */
+  /** The broker reported corrupt or missing logs, and is registering again. */
   | "data-lost"
-  | "unknown"; // the controller that decided it is gone
+  | "unknown"; // the controller that fenced the broker is gone
 
-/** Why others lead in place of a broker that is not fenced. */
+/** Why leadership was moved away from a broker that is not fenced. */
 export type DrainCause = "stopped" | "silence" | "disk-stalled" | "unknown";
 
-/** Why a member of the quorum has lost its leader, or leads no more. */
+/** Why a quorum member lost its leader or its own leadership. */
 export type LeaderLossCause =
   | "silence"
   | "refused" // the leader's process is gone
@@ -31,22 +32,22 @@ export type LeaderLossCause =
   | "newer-term";
 
 export type NodeFacts =
-  // Noted by the node itself.
+  // Recorded by the node itself.
   | { readonly kind: "node-started"; readonly wasClean: boolean } // false after a crash, and on an empty disk
-  /** It did not run for at least so long, until `atMs`: frozen, or too busy. */
+  /** The node was frozen or overloaded for at least `forMs`, ending at `atMs`. */
   | { readonly kind: "node-paused"; readonly forMs: number }
   | { readonly kind: "controller-lost" }
   | { readonly kind: "controller-found"; readonly controller: number | null; readonly afterMs: number }
   | { readonly kind: "leader-unreachable"; readonly leader: number; readonly fault: string }
-  | { readonly kind: "leader-reached"; readonly leader: number } // again
-  | { readonly kind: "disk-slow"; readonly tookMs: number } // one sync, which ended at `atMs`
+  | { readonly kind: "leader-reached"; readonly leader: number } // the leader is reachable again
+  | { readonly kind: "disk-slow"; readonly tookMs: number } // one fsync, which ended at `atMs`
   | { readonly kind: "disk-stalled"; readonly silentMs: number }
   | { readonly kind: "disk-responds" }
   | { readonly kind: "disk-full"; readonly path: string; readonly freeBytes: number; readonly reserveBytes: number }
   | { readonly kind: "disk-has-room"; readonly path: string; readonly freeBytes: number }
   | { readonly kind: "disk-failed"; readonly path: string }
   | { readonly kind: "disk-replaced"; readonly path: string }
-  /** The last time that this client was disconnected. `supported`: the first and the last version. */
+  /** The latest disconnection of this client. `supported` is the minimum and maximum API version. */
   | {
       readonly kind: "unsupported-version";
       readonly clientId: string;
@@ -62,11 +63,12 @@ export type NodeFacts =
       readonly cause?: LeaderLossCause;
     }
   | { readonly kind: "quorum-leader-found"; readonly leader: number; readonly term: number; readonly afterMs: number }
-  /** `term`: with ZooKeeper the controller epoch. */
+  /** In ZooKeeper mode, `term` is the controller epoch. */
   | { readonly kind: "controller-elected"; readonly term: number }
   | { readonly kind: "controller-resigned"; readonly term: number }
-  // Noted by controllers. `silentMs`: since its last heartbeat.
-  | { readonly kind: "broker-registered"; readonly isRestart: boolean } // false: the same process as before, or the first
+  // Recorded by controllers. `silentMs` is the time since the broker's last heartbeat.
+  // `isRestart` is false for a first registration, and when the same process registers again.
+  | { readonly kind: "broker-registered"; readonly isRestart: boolean }
   | { readonly kind: "broker-unfenced" }
   | { readonly kind: "broker-fenced"; readonly cause: FenceCause; readonly silentMs?: number }
   | { readonly kind: "broker-drained"; readonly cause: DrainCause; readonly silentMs?: number }
@@ -77,26 +79,29 @@ export type ReplicaCause =
   FenceCause | DrainCause | "disk-full" | "disk-failed" | "disk-slow" | "unreachable" | "reassigned";
 
 export type PartitionFacts =
-  // Noted by controllers.
+  // Recorded by controllers.
   | { readonly kind: "topic-created" }
   | { readonly kind: "topic-deleted" }
   | {
       readonly kind: "leader-elected";
       readonly leader: number;
       readonly previous: number | null;
-      /** What became of `previous`. "preferred": nothing, the first replica leads again. "leaderless": there was none. */
+      /**
+       * Why `previous` lost leadership. "preferred" is a preferred leader election, and "leaderless" means that there
+       * was no leader.
+       */
       readonly cause: ReplicaCause | "preferred" | "leaderless";
-      /** Where the new one comes from. After "unclean" records may be lost. */
+      /** The set from which the new leader was chosen. An "unclean" election may lose records. */
       readonly from: "isr" | "elr" | "unclean";
     }
   | {
       readonly kind: "leader-lost";
       readonly previous: number;
       readonly cause: ReplicaCause;
-      /** Replicas that have all records. None: every replica has to be back. */
+      /** The replicas that have all committed records. If empty, every replica must return before an election. */
       readonly eligible: readonly number[];
     }
-  /** `inSync`: how many are in the ISR afterwards. "lagging" comes with a `replica-lagged` of the leader. */
+  /** `inSync` is the new ISR size. For the cause "lagging", the leader also records a `replica-lagged` event. */
   | {
       readonly kind: "isr-shrank";
       readonly replica: number;
@@ -105,18 +110,19 @@ export type PartitionFacts =
     }
   | { readonly kind: "isr-grew"; readonly replica: number; readonly inSync: number }
   | { readonly kind: "replicas-changed"; readonly replicas: readonly number[] }
-  // Noted by the leader.
+  // Recorded by the leader.
   | {
       readonly kind: "replica-lagged";
       readonly replica: number;
-      /** Since it last had all records, and since its last fetch. */
+      /** The time since the follower was last caught up, and the time since its last fetch. */
       readonly behindMs: number;
       readonly unfetchedMs: number;
-      /** How long its disk took meanwhile, if that was slow and the reader may see events of nodes. */
+      /** The follower's disk delay in that period, if its disk was slow and the client may see node events. */
       readonly diskMs?: number;
     }
-  // Noted by a replica about its own log: that of node `by`.
-  | { readonly kind: "damage-found"; readonly offset: number; readonly hasOtherCopy: boolean | null } // null: found at the start
+  // Recorded by node `by` about its own replica.
+  // `hasOtherCopy` is null if the corruption was found at startup.
+  | { readonly kind: "damage-found"; readonly offset: number; readonly hasOtherCopy: boolean | null }
   | { readonly kind: "damage-refetched"; readonly offset: number }
   | { readonly kind: "records-given-up"; readonly from: number; readonly to: number }
   | { readonly kind: "log-truncated"; readonly from: number; readonly to: number }
@@ -125,52 +131,52 @@ export type PartitionFacts =
       readonly from: number;
       readonly to: number;
       readonly cause: "retention.ms" | "retention.bytes" | "disk-pressure" | "delete-records";
-      /** The value of that setting. */
+      /** The value of the setting named by `cause`. */
       readonly limit?: number;
     };
 
 interface Noted {
   readonly atMs: number;
-  /** The node that noted it. */
+  /** The node that recorded the event. */
   readonly by: number;
 }
 
 export type NodeEvent = Noted & NodeFacts & { readonly node: number };
 
-/** One event stands for all partitions to which the same happened at once. */
+/** One event covers all partitions that had the same change at the same time. */
 export type PartitionEvent = Noted &
   PartitionFacts & {
-    /** Those that the filter asks for. No partitions: the topic as a whole. */
+    /** The topics that match the filter. An empty partition list means the whole topic. */
     readonly topics: readonly { readonly topic: string; readonly partitions: readonly number[] }[];
-    /** How many more partitions there are than listed; 0 for a reader who may not describe the cluster. */
+    /** The number of further partitions that are not listed. 0 without DESCRIBE on the cluster. */
     readonly unlisted: number;
   };
 
-/** `"topics" in event` tells them apart. */
+/** Distinguish the two with `"topics" in event`. */
 export type ClusterEvent = NodeEvent | PartitionEvent;
 
 export interface EventFilter {
-  /** Narrows the events of partitions. Those of nodes come with them, since they are the causes. */
+  /** Filters only partition events. Node events are still included, because they are the causes. */
   readonly topic?: string;
   readonly partition?: number;
   /** Only events that are about this node. */
   readonly node?: number;
   readonly only?: "nodes" | "partitions";
   readonly sinceMs?: number;
-  /** The newest so many of nodes, and as many of partitions. Default 200, at most 2,000. */
+  /** The maximum number of node events, and separately of partition events. Default 200, at most 2,000. */
   readonly limit?: number;
 }
 
-/** How a node has answered just now. */
+/** The result of the attempt to query a node. */
 export type Reach =
   | "answered"
-  /** Nothing listens on its port: the process is gone. */
+  /** Nothing listens on the node's port, so its process has exited. */
   | "refused"
-  /** Its port accepts connections, and nothing answers: it is frozen, or too busy. */
+  /** The node accepts connections but does not respond, so it is frozen or overloaded. */
   | "silent"
-  /** No connection: it is cut off from the asked broker, or its machine is gone. */
+  /** The connection failed: the node is isolated from the querying broker, or its machine is down. */
   | "unreachable"
-  /** It runs and tells nothing: an older build, or one that does not accept the asked broker. */
+  /** The node is running but returned no events: it runs an older version, or rejects the querying broker. */
   | "declined";
 
 /** A node with both roles is listed twice. */
@@ -178,28 +184,28 @@ export interface EventSource {
   readonly node: number;
   readonly role: "broker" | "controller";
   readonly reach: Reach;
-  /** If it has answered, and the reader may describe the cluster. */
+  /** Present if the node responded and the client may describe the cluster. */
   readonly state?: SourceState;
 }
 
 export interface SourceState {
-  /** It remembers nothing from before. */
+  /** The node's start time. It has no earlier events. */
   readonly startedMs: number;
-  /** Why this broker does not serve, or this controller knows no leader, in a sentence; null if all is well. */
+  /** A sentence on why this broker is not serving or this controller has no leader. Null if healthy. */
   readonly awaits: string | null;
-  /** For how long its disk has left all calls unanswered. */
+  /** How long the node's disk has completed none of its pending operations. */
   readonly diskSilentMs: number;
 }
 
 export interface EventsView {
-  /** The asked broker, and its clock. */
+  /** The broker that handled the request. `nowMs` is its wall clock time. */
   readonly by: number;
   readonly nowMs: number;
   /** Oldest first. */
   readonly events: readonly ClusterEvent[];
-  /** Older ones were left out for the limit. */
+  /** Older events were omitted because of the limit. */
   readonly hasMore: boolean;
-  /** False without DESCRIBE on the cluster: then there are no events of nodes. */
+  /** False without DESCRIBE on the cluster, in which case node events are omitted. */
   readonly seesNodes: boolean;
   readonly sources: readonly EventSource[];
 }

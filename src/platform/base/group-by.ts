@@ -1,4 +1,4 @@
-/** The items of each key, in their order. (`Map.groupBy` needs Node 21.) */
+/** Groups items by key, preserving their order. `Map.groupBy` needs Node 21. */
 export function groupBy<K, T>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, T[]> {
   const groups = new Map<K, T[]>();
   for (const item of items) {

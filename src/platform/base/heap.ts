@@ -1,4 +1,4 @@
-/** A binary heap, least item first. The order of equal items is undefined: give each a sequence number. */
+/** A binary min-heap. The order of equal items is undefined: give each a sequence number. */
 export class Heap<Item> {
   readonly #items: Item[] = [];
 

@@ -1,6 +1,6 @@
 /**
- * Amounts over the last hour by minutes, and over the last five minutes by 10 s. It has no timer: whoever counts says what time it is. Only steps in which something was counted
- * take memory, 90 rows at most.
+ * A history of counters: the last hour in one-minute steps, and the last five minutes in 10 s steps. There is no timer,
+ * because callers pass the time. Only non-empty steps are stored, in at most 90 rows.
  */
 export const SPANS = { "1h": { stepMs: 60_000, steps: 60 }, "5m": { stepMs: 10_000, steps: 30 } } as const;
 
@@ -8,33 +8,33 @@ export type Span = (typeof SPANS)[keyof typeof SPANS];
 
 const STEP_MS = SPANS["5m"].stepMs;
 
-/** When the first step of a span begins whose last one runs at `nowMs`. */
+/** The start time of a span whose last step contains `nowMs`. */
 export const spanStartMs = ({ stepMs, steps }: Span, nowMs: number): number =>
   (Math.floor(nowMs / stepMs) - steps + 1) * stepMs;
 
-/** The time that `History.lately` is about: 10 to 20 s. */
+/** The duration that `History.lately` covers: 10 to 20 s. */
 export const latelyMs = (nowMs: number): number => STEP_MS + (nowMs % STEP_MS);
 
 export class History {
-  /** Of the running step, which began at `#startMs`. */
+  /** The counters of the current step, which began at `#startMs`. */
   readonly #amounts: number[];
   #startMs = 0;
-  /** Rows of finished steps, one after the other: the step's start, then its amounts. */
+  /** Finished steps as flattened rows: the step's start time, followed by its counters. */
   readonly #minutes: number[] = [];
   readonly #steps: number[] = [];
 
-  /** @param width how many kinds of amounts there are */
+  /** @param width the number of counters (columns) */
   constructor(readonly width: number) {
     this.#amounts = Array.from({ length: width }, () => 0);
   }
 
-  /** Runs for each batch. A time that is a little in the past counts as now. */
+  /** Called for every batch. A time slightly in the past is counted in the current step. */
   add(wallMs: number, column: number, amount: number): void {
     if (wallMs >= this.#startMs + STEP_MS || wallMs < this.#startMs - SPANS["1h"].stepMs) this.#beginStep(wallMs);
     this.#amounts[column] = (this.#amounts[column] ?? 0) + amount;
   }
 
-  /** Adds its amounts to `sums[column][step]`. */
+  /** Adds this history's counters to `sums[column][step]`. */
   sumInto(sums: readonly number[][], span: Span, nowMs: number): void {
     const startMs = spanStartMs(span, nowMs);
     this.#each(span, (atMs, column, amount) => {
@@ -43,7 +43,7 @@ export class History {
     });
   }
 
-  /** By column, in the running step and the one before. */
+  /** Each column's total over the current and the previous step. */
   lately(nowMs: number): readonly number[] {
     const sums = this.#amounts.map(() => 0);
     const fromMs = nowMs - latelyMs(nowMs);
@@ -54,7 +54,7 @@ export class History {
     return sums;
   }
 
-  /** @param last how many of the finished steps */
+  /** @param last how many of the latest finished steps to visit */
   #each(span: Span, visit: (atMs: number, column: number, amount: number) => void, last = Infinity): void {
     const rows = span === SPANS["1h"] ? this.#minutes : this.#steps;
     const stride = this.width + 1;
@@ -84,6 +84,6 @@ export class History {
   }
 }
 
-/** For `History.sumInto`. */
+/** Creates zeroed sums for `History.sumInto`. */
 export const noSums = (width: number, { steps }: Span): readonly number[][] =>
   Array.from({ length: width }, () => Array.from({ length: steps }, () => 0));

@@ -1,4 +1,4 @@
-/** Branded types for ids and offsets. Each has one function that checks and makes it. */
+/** Branded types for ids and offsets. Each has one validating constructor function. */
 import { assert, InvariantError } from "./assert.js";
 
 declare const brand: unique symbol;
@@ -28,7 +28,7 @@ export function nodeId(n: number): NodeId {
   return n as NodeId;
 }
 
-/** In place of `assert`, whose text would be made with each call. */
+/** Used instead of `assert`, which would build its message on every call. */
 function refuse(rule: string, n: number): never {
   throw new InvariantError(`${rule}, not ${n}`);
 }
@@ -53,7 +53,7 @@ export function uuidFromBytes(bytes: Uint8Array): Uuid {
   return uuidAt(bytes, 0);
 }
 
-/** Each topic of each request is read here, without a call into Node. @param bytes has 16 from `at` on */
+/** Decodes the 16 bytes at `at`. Avoids native calls, because it runs for every topic of every request. */
 export function uuidAt(bytes: Uint8Array, at: number): Uuid {
   const codes = new Array<number>(22);
   for (let i = 0; i < 22; i++) {
@@ -70,7 +70,7 @@ export function uuidToBytes(id: Uuid): Uint8Array {
   return bytes;
 }
 
-/** Writes its 16 bytes from `at` on. */
+/** Writes the UUID's 16 bytes at position `at`. */
 export function writeUuid(id: Uuid, into: Uint8Array, at: number): void {
   let bits = 0;
   for (let i = 0; i < 22; i++) {

@@ -1,12 +1,15 @@
-/** A value that is not there yet, for the path of records. Unlike a promise it is passed on in the very call that brings it, it has one taker, and it cannot fail. It can be awaited. */
+/**
+ * A lightweight promise for the record hot path. Unlike a promise, it calls back synchronously when it is settled, has
+ * a single consumer, and cannot fail. It can be awaited.
+ */
 import { assert } from "./assert.js";
 import { isPromise } from "./realm.js";
 
-/** A promise where the rare case needs a thread or another node. */
+/** A value or a pending value. Promises are for the rare cases that need a thread or another node. */
 export type Eventually<Value> = Value | Later<Value> | Promise<Value>;
 
 export class Later<Value> implements PromiseLike<Value> {
-  /** Of a wider type, so that a Later can stand for one of a wider value, as a promise can. */
+  /** Typed with `never`, so that `Later` is covariant in its value, like a promise. */
   #taker: ((value: never) => void) | null = null;
   #kept: { readonly value: Value } | null = null;
   #isSettled = false;
@@ -19,7 +22,7 @@ export class Later<Value> implements PromiseLike<Value> {
     else this.#taker(value as never);
   }
 
-  /** Calls back with the value, at once if it is there. */
+  /** Calls back with the value, immediately if it is already available. */
   take(taker: (value: Value) => void): void {
     assert(this.#taker === null, "a value has one taker");
     this.#taker = taker;
@@ -40,7 +43,7 @@ export class Later<Value> implements PromiseLike<Value> {
   }
 }
 
-/** Goes on with a value as soon as it is there. */
+/** Applies `next` as soon as the value is available. */
 export function andThen<Value, Next>(first: Eventually<Value>, next: (value: Value) => Next): Eventually<Next> {
   if (first instanceof Later) return first.map(next);
   return isPromise(first) ? first.then(next) : next(first);

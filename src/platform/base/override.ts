@@ -1,4 +1,7 @@
-/** The same object with some members replaced, for counting or faults in front of an interface. The others run on the object itself, which may have private fields. */
+/**
+ * A proxy that replaces some of an object's members, for instrumentation or fault injection. The other methods are
+ * bound to the original object, which may have private fields.
+ */
 export function override<T extends object>(target: T, members: Partial<T>): T {
   return new Proxy(target, {
     get(_, name): unknown {

@@ -29,7 +29,7 @@ export class Racks {
     return count;
   }
 
-  /** The candidates for one more replica whose racks have the fewest, in the given order. */
+  /** The candidates for an additional replica whose racks have the fewest replicas, in the given order. */
   bestFor<Id extends number>(replicas: readonly number[], candidates: readonly Id[]): readonly Id[] {
     const free = candidates.filter((id) => !replicas.includes(id));
     const counts = free.map((id) => this.sharing(id, replicas));

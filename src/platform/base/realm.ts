@@ -1,13 +1,14 @@
 /**
- * Recognises built-in values by their shape. Jest and Vitest's vm pools run our code in a context of its own, with its own `Error`, `Promise` and
- * so on, while Node makes its values in the main one: there `instanceof` is false for every error of `fs` or `net`.
+ * Recognises built-in values by their shape. Jest and Vitest's vm pools run our code in a separate VM context, with its
+ * own `Error`, `Promise` and so on, while Node creates its values in the main context. There `instanceof` is false for
+ * every error of `fs` or `net`.
  */
 
 export function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === "[object Error]";
 }
 
-/** @param name of a built-in kind of error: "RangeError" */
+/** @param name a built-in error name, such as "RangeError" */
 export function isErrorNamed(value: unknown, name: string): value is Error {
   return isError(value) && value.name === name;
 }
@@ -20,7 +21,7 @@ export function errorMessage(thrown: unknown): string {
   return isError(thrown) ? thrown.message : String(thrown);
 }
 
-/** "ENOENT"; empty if it has none. */
+/** The error's code, such as "ENOENT", or an empty string. */
 export function errorCode(thrown: unknown): string {
   return isError(thrown) && "code" in thrown ? String(thrown.code) : "";
 }
@@ -29,7 +30,7 @@ export function isPromise(value: unknown): value is Promise<unknown> {
   return typeof value === "object" && value !== null && "then" in value && typeof value.then === "function";
 }
 
-/** For a value that is either bytes or no view at all. */
+/** Valid only if the value cannot be another kind of ArrayBuffer view. */
 export function isBytes(value: unknown): value is Uint8Array {
   return ArrayBuffer.isView(value);
 }

@@ -1,4 +1,6 @@
-/** What running totals were a minute ago, for rates. Sampled only when asked, so that counting stays an addition. */
+/**
+ * Remembers counter values from a minute ago, for computing rates. It samples on read, so counting costs nothing extra.
+ */
 const WINDOW_MS = 60_000;
 const APART_MS = 1_000;
 
@@ -15,11 +17,11 @@ export class Recent<T> {
     this.#seen = [{ atMs: nowMs, totals: first }];
   }
 
-  /** The totals of a minute ago, or of the last call where that is longer ago. `take` copies the totals as they are now. */
+  /** The totals from a minute ago, or from the previous call if that was earlier. `take` copies the current totals. */
   before(nowMs: number, take: () => T): Seen<T> {
     const seen = this.#seen;
     while (seen.length > 1 && (seen[1]?.atMs ?? Infinity) <= nowMs - WINDOW_MS) seen.shift();
     if (nowMs - (seen.at(-1)?.atMs ?? 0) >= APART_MS) seen.push({ atMs: nowMs, totals: take() });
-    return seen[0] as Seen<T>; // there is always one
+    return seen[0] as Seen<T>; // the list is never empty
   }
 }

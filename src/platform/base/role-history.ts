@@ -1,4 +1,4 @@
-/** The last roles that a node had in its elections, for a time line. */
+/** A node's recent election roles, for timelines. */
 
 const CHANGES_MAX = 64;
 
@@ -15,7 +15,7 @@ export class RoleHistory<Role> {
 
   constructor(readonly clock: { wallMs(): number }) {}
 
-  /** Two comparisons if nothing has changed. */
+  /** Records a change of role or term. Cheap if nothing has changed. */
   note(role: Role, term: number): void {
     const last = this.changes.at(-1);
     if (last?.role === role && last.term === term) return;

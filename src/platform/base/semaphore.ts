@@ -1,4 +1,4 @@
-/** Limits how many run at once; the others wait in order. */
+/** Limits the number of concurrent tasks. Other tasks wait in FIFO order. */
 export class Semaphore {
   #running = 0;
   readonly #waiting: (() => void)[] = [];

@@ -1,6 +1,6 @@
-/** Finds the name that somebody meant to type. */
+/** Suggests corrections for misspelled names. */
 
-/** Shorter names are similar only if they differ in letter case: with two changed letters any would do. */
+/** Shorter names may differ only in letter case, because two edits would match almost anything. */
 const SHORT = 4;
 
 /** To be appended to "there is no X"; empty if no name is similar. */
@@ -10,8 +10,8 @@ export function didYouMean(name: string, known: Iterable<string>): string {
 }
 
 /**
- * The known name within two edits, ignoring case, so that a misspelled setting is not silently ignored. `min` instead of `max` is not a misspelling: `fetch.min.bytes` is a
- * setting of consumers.
+ * The known name within two edits, ignoring case, so that a misspelled setting is not silently ignored. `min` instead
+ * of `max` is not a misspelling: `fetch.min.bytes` is a setting of consumers.
  */
 export function nearestOf(name: string, known: Iterable<string>): string | null {
   const typed = name.toLowerCase();

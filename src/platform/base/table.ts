@@ -6,7 +6,7 @@ export interface Figure {
   readonly figure: string;
 }
 
-/** A column with a number in it is aligned to the right, with its title and a `-` for missing ones. */
+/** A column that contains any number is right-aligned, including its title and `-` placeholders. */
 export function table(head: readonly string[], rows: readonly (readonly Cell[])[]): string {
   const shown = rows.map((row) => row.map(cellText));
   const widths = head.map((title, i) => shown.reduce((max, row) => Math.max(max, width(row[i] ?? "")), width(title)));

@@ -5,7 +5,10 @@ export interface DecodedText {
   readonly encoding: "UTF-8" | "UTF-16" | "Latin-1";
 }
 
-/** Without the byte-order mark. Anything that is neither UTF-16 nor valid UTF-8 is read as Latin-1, which accepts every byte. */
+/**
+ * Strips the byte-order mark. Anything that is neither UTF-16 nor valid UTF-8 is read as Latin-1, which accepts every
+ * byte.
+ */
 export function decodeText(bytes: Uint8Array): DecodedText {
   const utf16 = utf16Of(bytes);
   if (utf16 !== null) return { text: new TextDecoder(utf16).decode(bytes), encoding: "UTF-16" };
@@ -16,7 +19,7 @@ export function decodeText(bytes: Uint8Array): DecodedText {
   }
 }
 
-/** By its mark; without one, by the zeros in every second byte of plain text. */
+/** Detects UTF-16 by its byte-order mark, or else by the zero in every second byte of ASCII text. */
 function utf16Of(bytes: Uint8Array): "utf-16le" | "utf-16be" | null {
   const [first, second] = bytes;
   if (first === 0xff && second === 0xfe) return "utf-16le";

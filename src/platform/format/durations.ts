@@ -1,6 +1,6 @@
 /**
- * Durations, as people write and read them. A duration is one or more numbers with a unit each, which are added:
- * `250ms`, `1.5h`, `1h30m`, `7 days`. Spaces and the case of letters do not matter.
+ * Parses and formats durations. A duration is one or more numbers with a unit each, which are added: `250ms`, `1.5h`,
+ * `1h30m`, `7 days`. Spaces and the case of letters do not matter.
  */
 import { parseCount } from "./numbers.js";
 
@@ -25,17 +25,17 @@ const UNITS: readonly Unit[] = [
 ];
 
 const PART = /(\d+(?:\.\d+)?)\s*([a-z]+)\s*/gy;
-/** `6M` and `6M15d` are how many tools write months. `6M30s` and `6MIN` are not. */
+/** Many tools write months as `6M` or `6M15d`. `6M30s` and `6MIN` are unambiguous. */
 const LIKE_MONTHS = /[\d\s]M(?:\b|(?=\d)[^M]*[\d\s][dwDW])/;
 
 export interface DurationRules {
-  /** What a number without a unit counts. Such a number is refused if this is left out. */
+  /** The unit of a bare number. If unset, bare numbers are rejected. */
   readonly bareUnit?: "ms" | "s";
-  /** The caller takes nothing as long as a month, so `6M` can only be minutes. Elsewhere it is refused. */
+  /** The caller accepts only durations under a month, so `6M` means minutes. Otherwise `6M` is rejected. */
   readonly isUnderAMonth?: boolean;
 }
 
-/** @returns whole milliseconds, from 0 and without an upper limit; null for a text that is no duration */
+/** @returns non-negative whole milliseconds with no upper limit, or null if the text is not a duration */
 export function parseDuration(given: string, { bareUnit, isUnderAMonth = false }: DurationRules = {}): number | null {
   const text = given.trim().toLowerCase();
   const bare = parseCount(text);
@@ -74,7 +74,7 @@ export function measuredDurationText(ms: number): string {
   return `${ms < 0 ? "\u2212" : ""}${Number(value < 1 ? value.toFixed(3) : value.toPrecision(3))} ${unit.short}`;
 }
 
-/** For files that are read again: `7d`, `90min`. Null unless it is a whole number of seconds. */
+/** A lossless format, such as `7d` or `90min`. Null unless the duration is a whole number of seconds. */
 export function exactDurationText(ms: number): string | null {
   const unit = PRINTED_UNITS.find((larger) => ms % larger.ms === 0);
   return unit === undefined ? null : `${ms / unit.ms}${unit.short}`;

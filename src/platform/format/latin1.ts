@@ -1,8 +1,10 @@
-/** Tells text in Latin-1 from binary data. Any bytes can be decoded as Latin-1, so they have to read like words. */
+/**
+ * Distinguishes Latin-1 text from binary data. Any bytes are valid Latin-1, so the heuristic looks for plausible words.
+ */
 
-/** In fewer bytes, chance alone often gives printable characters: there the plain ones have to look like text too. */
+/** Input up to this size is often printable by chance, so its ASCII characters must look like text too. */
 const SHORT_BYTES = 24;
-/** A long text may have an odd word or sign in this many bytes. */
+/** A long text may have one implausible word or symbol per this many bytes. */
 const BYTES_PER_ODDITY = 256;
 const CHUNK_BYTES = 4_096;
 const SOH = 1;
@@ -26,7 +28,7 @@ const ODDITIES = new RegExp(
 const SHORT_TEXT =
   /^["{[(<¿¡£§]*[\p{L}\d]+(?:(?:[-_.,:;|/@'=>\t°]|[.,:]? [°£(]?|"[:,] ?"?|<\/)[\p{L}\d]+)*[.!?°²³">}\])]*\s*$/u;
 
-/** A few words are of one language: German, French, Spanish, Portuguese, Italian, Dutch, Nordic or Icelandic. */
+/** A short text must use one alphabet: German, French, Spanish, Portuguese, Italian, Dutch, Nordic or Icelandic. */
 const ALPHABETS: readonly string[] = [
   "äöüß",
   "àâçéèêëîïôùû",
@@ -38,7 +40,7 @@ const ALPHABETS: readonly string[] = [
   "áæðéíóöúýþ",
 ];
 
-/** Each byte as the character of its number. `TextDecoder` would take Windows-1252. */
+/** Maps each byte to the same code point. `TextDecoder` would use Windows-1252. */
 export function latin1(bytes: Uint8Array): string {
   let text = "";
   for (let at = 0; at < bytes.length; at += CHUNK_BYTES)
@@ -46,13 +48,16 @@ export function latin1(bytes: Uint8Array): string {
   return text;
 }
 
-/** Fields such as `35=D`, each ended by the control character SOH. The last one may be cut. */
+/** Detects FIX protocol messages: fields such as `35=D`, each ended by SOH. The last field may be truncated. */
 export function isFix(text: string): boolean {
   const fields = text.split(String.fromCharCode(SOH), 4).slice(0, -1);
   return fields.length >= 2 && fields.every((field) => /^\d{1,5}=\P{Cc}+$/u.test(field));
 }
 
-/** @param bytes are no UTF-8. @returns null unless a person would read them as Latin-1 */
+/**
+ * @param bytes data that is not valid UTF-8
+ * @returns null unless the data looks like Latin-1 text
+ */
 export function latin1TextOf(bytes: Uint8Array): string | null {
   if (bytes.some(isControl)) return null;
   const text = latin1(bytes);
@@ -73,6 +78,6 @@ function isShortText(text: string): boolean {
   );
 }
 
-/** Tab, line feed, carriage return and SOH are let through. */
+/** Tab, line feed, carriage return and SOH are allowed. */
 const isControl = (byte: number): boolean =>
   byte < 0x20 ? byte !== 0x09 && byte !== 0x0a && byte !== 0x0d && byte !== SOH : byte >= 0x7f && byte < 0xa0;

@@ -1,15 +1,15 @@
-/** Lists of names and of numbers, as people write and read them. */
+/** Parses and formats lists of names and numbers. */
 
 const NUMBER_MAX = 2 ** 31 - 1;
-/** No topic has this many partitions, so a typing error such as `0-20000000` is refused. */
+/** No topic has this many partitions, so a typing error such as `0-20000000` is rejected. */
 const RANGE_MAX = 100_000;
 
-/** The items between commas, without spaces around them. Empty items are left out. */
+/** Splits at commas, trims the items, and drops empty items. */
 export function commaList(text: string): readonly string[] {
   return text.split(",").flatMap((item) => item.trim() || []);
 }
 
-/** `1,2,3`, `0-2,100-105`: each number once. Null for anything else. */
+/** Parses `1,2,3` or `0-2,100-105` into distinct numbers. Returns null for invalid input. */
 export function numberRanges(text: string): readonly number[] | null {
   const numbers = new Set<number>();
   for (const part of text.split(",")) {

@@ -1,4 +1,4 @@
-/** Words of commands that a message advises, ready to be pasted into a shell. */
+/** Shell quoting for the commands that messages suggest. */
 
 /** Quotes a word if a shell needs that. Control characters become `$'a\x0ab'`, which can be copied from a terminal. */
 export function quoted(word: string): string {

@@ -1,4 +1,4 @@
-/** Points in time, as people write and read them. */
+/** Parses and formats dates and times. */
 import { parseDuration } from "./durations.js";
 
 /** Milliseconds since 1970, or before now. `isLocal` says that the text had no zone, so this machine's was used. */
@@ -6,7 +6,7 @@ export type Moment = { readonly sinceMs: number; readonly isLocal: boolean } | {
 
 const DATE_TIME =
   /^(\d{4})-(\d{1,2})-(\d{1,2})(?:[T ](\d{1,2}):(\d{2})(?::(\d{2})(?:[.,](\d{1,9}))?)?)?\s*(Z|UTC|[+-]\d{2}(?::?\d{2})?)?$/i;
-/** From here on a number is milliseconds: as seconds it would be in the year 5138. */
+/** Numbers from this value up are milliseconds. As seconds, it would be in the year 5138. */
 const MS_FROM = 1e11;
 
 /**
@@ -25,7 +25,7 @@ export function parseTime(given: string): Moment | null {
 export const withDay = (text: string, nowMs: number): string =>
   /^\s*\d{1,2}:\d{2}/.test(text) ? `${dayText(nowMs)}T${text.trim()}` : text;
 
-/** Null also for a day or an hour that does not exist. */
+/** Also returns null for a nonexistent date or time. */
 function parseDateTime(text: string): Moment | null {
   const match = DATE_TIME.exec(text);
   if (match === null) return null;
@@ -71,7 +71,7 @@ export function dayText(ms: number): string {
 /** A record's timestamp can be any number. */
 export const isDate = (ms: number): boolean => !Number.isNaN(new Date(ms).getTime());
 
-/** Both, with milliseconds: `2026-03-01 14:05:09.120`. A number that is no date is printed as it is. */
+/** The local date and time: `2026-03-01 14:05:09.120`. A value outside the date range is printed as a number. */
 export function dateTimeText(ms: number): string {
   return isDate(ms) ? `${dayText(ms)} ${clockText(ms)}.${padded(new Date(ms).getMilliseconds(), 3)}` : `${ms} ms`;
 }

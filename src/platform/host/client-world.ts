@@ -7,7 +7,7 @@ import { HostNetwork } from "./network/network.js";
 import { SYSTEM_RANDOM } from "./random.js";
 import { realProcess } from "./real-timers.js";
 
-/** @param onFault called after a bug has halted it */
+/** @param onFault called after a bug has halted the World */
 export function makeClientWorld(
   onFault: (cause: unknown) => void,
 ): Pick<World, "clock" | "network" | "random" | "own" | "halt"> {
@@ -21,7 +21,7 @@ export function makeClientWorld(
   };
 }
 
-/** On standard error, unless the program handles Node's warnings itself. */
+/** Prints to standard error, unless the program handles Node's warnings itself. */
 export function emitWarning({ name, message }: Error): void {
   realProcess.emitWarning(message, name);
 }

@@ -1,6 +1,6 @@
 /**
- * The clock on Node. All timers of a World are in one heap behind a single Node timer: Node keeps a list for each duration and drops
- * fractions, so on its own it neither fires in order of deadline nor keeps "not before".
+ * The Node.js implementation of Clock. All of a World's timers share one heap and one Node timer. Node keeps a list per
+ * duration and truncates fractions, so its own timers can fire out of order or early.
  */
 import { Heap } from "../base/heap.js";
 import type { Clock, Timer } from "../world/clock.js";
@@ -8,18 +8,21 @@ import { never } from "../world/lifetime.js";
 import type { Life } from "./process/life.js";
 import { clearTimeout, realNowMs, setImmediate, setTimeout } from "./real-timers.js";
 
-const LONGEST_WAIT_MS = 0x7fffffff; // the maximum of setTimeout; longer timers are armed again then
-/** Long waits may end this much later. Node counts from the start of the loop's turn, so a timer that is set late in a turn fires early, and needs a second one for the rest. */
+const LONGEST_WAIT_MS = 0x7fffffff; // setTimeout's maximum; longer timers are re-armed
+/**
+ * The fraction by which waits are extended. Node measures from the start of the event loop iteration, so a timer set
+ * late in an iteration would fire early and need to be re-armed.
+ */
 const SLACK = 0.01;
 const SLACK_MAX_MS = 5;
-const SWEEP_FROM = 1024; // cancelled timers stay in the heap until there are this many, and half of it
+const SWEEP_FROM = 1024; // cancelled timers are purged once they reach this count and half of the heap
 
 interface Planned {
   readonly deadlineMs: number;
   readonly order: number;
   /** Null once cancelled or fired. */
   fn: (() => void) | null;
-  /** It has left the heap, and runs in this turn of the event loop. */
+  /** The timer has been removed from the heap, and runs in this event loop iteration. */
   isDue: boolean;
 }
 
@@ -31,7 +34,7 @@ export class HostClock implements Clock {
   #armedForMs = Infinity;
   #firing = false;
 
-  /** @param options.unref its timers do not keep the process alive */
+  /** @param options.unref if true, timers do not keep the process alive */
   constructor(
     private readonly life: Life,
     private readonly options: { readonly unref?: boolean } = {},
@@ -67,7 +70,7 @@ export class HostClock implements Clock {
     return new Promise((resolve) => this.after(delayMs, resolve));
   }
 
-  /** setImmediate runs after the sockets that are ready in this turn of the loop, so what they caused leaves together. */
+  /** setImmediate runs after this iteration's socket callbacks, so the output that they cause is batched. */
   soon(fn: () => void): void {
     this.life.check();
     setImmediate(() => this.life.run(fn));
@@ -90,8 +93,8 @@ export class HostClock implements Clock {
   }
 
   /**
-   * Runs all due timers in this turn of the event loop, so that none waits a turn for each one before it. Every timer
-   * after the first has its own immediate: promises resolved by one run before the next.
+   * Runs all due timers in this event loop iteration, instead of one per iteration. Every timer after the first gets
+   * its own immediate, so that one timer's promise continuations run before the next timer.
    */
   #fire(): void {
     this.#armed = null;

@@ -1,12 +1,13 @@
 /**
- * Keeps a name with a line break from forging a line of output. Once it stands in a sentence, nothing tells its line breaks from ours. So such
- * names are remembered as they come in, from a cluster or the command line, and looked for in what is printed.
+ * Prevents an untrusted name with a line break from forging a line of output. Once it is part of a message, its line
+ * breaks look like any others. Such names are therefore recorded when they arrive from a cluster or the command line,
+ * and searched for in the output.
  *
- * A name may also happen to match across a line break of ours. The two lines are then shown as one, and nothing of them is lost.
+ * A name may match across a genuine line break by chance. The two lines are then joined, but no text is lost.
  */
 import { oneLine, printable } from "../base/terminal-text.js";
 
-/** Beyond that the oldest are forgotten: a command may run for days. */
+/** Above this number the oldest names are evicted, because a command may run for days. */
 const TEXTS_MAX = 10_000;
 
 const multiline = new Set<string>();
@@ -18,7 +19,7 @@ export function rememberForeign(value: unknown): void {
   for (const member of Array.isArray(value) ? value : Object.values(value)) rememberForeign(member);
 }
 
-/** White space alone puts nothing on a line, and would match at the end of each of ours. */
+/** Ignores whitespace-only names, which cannot forge a line and would match every genuine line break. */
 function remember(text: string): void {
   if (!text.includes("\n") || text.trim() === "") return;
   multiline.delete(text);
@@ -26,7 +27,7 @@ function remember(text: string): void {
   if (multiline.size > TEXTS_MAX) multiline.delete(multiline.values().next().value ?? "");
 }
 
-/** Sentences for a person. Not for JSON or YAML, which escape line breaks themselves. */
+/** Escapes human-readable output. Not for JSON or YAML, which escape line breaks themselves. */
 export function forPeople(text: string): string {
   const breaks = new Set<number>();
   for (const name of multiline)

@@ -1,11 +1,11 @@
 /** One monotonic clock for all processes of this machine, to compare their timestamps. */
 
-/** Monotonic, with a fraction. */
+/** Monotonic time in fractional milliseconds. */
 export function machineMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
 }
 
-/** Converts a wall time, as in log lines, to that clock. */
+/** Converts a wall time, as in log lines, to the clock of `machineMs`. */
 export function machineMsOf(wallMs: number): number {
   return machineMs() - (Date.now() - wallMs);
 }

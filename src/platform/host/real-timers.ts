@@ -1,6 +1,7 @@
 /**
- * The real timers, whatever a test in this process has faked, before or after this module was loaded: fake timers must not stop its cluster. The date is still the
- * test's, or the broker would refuse its records as being from the future.
+ * The real timers, even if a test in this process installs fake timers before or after this module was loaded: fake
+ * timers must not stop its cluster. The date is still the test's, or the broker would reject its records as being from
+ * the future.
  *
  * - Jest fakes only the globals of the test's context, and its copy of `process`.
  * - Sinon and Vitest also fake `node:timers`. Each fake leads to its clock, which keeps the original.
@@ -12,7 +13,7 @@ import * as timers from "node:timers";
 import * as promises from "node:timers/promises";
 import { runInThisContext } from "node:vm";
 
-/** Jest gives tests a copy, which never emits "exit". */
+/** The real `process`. Jest gives tests a copy, which never emits "exit". */
 export const realProcess = runInThisContext("process") as NodeJS.Process;
 
 const isMockedByNode = (timer: { readonly name: string }) => timer.name.startsWith("bound #");
@@ -32,7 +33,7 @@ export const setImmediate: (callback: () => void) => void = isMockedByNode(timer
 
 export const nextTick: (callback: () => void) => void = original(realProcess, "nextTick");
 
-/** For intervals too. */
+/** Also clears intervals. */
 export const clearTimeout: (timer: NodeJS.Timeout | undefined) => void = isMockedByNode(timers.clearTimeout)
   ? (timer) => timer?.close()
   : original(timers, "clearTimeout");
@@ -44,7 +45,7 @@ const hrtimeMs = (originMs = 0) => {
 };
 const ORIGIN_MS = hrtimeMs() - (hrtime === realProcess.hrtime ? performance.now() : realProcess.uptime() * 1e3);
 
-/** As `performance.now()`, which in Node 20 stands still while `process.hrtime` is faked. */
+/** Replaces `performance.now()`, which stops in Node 20 while `process.hrtime` is faked. */
 export const realNowMs: () => number =
   process.versions["bun"] === undefined ? hrtimeMs.bind(null, ORIGIN_MS) : bunClock();
 
@@ -52,7 +53,10 @@ export function sleep(delayMs: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, delayMs));
 }
 
-/** Bun's fake timers stop every clock there is. Meanwhile this one counts the ticks of a real timer, and so runs a little slow. */
+/**
+ * Bun's fake timers stop all clocks. While they are active, this clock counts the ticks of a real timer, so it runs
+ * slightly slow.
+ */
 function bunClock(): () => number {
   const TICK_MS = 2;
   const isFaked = () => "clock" in globalThis.setTimeout;

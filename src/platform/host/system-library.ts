@@ -1,4 +1,4 @@
-/** The C library of 64-bit Linux, for system calls that Node does not have. It is reached by an optional native package. */
+/** Access to the C library on 64-bit Linux through an optional native package, for system calls that Node lacks. */
 import { fsyncSync } from "node:fs";
 import { isMainThread } from "node:worker_threads";
 import { errorCode } from "../base/realm.js";
@@ -7,7 +7,7 @@ import { realProcess } from "./real-timers.js";
 export type Library = ReturnType<typeof import("koffi").load>;
 
 /**
- * @param declare gets the calls that are needed
+ * @param declare binds the required functions
  * @param file a shared library, in place of the symbols that the process has already
  * @returns null on other systems, and without the package
  */

@@ -1,6 +1,6 @@
 /**
- * Builds the World of one role from the parts of host/. In a process of its own, `onHalt` ends the process; in an in-process
- * cluster only this role ends, and a restarted one gets a new World.
+ * Builds the World of one role from the parts of host/. In a process of its own, `onHalt` ends the process; in an
+ * in-process cluster only this role ends, and a restarted one gets a new World.
  */
 import { EventRing } from "../world/event-ring.js";
 import type { Halt } from "../world/lifetime.js";
@@ -28,14 +28,14 @@ import { watchThread } from "./threads/thread-watch.js";
 export interface WorldOptions {
   /** The data directory: relative paths of the Disk are below it. It need not exist yet. */
   readonly root: string;
-  /** "raft" for the controller, whose disk work never waits for that of data. */
+  /** "raft" for the controller, whose disk I/O never queues behind partition I/O. */
   readonly syncClass: SyncClass;
   /** A RpcHub of this thread, or a PortCarrier to the hub of another. */
   readonly rpc: Carrier;
   readonly log: LogSink;
-  /** On each line, for instance { node, role }. */
+  /** Fields added to every log line, such as { node, role }. */
   readonly logFields?: LogFields;
-  /** On each metric, for instance { role }. */
+  /** Labels added to every metric, such as { role }. */
   readonly meterLabels?: Labels;
   readonly jobs?: Jobs;
   readonly network?: NetworkOptions;

@@ -17,7 +17,7 @@ function bind(library: Library): ZstdDecoder | null {
   const estimate = library.func("size_t ZSTD_estimateDStreamSize(size_t window)");
   const init = library.func("uintptr_t ZSTD_initStaticDStream(void *memory, size_t bytes)");
   const reset = library.func("intptr_t ZSTD_DCtx_reset(void *context, int directive)");
-  // The streaming decoder, which node:zlib and Java consumers use too, is stricter than the one that takes one call.
+  // The streaming decoder, which node:zlib and Java consumers use too, is stricter than the one-shot decoder.
   const decode = library.func(
     "intptr_t ZSTD_decompressStream_simpleArgs(void *, void *, size_t, void *, const void *, size_t, void *)",
   );
@@ -37,5 +37,5 @@ function bind(library: Library): ZstdDecoder | null {
 /** Node contains the library from 22.15 on. A second copy would call into the symbols of the first. */
 const load = lazy(() => withSystemLibrary(bind, "zstd" in process.versions ? null : "libzstd.so.1"));
 
-/** Declines every frame without a suitable library, 64-bit Linux or the optional package `koffi`. */
+/** Always returns null unless a suitable library, 64-bit Linux and the optional package `koffi` are available. */
 export const zstdDecoder: ZstdDecoder = (frame, output) => load()?.(frame, output) ?? null;

@@ -1,4 +1,4 @@
-/** A host as written before a port: IPv6 in brackets, or its last part would be read as the port. */
+/** Brackets an IPv6 address, whose last group would otherwise be read as a port. */
 export function hostText(host: string): string {
   return host.includes(":") && !host.startsWith("[") ? `[${host}]` : host;
 }
@@ -7,7 +7,7 @@ export function addressText({ host, port }: { readonly host: string; readonly po
   return `${hostText(host)}:${port}`;
 }
 
-/** `host:port`, `[::1]:port` or `host`, also after `PLAINTEXT://`. Null: it is none of these. */
+/** Parses `host:port`, `[::1]:port` or `host`, with an optional prefix such as `PLAINTEXT://`. Null if invalid. */
 export function readAddress(text: string, defaultPort: number): { host: string; port: number } | null {
   const match = /^(?:[A-Za-z][\w+]*:\/\/)?(?:\[(.+)\]|([^:/\s]+))(?::(\d+))?$/.exec(text);
   const port = Number(match?.[3] ?? defaultPort);

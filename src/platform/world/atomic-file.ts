@@ -1,14 +1,14 @@
-/** File operations made of several calls of the Disk, the same on a real and on a simulated one. */
+/** Atomic and durable file operations, built on Disk so that they also run in simulations. */
 import { withDescriptor, type Disk, type DiskFile } from "./disk.js";
 
 /**
- * Replaces a file as a whole: after a crash there is the old content or the new, never a part; after the promise, the new.
- * A crash may leave `<path>.tmp` behind, which is overwritten next time.
+ * Replaces a file atomically. A crash leaves either the old or the new content, and the new content is durable once the
+ * promise resolves. A crash may leave `<path>.tmp` behind, which is overwritten next time.
  * @throws DiskFault; a failed sync is final
  */
 export async function writeFileAtomically(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
   const temporary = `${path}.tmp`;
-  // The content is synced before the name, or a crash leaves the name with nothing in it.
+  // Fsync before the rename, or a crash could leave an empty file.
   await withDescriptor(disk, () => writeAndClose(disk.open(temporary, { create: true }), bytes));
   await disk.rename(temporary, path);
   await disk.syncDirectory(parentFolder(path));
@@ -30,7 +30,7 @@ export async function unlinkDurably(disk: Disk, path: string): Promise<void> {
   await disk.syncDirectory(parentFolder(path));
 }
 
-/** Makes one folder below an existing one, durably. */
+/** Durably creates one directory inside an existing directory. */
 export async function makeDirectoryDurably(disk: Disk, path: string): Promise<void> {
   await disk.makeDirectory(path);
   await disk.syncDirectory(parentFolder(path));

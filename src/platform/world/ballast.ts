@@ -1,11 +1,11 @@
 /**
- * Room of its own for what a node cannot do without, on a disk that anybody may fill to the last byte: a file of no meaning, which is shortened
- * when a small write finds no room, and made whole when there is room again.
+ * Reserves disk space for essential writes, because any process may fill the disk. The ballast is a filler file that is
+ * truncated when a small write runs out of space, and refilled when space is available again.
  */
 import { DiskFault, isFull, type Disk, type DiskFile } from "./disk.js";
 
 export const BALLAST = ".ballast";
-/** It is given up piece by piece, since whoever has filled the disk takes what is left over. */
+/** Space is released in small pieces, because the process that filled the disk would consume any surplus. */
 const PIECES = 64;
 const BLOCK_BYTES = 4096;
 
@@ -32,7 +32,7 @@ export class Ballast {
     return this.#bytes >= this.wantedBytes;
   }
 
-  /** @returns false if nothing is left, or it cannot be shortened now */
+  /** Releases one piece. @returns false if nothing is left, or the file cannot be truncated now */
   givePiece(): boolean {
     if (this.#bytes === 0) return false;
     const rest = Math.max(0, this.#bytes - Math.ceil(this.wantedBytes / PIECES));
@@ -41,7 +41,11 @@ export class Ballast {
     return isGiven;
   }
 
-  /** All or nothing, and only if room remains: it must not take the piece that another ballast has just given. @returns whether it is whole */
+  /**
+   * Refills completely or not at all, and only if spare space remains, so that it does not consume a piece that another
+   * ballast has just released.
+   * @returns whether the ballast is full
+   */
   refill(freeBytes: number): boolean {
     const missing = this.wantedBytes - this.#bytes;
     if (missing <= 0 || freeBytes < missing + this.#spareBytes) return this.isWhole;
@@ -57,7 +61,7 @@ export class Ballast {
     return this.#try(() => this.#use(this.#path, true, grow));
   }
 
-  /** Raises the size of a whole ballast. @returns false if its size is unchanged */
+  /** Enlarges a full ballast. @returns false if its size is unchanged */
   grow(bytes: number, freeBytes: number): boolean {
     if (!this.isWhole) return false;
     this.wantedBytes += bytes;
@@ -66,7 +70,7 @@ export class Ballast {
     return false;
   }
 
-  /** Whether a new file can be written beside it. Only trying tells: free bytes say nothing of quotas and inodes. */
+  /** Tests whether a new file can be written in this directory. The free byte count ignores quotas and inodes. */
   async probe(freeBytes: number): Promise<boolean> {
     if (freeBytes < this.#spareBytes) return false;
     const path = `${this.#path}.tmp`;
@@ -90,7 +94,7 @@ export class Ballast {
     }
   }
 
-  /** An operator in need of room may well have removed the file. */
+  /** Tolerates a missing file, which an operator may have deleted to free space. */
   #try(act: () => void): boolean {
     try {
       act();
@@ -103,7 +107,7 @@ export class Ballast {
   }
 }
 
-/** Zeros would take no room on a file system that compresses. */
+/** Pseudorandom data, because zeros would reserve no space on a compressing file system. */
 function noise(bytes: number, seed = bytes): Uint8Array {
   const words = new Int32Array(Math.ceil(bytes / 4));
   for (let i = 0, x = seed | 1; i < words.length; i++) {

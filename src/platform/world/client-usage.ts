@@ -1,4 +1,4 @@
-/** Estimates how much of a share each client holds from its part of the recent growth, in constant memory. */
+/** Estimates each client's use of a memory share from its fraction of the recent growth, in constant memory. */
 
 /** The client on whose behalf memory is taken. */
 export interface MemoryClient {
@@ -16,7 +16,7 @@ export interface TopClient {
 
 const COUNTERS_MAX = 256;
 const NAME_MAX_LENGTH = 100;
-/** A client with less is one of many, and naming it would mislead. */
+/** A client below this fraction is one of many, so reporting it would be misleading. */
 const FRACTION_MIN = 0.2;
 /** How much a client is charged for its application on other hosts, or for other applications on its host. */
 const RELATED_WEIGHT = 1 / 8;
@@ -37,7 +37,7 @@ export class ClientUsage {
   readonly #byHost = new Map<string, Counter>();
   #totalBytes = 0;
 
-  /** @param horizonBytes growth that lies further back than this fades */
+  /** @param horizonBytes how much recent growth to consider; older growth decays */
   add(sender: MemoryClient, bytes: number, horizonBytes: number): void {
     if (bytes <= 0) return;
     const { client, pattern, application, host } = namesOf(sender);

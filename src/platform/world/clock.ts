@@ -2,13 +2,15 @@
 export interface Clock {
   /** Monotonic milliseconds with a fraction, from an arbitrary start. */
   nowMs(): number;
-  /** Milliseconds since 1970, whole. May jump. */
+  /** Whole milliseconds since 1970. May jump. */
   wallMs(): number;
   /** Runs `fn` once, not before `delayMs` have passed. Fires in order of deadline, then of creation. */
   after(delayMs: number, fn: () => void): Timer;
   /** Resolves after `delayMs`. */
   sleep(delayMs: number): Promise<void>;
-  /** Runs `fn` once, after the event being handled and what is already queued: the end of this tick. In order of calls. */
+  /**
+   * Runs `fn` at the end of this tick, after the current event and already queued events. Callbacks run in FIFO order.
+   */
   soon(fn: () => void): void;
   /** Lets other events of this thread run: for long synchronous work cut into pieces. */
   yield(): Promise<void>;

@@ -2,12 +2,13 @@
 import type { RpcAddress } from "./rpc.js";
 import { type Network, NetworkFault, type NetworkFaultCode, NoSuchName } from "./network.js";
 
-/** Null: the connection was accepted. "nameless": a name server says that the name does not exist. */
+/** Null if the connection was accepted. "nameless" means that DNS reports no such name. */
 export type DialEnd = NetworkFaultCode | "nameless" | null;
 
 export async function dialOnce(network: Network, address: RpcAddress, timeoutMs: number): Promise<DialEnd> {
   try {
-    (await network.connect({ host: address.host, port: address.port, timeoutMs, anew: true })).destroy(); // an old address without a listener would prove nothing
+    // Resolve the name again, because a refused connection at a stale address would prove nothing.
+    (await network.connect({ host: address.host, port: address.port, timeoutMs, anew: true })).destroy();
     return null;
   } catch (error) {
     if (!(error instanceof NetworkFault)) throw error;
@@ -15,10 +16,13 @@ export async function dialOnce(network: Network, address: RpcAddress, timeoutMs:
   }
 }
 
-/** The host refuses the connection, or the name does not exist. A timeout proves nothing: a firewall or a dead name server looks the same. */
+/**
+ * The host refuses the connection, or the name does not exist. A timeout proves nothing: a firewall or a dead name
+ * server looks the same.
+ */
 export const isAbsent = (end: DialEnd): boolean => end === "nameless" || end === "refused";
 
-/** Could more than half of these run? */
+/** Whether a majority of `count` nodes could be running, given that `absent` of them are known to be down. */
 export function majorityMayRun({ count, absent }: { readonly count: number; readonly absent: number }): boolean {
   return count - absent >= Math.floor(count / 2) + 1;
 }

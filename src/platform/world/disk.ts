@@ -9,7 +9,7 @@ export type { FileRegion };
 export interface Disk {
   /**
    * The age of the oldest running sync or read, or the time for which calls have been pending without any of them
-   * completing, whichever is longer; 0 while none is pending. This tells a hung disk from a busy one.
+   * completing, whichever is longer; 0 while none is pending. This distinguishes a hung disk from a busy one.
    */
   readonly silentMs: number;
   /** Names are case-insensitive, as on most disks of macOS and Windows. Default: false. */
@@ -19,14 +19,11 @@ export interface Disk {
    * limit.
    */
   readonly openFilesMax?: number;
-  /**
-   * Size of the files by which owners keep room for small writes on a full disk (ballast.ts). Default: 0, no such
-   * file.
-   */
+  /** The size of each file that reserves space for small writes on a full disk (ballast.ts). Default: 0, no file. */
   readonly ballastBytes?: number;
   /** `closeSome` is called when the process is out of file descriptors: the owner closes files that it can reopen. */
   onCrowded?(closeSome: () => void): void;
-  /** Repeats `step` while it fails with "crowded". Use it through `withDescriptor`. */
+  /** Retries `step` while it fails for lack of file descriptors. Use it through `withDescriptor`. */
   retryCrowded?<T>(step: () => Promise<T>): Promise<T>;
   /**
    * Opens a file for positional reading and writing.
@@ -37,21 +34,21 @@ export interface Disk {
   readFile(path: string): Promise<Uint8Array | null>;
   exists(path: string): Promise<boolean>;
   /**
-   * Entries of a folder sorted by name; none if the folder is missing.
-   * @param isWanted spares the look at the others
+   * A directory's entries sorted by name, or none if the directory is missing.
+   * @param isWanted filters by name, which avoids a stat call for the other entries
    */
   list(path: string, isWanted?: (name: string) => boolean): Promise<readonly DiskEntry[]>;
-  /** Makes the folder and those above it. */
+  /** Creates the directory and its parents. */
   makeDirectory(path: string): Promise<void>;
   /**
    * The rename is durable only after syncDirectory of both parents. It replaces a file at `to`. On Windows, neither
-   * that file nor any file in a renamed folder may be open.
+   * that file nor any file in a renamed directory may be open.
    */
   rename(from: string, to: string): Promise<void>;
   /**
-   * Gives a file a second name, which is durable after syncDirectory of its parent. Nothing may have that name yet.
-   * @returns false where that is impossible: on another file system, on one without hard links, or for a file that
-   *   this process may not write
+   * Creates a hard link, which is durable after syncDirectory of its parent. `to` must not exist.
+   * @returns false if linking is impossible: across file systems, without hard link support, or for a file that this
+   *   process may not write
    */
   link?(from: string, to: string): Promise<boolean>;
   /** False if `link` is known to fail from this file into that existing directory. Writes nothing. */
@@ -60,30 +57,30 @@ export interface Disk {
   deviceOf?(path: string): Promise<string>;
   /** Sets a file's `modifiedMs`. */
   setModified?(path: string, modifiedMs: number): Promise<void>;
-  /** A missing file is no error. */
+  /** A missing file is not an error. */
   unlink(path: string): Promise<void>;
   /**
    * Keeps a file's space allocated after its unlink, so that it can be freed in steps. Null if the file is missing or
    * no larger than `aboveBytes`, or if the system does not support this.
    */
   pin?(path: string, aboveBytes: number): PinnedFile | null;
-  /** Removes a folder with all below it. A missing folder is no error. */
+  /** Removes a directory recursively. A missing directory is not an error. */
   removeTree(path: string): Promise<void>;
-  /** Makes names created, renamed and removed in the folder durable. */
+  /** Makes creations, renames and removals in the directory durable. */
   syncDirectory(path: string): Promise<void>;
   /** An exclusive lock, held until release or the end of the process; null if it is taken. */
   lock(path: string): Promise<DiskLock | null>;
-  /** Whether another process, such as Apache Kafka, has locked this file. Takes no lock. Null, or left out: unknown. */
+  /** Whether another process, such as Apache Kafka, has locked this file. Takes no lock. Null if unknown. */
   isLocked?(path: string): Promise<boolean | null>;
   freeBytes(path: string): Promise<number>;
   /** The space of the file system that holds `path`. Read it with `spaceOf`. */
   space?(path: string): Promise<DiskSpace>;
-  /** Changes when the host boots: the page cache survives exactly as long as it stays equal. */
+  /** Changes when the host boots. An unchanged id means that the page cache has survived. */
   bootId(): Promise<string>;
 }
 
 export interface DiskSpace {
-  /** What this process may still write. */
+  /** The bytes available to this process. */
   readonly freeBytes: number;
   readonly totalBytes: number;
   /** The free inodes, if the file system limits them. */
@@ -101,9 +98,9 @@ export interface DiskEntry {
   readonly name: string;
   readonly kind: "file" | "directory";
   readonly bytes: number;
-  /** When a file's content last changed, by the wall clock; 0 for a folder. */
+  /** The wall clock time of a file's last modification, or 0 for a directory. */
   readonly modifiedMs: number;
-  /** The file has another name too, under which each change of it would show. */
+  /** The file has another hard link, which any modification would affect too. */
   readonly isLinked?: true;
 }
 
@@ -124,29 +121,29 @@ export interface DiskFile {
   readonly path: string;
   /** Current length in bytes. */
   size(): number;
-  /** One vectored positional write, complete or a throw. The buffers are the caller's again on return. */
+  /** One vectored positional write, which completes or throws. The caller may reuse the buffers afterwards. */
   writeAt(position: number, parts: readonly Uint8Array[]): void;
   /**
-   * Changes nothing: these bytes will be written later, and count for the caller from now on. The simulator's judges
-   * need to know.
+   * Tells the simulator's checkers that these bytes are buffered for a later write, and that the caller already treats
+   * them as appended. It does not modify the file.
    */
   announce?(position: number, parts: readonly Uint8Array[]): void;
   /** Fills `into` from the page cache; returns the bytes read, fewer only at the end of the file. */
   readAt(position: number, into: Uint8Array): number;
-  /** The same for data that may be cold. `into` is lent until the promise settles. */
+  /** Like `readAt`, for data that may not be cached. `into` must not be used until the promise settles. */
   read(position: number, into: Uint8Array): Promise<number>;
-  /** Where a connection that `sendsFiles` finds these bytes. Null, or left out, where they have to be read. */
+  /** The file region for sendfile. If this is absent or returns null, the bytes must be read instead. */
   region?(position: number, length: number): FileRegion | null;
   /** fdatasync. A failure is final: the caller halts the World and does not retry. */
   sync(): Promise<void>;
   truncate(bytes: number): void;
-  /** Returns at once; the handle closes after reads in flight. Does not sync. */
+  /** Returns immediately, and closes the handle after in-flight reads. Does not fsync. */
   close(): void;
 }
 
 /**
- * "crowded": the process or the system has too many open files. "immovable": it cannot be renamed (move-folder.ts).
- * With both, the disk itself is fine.
+ * "crowded" means that the process or system has too many open files. "immovable" means that the path cannot be renamed
+ * (move-folder.ts). In both cases the disk itself is healthy.
  */
 export type DiskFaultCode = "missing" | "full" | "failed" | "closed" | "crowded" | "immovable";
 
@@ -162,9 +159,7 @@ export class DiskFault extends Error {
   }
 }
 
-/**
- * Whether the disk has no room, or the user no quota. That passes, and nothing that was written before is in doubt.
- */
+/** Whether disk space or the user's quota is exhausted. This is temporary, and does not affect earlier writes. */
 export function isFull(error: unknown): error is DiskFault {
   return error instanceof DiskFault && error.code === "full";
 }
@@ -207,8 +202,9 @@ export class PendingCalls {
   }
 
   /**
-   * Times a pending call of bounded size from the moment at which it reaches the device. Other calls can complete
-   * while it hangs: on another disk, or from the kernel's caches. @returns what to call when it has completed
+   * Times a pending call of bounded size from the moment at which it reaches the device. Other calls can complete while
+   * it hangs: on another disk, or from the kernel's caches.
+   * @returns a function to call when it has completed
    */
   watch(): () => void {
     const call = { beganMs: this.nowMs() };

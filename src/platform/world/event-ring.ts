@@ -1,23 +1,27 @@
 /**
- * The last events of one role of a node, in memory and whatever the log level: `kontiki explain` and the console ask for them. Each kind has a ring of its own, so
- * that a storm of effects cannot push out its cause, and partitions to which the same happens at once share an entry. It has no timer.
+ * In-memory ring buffers of a broker's or controller's recent events, for `kontiki explain` and the console. They are
+ * independent of the log level, and need no timer. Each kind of event has its own ring, so that a flood of effects
+ * cannot evict its cause. Simultaneous identical events for many partitions share one entry.
  */
 import type { NodeFacts, PartitionFacts } from "../base/events.js";
 import type { Clock } from "./clock.js";
 
-/** For each kind. */
+/** The limits per event kind. */
 export const RING_LIMITS = {
   nodeEntries: 200,
   latestEntries: 10,
   partitionEntries: 5_000,
   partitions: 200_000,
 } as const;
-/** What is noted within so long counts as at once. */
+/** Events within this interval count as simultaneous. */
 const AT_ONCE_MS = 100;
-/** In place of a partition. */
+/** The partition number for events that concern a whole topic. */
 export const WHOLE_TOPIC = -1;
 
-/** The batch of metadata that an event was read from. Every controller applies it; only the one that has decided it knows all causes. */
+/**
+ * The metadata batch from which an event was derived. Every controller applies it, but only the controller that wrote
+ * it knows all causes.
+ */
 export interface Batch {
   readonly position: number;
   readonly isOwn: boolean;
@@ -25,7 +29,7 @@ export interface Batch {
 
 interface Entry {
   readonly atMs: number;
-  /** Rises with each entry, of whatever kind. */
+  /** A sequence number across all event kinds. */
   readonly order: number;
   readonly batch: Batch | null;
 }
@@ -47,7 +51,7 @@ export interface PartitionEntry extends Entry {
 interface PartitionRing {
   readonly entries: PartitionEntry[];
   partitions: number;
-  /** The newest entries, which take more partitions, by their facts. */
+  /** The newest entries, to which partitions can still be added, keyed by their facts. */
   readonly open: Map<string, PartitionEntry>;
 }
 
@@ -58,7 +62,7 @@ export class EventRing {
 
   constructor(readonly clock: Pick<Clock, "wallMs">) {}
 
-  /** @param node the one that it is about, if that is another one */
+  /** @param node the node that the event concerns, or null for this node */
   note(facts: NodeFacts, node: number | null = null, batch: Batch | null = null): void {
     const entries = this.#ofNodes.get(facts.kind) ?? [];
     this.#ofNodes.set(facts.kind, entries);
@@ -94,7 +98,7 @@ export class EventRing {
     while (ring.entries.length > RING_LIMITS.partitionEntries || ring.partitions > RING_LIMITS.partitions) {
       const oldest = ring.entries.shift();
       ring.partitions -= oldest?.partitions.length ?? 0;
-      if (ring.entries.length < ring.open.size) ring.open.clear(); // it was among them
+      if (ring.entries.length < ring.open.size) ring.open.clear(); // the evicted entry was still open
     }
   }
 

@@ -1,5 +1,6 @@
 /**
- * Events that programs may look for in a node's log, by the field `event`. These names are part of the released interface; the text of a line is not.
+ * Events that programs may look for in a node's log, by the field `event`. These names are part of the released
+ * interface; the text of a line is not.
  */
 export const EVENTS = {
   "cluster-founded": "This node has bootstrapped the cluster.",

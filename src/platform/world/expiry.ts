@@ -1,15 +1,15 @@
 /**
- * The time by which records, transactions and members of groups expire. In a process it is the World's clock. A test moves it by days, or holds it still, while the nodes'
- * own heartbeats, retries and deadlines go on by the World's clock.
+ * The clocks that expire records, transactions and group members. In production they are the World's clock. A test can
+ * advance them by days or freeze them, while node heartbeats, retries and timeouts follow the World's clock.
  */
 import type { Clock } from "./clock.js";
 
 export interface Expiry {
   /** Sessions of group members, and rebalances. */
   readonly sessions: Pick<Clock, "nowMs" | "after">;
-  /** Intervals between two checks for what has expired. They may end early. */
+  /** Timers between expiration checks. They may fire early. */
   readonly checks: Pick<Clock, "after" | "sleep">;
-  /** The wall time from which a record ages that has this timestamp, and was appended then. */
+  /** The wall clock time from which a record's age is measured, given its timestamp and append time. */
   recordTimeMs(timestampMs: number, appendedMs: number): number;
 }
 

@@ -1,15 +1,17 @@
-/** Going on where a disk is full: a Disk that draws on a ballast, and waiting for room. */
+/** Handling of full disks: a Disk wrapper that releases reserved space (ballast.ts), and retry helpers. */
 import { override } from "../base/override.js";
 import type { Ballast } from "./ballast.js";
 import type { Clock } from "./clock.js";
 import { DiskFault, isExhausted, isFull, type Disk, type DiskFile, type FileRegion } from "./disk.js";
 
-/** Between two attempts at what has found no room. */
+/** The delay before retrying an operation that ran out of space. */
 export const FULL_RETRY_MS = 200;
 
 /**
- * Repeats `step` until it finds disk space and descriptors, so a step that has failed half way must be good to repeat.
- * @param goesOn asked after each failure; `first` is true once. @throws DiskFault "full" or "crowded" when it says no
+ * Retries `step` until disk space and file descriptors are available. It must be safe to repeat after a partial
+ * failure.
+ * @param goesOn decides after each failure whether to retry; `first` is true for the first failure
+ * @throws DiskFault "full" or "crowded" if `goesOn` returns false
  */
 export async function untilRoom<T>(
   clock: Clock,
@@ -26,7 +28,7 @@ export async function untilRoom<T>(
   }
 }
 
-/** For what can be done without. @returns false if disk space or descriptors have run out */
+/** Runs optional work. @returns false if disk space or descriptors have run out */
 export async function ifRoom(step: () => unknown): Promise<boolean> {
   try {
     await step();
@@ -39,17 +41,18 @@ export async function ifRoom(step: () => unknown): Promise<boolean> {
 
 export interface BallastUse {
   readonly ballast: Pick<Ballast, "givePiece">;
-  /** Files whose content gets nothing of the ballast. */
+  /** Whether the file holds bulk data, whose writes may not use the ballast. */
   isBulk(path: string): boolean;
-  /** A call has found no room, whether or not the ballast has saved it. */
+  /** Called when an operation runs out of space, even if the ballast then lets it succeed. */
   onFull(): void;
-  /** A write or a sync has failed for good. Its caller has not heard of it yet. */
+  /** Called when a write or fsync has failed permanently, before its caller gets the error. */
   onFailure?(): void;
 }
 
 /**
- * A call that finds no room is repeated with pieces of the ballast. Removals wait for room, which only file systems that copy on write need for them.
- * A sync that fails is "failed" even for want of room, as on NFS and thin volumes: the kernel may have dropped the pages, so nobody may repeat it.
+ * Retries operations that run out of space, releasing one piece of the ballast each time. Removals also wait for space,
+ * which they need only on copy-on-write file systems. An fsync that runs out of space, as on NFS and thin volumes, is
+ * reported as "failed": the kernel may have dropped the dirty pages, so it must not be retried.
  */
 export function withBallast(disk: Disk, clock: Clock, use: BallastUse): Disk {
   const awaited = async (call: () => Promise<void>): Promise<void> => {

@@ -1,13 +1,13 @@
 /**
- * The last DNS answer for each name, so that nodes can connect to a known host while name servers are down. A new answer replaces the one before, and a name that no longer exists is
- * removed.
+ * Caches the last DNS result for each name, so that nodes can connect to known hosts during a DNS outage. A new result
+ * replaces the previous one, and names that no longer exist are removed.
  */
 const NAMES_MAX = 10_000;
 
 export class KnownNames<Address> {
   readonly #found = new Map<string, readonly Address[]>();
 
-  /** @param max names; beyond it, the one with the oldest answer is evicted */
+  /** @param max the maximum number of names; the least recently resolved is evicted */
   constructor(readonly max = NAMES_MAX) {}
 
   /** Empty for an unknown name. */

@@ -1,10 +1,13 @@
-/** A timer that fires late shows that its thread did not run. That tells a frozen node from one that was cut off, once it runs again. */
+/**
+ * Detects process pauses from timers that fire late, so that a frozen node can later be distinguished from an isolated
+ * one.
+ */
 import type { Timer } from "./clock.js";
 import type { World } from "./world.js";
 
 const PAUSE_MS = 250;
 
-/** `clock.after`, which notes a pause. */
+/** Like `clock.after`, but records a `node-paused` event if the timer fires late. */
 export function afterNotingPause(
   { clock, events }: Pick<World, "clock" | "events">,
   delayMs: number,

@@ -32,7 +32,7 @@ export class LeaseClock {
     this.#steps.shift();
   }
 
-  /** The monotonic time now, plus the time that the machine may have been suspended since `sinceMs`. No effects. */
+  /** The monotonic time now, plus the time that the machine may have been suspended since `sinceMs`. Read-only. */
   nowMs(sinceMs: number): number {
     let suspendedMs = Math.abs(this.#readOffsetMs() - this.#offsetMs);
     for (const { atMs, sizeMs } of this.#steps) if (atMs >= sinceMs) suspendedMs += sizeMs;

@@ -1,6 +1,7 @@
 /**
- * Whether a World still runs, for both makings of it. Every part checks this before it acts, and runs its callbacks through it, so that after `halt` nothing
- * reaches disk, network or timers, and pending promises never settle.
+ * Tracks whether a real or simulated World is still running. Every part checks this before it acts, and runs its
+ * callbacks through it, so that after `halt` nothing reaches disk, network or timers, and pending promises never
+ * settle.
  */
 
 export interface Halt {
@@ -65,7 +66,7 @@ export class Lifetime {
     this.onHalt({ reason, cause });
   }
 
-  /** Of no interest on a real host, where the process ends. */
+  /** Ignored on a real host, where the process exits anyway. */
   protected onCloseFailed(_error: unknown): void {}
 }
 

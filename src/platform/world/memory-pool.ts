@@ -14,7 +14,7 @@ export interface Holder {
   bytes: number;
 }
 
-/** Memory that is counted in a share. Without a pool it delays nobody, so something else has to bound it. */
+/** A reservation in a memory share. Without a pool it causes no back-pressure, so something else has to bound it. */
 export class Lease {
   bytes = 0;
 
@@ -49,7 +49,7 @@ export class MemoryPool {
   #usedBytes = 0;
   /** Oldest first. */
   readonly #waiters = new Set<Waiter>();
-  /** The lease that may exceed the limit. It does not count against the others, which would have to wait for it. */
+  /** The one lease that may exceed the limit. It is excluded from the usage, or all other holders would wait for it. */
   #overdraft: Lease | null = null;
   #isWakeScheduled = false;
 

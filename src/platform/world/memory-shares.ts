@@ -1,4 +1,4 @@
-/** How a node's memory is divided. What no share covers is left to the runtime, metadata and garbage. */
+/** How a node's memory is divided into shares. The remainder is for the runtime, metadata and garbage. */
 const MIB = 2 ** 20;
 
 export interface MemoryLimits {
@@ -10,7 +10,7 @@ export interface MemoryLimits {
 
 /** The kinds of state that other brokers have to hold too, as followers or after a failover. */
 const REPLICATED = ["producers", "schemas", "groups", "transactions", "share-state"] as const;
-/** These have one limit in common, which replicas count against too. */
+/** The shares that use the common limit for state. Replicas count against it too. */
 export const STATE_NAMES = [...REPLICATED, "share-sessions"] as const;
 const STATE_FRACTION = 0.7;
 /** Nothing is rejected until this fraction of the limit for state is in use. */
@@ -22,7 +22,7 @@ interface ShareRule {
   readonly fraction: number;
   /** More than this would not make the node faster. */
   readonly maxBytes?: number;
-  /** It may grow to this fraction while state leaves memory unused. */
+  /** The share may grow to this fraction while state leaves memory unused. */
   readonly borrowsTo?: number;
 }
 
@@ -57,7 +57,7 @@ export function usableHeapBytes({ processBytes, heapBytes }: MemoryLimits): numb
 
 export const stateLimitBytes = (heapBytes: number): number => Math.floor(STATE_FRACTION * heapBytes);
 
-/** @param unusedBytes what this share may borrow */
+/** @param unusedBytes the memory that this share may borrow */
 export function ownLimitBytes(name: OwnName, limits: MemoryLimits, unusedBytes = 0): number {
   const { of, fraction, maxBytes = Infinity, borrowsTo = fraction }: ShareRule = OWN_RULES[name];
   const totalBytes = of === "heap" ? usableHeapBytes(limits) : limits.processBytes;

@@ -27,24 +27,27 @@ export type ShareLimits = { readonly [Name in ShareName]?: number };
 const LEVELS = {
   /** A producer, group or id that does not exist yet. */
   new: 0.9,
-  /** More state for one that exists. */
+  /** More state for an existing producer, group or id. */
   growth: 0.95,
-  /** What an existing one needs to keep working, such as a member that replaces another. */
+  /** State that an existing entity needs to keep working, such as a group member that replaces another. */
   upkeep: 1,
 } as const;
 
-/** Other leaders can fill a broker beyond the level for new state. Each kind may then still use this fraction. */
+/** Replicated state can fill a broker beyond `LEVELS.new`. Each kind of state may then still use this fraction. */
 const GUARANTEED = 0.05;
-/** Only the registry's leader knows the size of the schemas. They must fit between OPEN_FILL and the level for new state. */
+/**
+ * Only the registry's leader knows the size of the schemas. They must fit between OPEN_FILL and the level for new
+ * state.
+ */
 const SCHEMAS_FRACTION = 0.12;
 
 export type Demand = keyof typeof LEVELS;
 
 /** Fractions of a limit. */
 export interface Pressure {
-  /** What all kinds of state use. */
+  /** The usage of all kinds of state. */
   readonly fill: number;
-  /** What the kind in question uses. */
+  /** The usage of this share alone. */
   readonly ownFill: number;
 }
 
@@ -70,7 +73,7 @@ export class MemoryShare {
   loweredBy: string | null = null;
   /** Bookkeeping that all users of this share have in common. */
   ledger: object | null = null;
-  /** A limit that does not depend on memory, if the share is closest to that one. */
+  /** A memory-independent limit, if that is the limit that the share is closest to reaching. */
   fixedLimit: () => { readonly name: string; readonly fillRatio: number } | null = () => null;
   readonly clients = new ClientUsage();
   /** The node sets these two, since a share has no clock and no logger. */
@@ -87,7 +90,9 @@ export class MemoryShare {
     return typeof this.source !== "number";
   }
 
-  /** For state, what the other kinds leave. It changes while the node runs. */
+  /**
+   * The current limit. For state, it is the memory that the other kinds of state leave free, so it changes over time.
+   */
   get limitBytes(): number {
     const source = this.fixedBytes ?? this.source;
     if (typeof source === "number") return Math.min(this.maxBytes, source);
@@ -103,7 +108,7 @@ export class MemoryShare {
     return Math.max(0, this.limitBytes - this.usedBytes);
   }
 
-  /** 1 where the first client would wait or be rejected. */
+  /** The usage, scaled so that 1 is the level at which the first client would wait or be rejected. */
   fillRatio(): number {
     if (!this.isState) return this.usedBytes / Math.max(1, this.limitBytes);
     const { fill, ownFill } = this.pressure();
@@ -111,7 +116,7 @@ export class MemoryShare {
     return Math.max(ratio, this.usedBytes / this.maxBytes, this.fixedLimit()?.fillRatio ?? 0);
   }
 
-  /** @param addedBytes counted as they are, without the weight */
+  /** @param addedBytes additional usage, which is not multiplied by `weight` */
   pressure(addedBytes = 0): Pressure {
     const source = this.fixedBytes ?? this.source;
     const ownBytes = this.usedBytes * this.weight + addedBytes;
@@ -171,7 +176,10 @@ export class MemoryBudget {
     return Math.round(bytes);
   }
 
-  /** What counts against the limit for state. Borrowed request and response memory does not: it returns in seconds. */
+  /**
+   * The usage that counts against the limit for state. Borrowed request and response memory is excluded, because it is
+   * returned within seconds.
+   */
   get claimedBytes(): number {
     return this.stateBytes + this.shares.partitions.usedBytes * this.shares.partitions.weight;
   }

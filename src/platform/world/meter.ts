@@ -1,15 +1,15 @@
-/** Metrics. Nothing is counted for them: a scrape reads each value from the part that knows it. */
+/** Pull-based metrics. The meter stores no values: a scrape reads each one from the component that owns it. */
 export interface Meter {
   /**
-   * Adds a metric, or replaces the one with the same name and labels.
+   * Adds a metric, or replaces the metric with the same name and labels.
    *
-   * @param name    with its unit: `kontiki_disk_free_bytes`
-   * @param read    called at each scrape, and never otherwise
-   * @param labels  of a single number, beside those that this World gives to all of them
-   * @param type    left out, a name that ends in `_total` is a counter's and any other a gauge's
+   * @param name includes the unit, as in `kontiki_disk_free_bytes`
+   * @param read called only during a scrape
+   * @param labels the labels of a plain-number reading, in addition to the World's common labels
+   * @param type defaults to a counter if the name ends in `_total`, and otherwise to a gauge
    */
   observe(name: string, help: string, read: Read, labels?: Labels, type?: MetricType): void;
-  /** Removes a metric. Left out where nothing is scraped. */
+  /** Removes a metric. Absent if metrics are never scraped. */
   forget?(name: string): void;
 }
 
@@ -17,10 +17,10 @@ export type Labels = { readonly [name: string]: string | number };
 export type MetricType = "counter" | "gauge";
 export type Read = (scrape: Scrape) => Reading | Promise<Reading>;
 
-/** A number; samples where each topic, partition or group has one; null where there is nothing to report. */
+/** A single number, labeled samples (such as one per topic), or null if there is nothing to report. */
 export type Reading = number | null | Samples;
 
-/** Values, each with all its labels as `labelText` writes them. Two lists, since there may be a hundred thousand. */
+/** Values and their labels in `labelText` format. Parallel lists, because there may be 100,000 samples. */
 export interface Samples {
   /** Only an array can be sent to another thread. */
   readonly labels: { at(index: number): string | undefined };
@@ -28,9 +28,9 @@ export interface Samples {
 }
 
 export interface Scrape {
-  /** What `read` returns, which runs once a scrape: for metrics that come out of one walk. */
+  /** Runs `read` once per scrape and caches its result, for metrics that are computed in one scan. */
   share<Value>(read: (scrape: Scrape) => Value): Value;
-  /** To be awaited between thousands of steps, so that clients are served meanwhile. Null while this turn is short. */
+  /** Await this in long loops, so that clients are still served. Returns null while the time slice lasts. */
   pause(): Promise<void> | null;
 }
 

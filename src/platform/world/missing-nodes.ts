@@ -10,7 +10,7 @@ export interface MissingNode {
   readonly address: RpcAddress;
   /** How the last attempt to connect ended; null if there was none. */
   readonly end: RpcEnd | null;
-  /** In words: why the node that answered there cannot be in the same cluster. */
+  /** Why the node that responded at this address cannot belong to the same cluster. */
   readonly conflict?: string | null;
 }
 

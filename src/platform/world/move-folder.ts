@@ -1,8 +1,11 @@
-/** Not every folder can be renamed: overlayfs refuses it for those of a lower layer, as in an image with prepared topics. Their files can be. */
+/**
+ * Moves directories that cannot be renamed. overlayfs cannot rename a directory of a lower layer, as in an image with
+ * prepared topics, but it can rename the files inside.
+ */
 import { parentFolder } from "./atomic-file.js";
 import { DiskFault, type Disk } from "./disk.js";
 
-/** @returns false if the file system cannot rename this folder: nothing has changed then */
+/** @returns false, without changing anything, if the file system cannot rename this directory */
 export async function tryRenameFolder(disk: Disk, from: string, to: string): Promise<boolean> {
   try {
     await disk.rename(from, to);
@@ -16,14 +19,15 @@ export async function tryRenameFolder(disk: Disk, from: string, to: string): Pro
 export interface FolderMove {
   readonly from: string;
   readonly to: string;
-  /** The file without which nobody uses the folder. It has left, durably, before any other does. */
+  /** The file that marks the directory as usable. It is moved durably before any other file. */
   readonly first?: string;
-  /** A file that is not moved, and is removed with the folder. */
+  /** A file that is not moved, and is removed with the directory. */
   readonly except?: string;
 }
 
 /**
- * Moves a folder file by file. After a crash each file is in one of the two folders, and the same call goes on from there. As after a rename, the caller syncs the parent.
+ * Moves a directory file by file. After a crash each file is in one of the two directories, and repeating the call
+ * resumes the move. As after a rename, the caller syncs the parent.
  * @throws DiskFault "full": overlayfs copies each file that it renames
  */
 export async function moveFiles(disk: Disk, { from, to, first, except }: FolderMove): Promise<void> {

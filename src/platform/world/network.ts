@@ -1,4 +1,7 @@
-/** TCP as ordered bytes with back-pressure and a typed end. Encoding, reconnects, deadlines and matching belong to the callers. */
+/**
+ * TCP connections as byte streams with back-pressure and a typed close reason. Callers handle encoding, reconnects,
+ * timeouts and response matching.
+ */
 import type { FileRegion } from "./disk.js";
 import type { TlsClientOptions, TlsPeer, TlsServerOptions } from "./tls.js";
 
@@ -18,8 +21,8 @@ export interface SocketBuffers {
   /** A connection with at least this round-trip time is distant. */
   readonly distantFromMs: number;
   /**
-   * Memory for connections that exceed `receiveBytes`: distant ones whose buffer the kernel autotunes, and others with an
-   * enlarged one. The listeners that share this object count it down, and up again.
+   * Memory for connections that exceed `receiveBytes`: distant ones whose buffer the kernel autotunes, and others with
+   * an enlarged one. The listeners that share this object decrement it, and restore it when a connection closes.
    */
   readonly spareBytes: { autotuned: number; enlarged: number };
 }
@@ -39,15 +42,18 @@ export interface Network {
    * @param options.port 0 for any free port
    * @param options.tls  connections are handed over once their handshake is done
    * @param options.welcomes  called before the TLS handshake, which is expensive; false drops the connection
-   * @param options.onRefused  called when a handshake fails, unless the peer has closed the connection. `sent`: its first bytes, if they were no handshake
+   * @param options.onRefused  called when a handshake fails, unless the peer has closed the connection. `sent`: its
+   *   first bytes, if they were not a handshake
    * @throws NetworkFault "address-in-use", "failed"
    */
   listen(options: ListenOptions, onConnection: (connection: Connection) => void): Promise<Listener>;
   /**
-   * While no name server answers, the last known address of a name is used. Another host may have it by then: the caller has to check who answers.
+   * During a DNS outage, the last known address of a name is used. Another host may have it by then: the caller has to
+   * verify the peer's identity.
    *
    * @param options.anew resolve the name now, and do not fall back to its last known address
-   * @throws NetworkFault "refused", "unresolved" (the name has no address, or no name server answered in time), "unreachable", "timed-out", "reset", "untrusted"
+   * @throws NetworkFault "refused", "unresolved" (the name has no address, or no name server responded in time),
+   *   "unreachable", "timed-out", "reset", "untrusted"
    */
   connect(options: {
     readonly host: string;
@@ -56,9 +62,7 @@ export interface Network {
     readonly tls?: TlsClientOptions;
     readonly anew?: boolean;
   }): Promise<Connection>;
-  /**
-   * Keeps the addresses of these names resolved from now on, and no others: so they can be connected to at once, even while name servers are down.
-   */
+  /** Sets the host names to keep resolved, so that connections to them need not wait for DNS, even during an outage. */
   prepare(hosts: readonly string[]): void;
 }
 
@@ -67,50 +71,54 @@ export interface Listener {
   readonly port: number;
   /** False if the system ignores `buffers`, and accepts only one connection per event loop turn. */
   readonly isTuned?: boolean;
-  /** Lifts the limits for clients from a connection that this listener has accepted. */
+  /** Exempts an accepted connection from the limits on clients. */
   exempt?(connection: Connection): void;
   /** Stops accepting. Accepted connections stay open. */
   close(): Promise<void>;
 }
 
-/** "untrusted": the other side does not accept our certificate, or requires one. In TLS 1.3 a client learns this only after the handshake. */
+/**
+ * "untrusted": the other side does not accept our certificate, or requires one. In TLS 1.3 a client learns this only
+ * after the handshake.
+ */
 export type ConnectionEnd = "closed" | "reset" | "timed-out" | "untrusted";
 
 /**
- * direct: the peer can connect to the local address of this connection. host: it came through a port that this container's host has published.
- * unknown: from another network, perhaps through address translation.
+ * direct: the peer can connect to the local address of this connection. host: it came through a port that this
+ * container's host has published. unknown: from another network, perhaps through address translation.
  */
 export type Origin = "direct" | "host" | "unknown";
 
 export interface Connection {
   readonly remote: Remote;
   readonly local: Remote;
-  /** Left out on a connection without TLS. */
+  /** Undefined on a connection without TLS. */
   readonly tls?: TlsPeer;
   /** The name that a TLS client has asked for (SNI). */
   readonly serverName?: string;
   /** Whether `sendNow` works. */
   readonly sendsFiles?: boolean;
   /**
-   * `chunk` is lent: valid until the callback returns, overwritten afterwards. Set all three callbacks in the same
-   * turn in which the connection was handed over; nothing is delivered before that turn ends.
+   * `chunk` is valid only until the callback returns. Set all three callbacks in the same turn in which the connection
+   * was handed over; nothing is delivered before that turn ends.
    */
   onData(callback: (chunk: Uint8Array) => void): void;
   /** The other side has finished writing (FIN). The connection can still be written to. */
   onFinish(callback: () => void): void;
-  /** Once, when nothing more can be sent or received. */
+  /** Called once, when nothing more can be sent or received. */
   onEnd(callback: (end: ConnectionEnd) => void): void;
   /** The write queue has fallen below its low watermark after a write returned false. */
   onDrain(callback: () => void): void;
   /**
-   * Queues bytes; all writes of one tick leave together. The buffers are lent until `release` is called (written, or the connection
-   * ended). Returns false when the queue is above its high watermark: wait for onDrain before writing more.
+   * Queues bytes; all writes of one tick are sent together. The buffers must not be modified until `release` is called
+   * (written, or the connection ended). Returns false when the queue is above its high watermark: wait for onDrain
+   * before writing more.
    */
   write(parts: readonly Uint8Array[], release?: () => void): boolean;
   /**
    * Passes bytes to the kernel immediately, those of a file with sendfile. Requires an empty write queue.
    * @param hasMore further bytes follow immediately, and may share a packet with these
-   * @returns how many it took. An error counts as 0: it recurs when the caller writes the rest.
+   * @returns the number of bytes accepted. An error counts as 0: it recurs when the caller writes the rest.
    */
   sendNow?(bytes: Uint8Array | FileRegion, hasMore: boolean): number;
   /** Bytes queued and not yet taken by the kernel. */
@@ -127,11 +135,11 @@ export interface Connection {
   resume(): void;
   /** Sends what is queued, then FIN. */
   finish(): void;
-  /** Drops the connection and what is queued, at once. */
+  /** Closes the connection immediately, and discards queued data. */
   destroy(): void;
 }
 
-/** Back-pressure of a queue. */
+/** The back-pressure thresholds of a write queue. */
 export interface WaterMarks {
   /** `write` returns false above it. */
   readonly highBytes: number;
@@ -163,7 +171,7 @@ export class NetworkFault extends Error {
   }
 }
 
-/** A name server says that the name does not exist. "unresolved" alone may also mean that no name server answered. */
+/** DNS reports that the name does not exist. A plain "unresolved" may also mean that no name server responded. */
 export class NoSuchName extends NetworkFault {
   constructor(detail: string, options?: { cause?: unknown }) {
     super("unresolved", detail, options);

@@ -42,7 +42,8 @@ export class WorldRandom implements Random {
   uuid(): Uuid {
     for (;;) {
       const id = uuidFromBytes(this.bytes(16));
-      if (id !== NO_UUID && !id.startsWith("-")) return id; // a leading dash would look like an option on a command line
+      // A leading dash would look like an option on a command line.
+      if (id !== NO_UUID && !id.startsWith("-")) return id;
     }
   }
 

@@ -1,33 +1,40 @@
 /**
- * The World's Rpc over any transport of streams: gRPC, a pair of queues within one node, a MessagePort between threads, or the simulator's links.
+ * The World's Rpc over any transport of streams: gRPC, a pair of queues within one node, a MessagePort between threads,
+ * or the simulator's links.
  *
  *     role ── CarrierRpc ── Carrier ─┬─ hub (same thread) ─┬─ gRPC server and channels
- *                                    │                     └─ pair: to a role of this very node
+ *                                    │                     └─ pair: to a role of the same node
  *                                    ├─ port ═ thread ═ hub
  *                                    └─ simulated links
  *
- * CarrierRpc adds what all carriers need: the life of the World, watermarks of queues, and a single end after which nothing is delivered.
+ * CarrierRpc adds what all carriers need: the World's lifetime, queue watermarks, and a single end after which nothing
+ * is delivered.
  */
 import type { Lifetime } from "./lifetime.js";
 import type { WaterMarks } from "./network.js";
 import type { Rpc, RpcAddress, RpcEnd, RpcStream } from "./rpc.js";
 
-/** A raw stream: no buffering, no back-pressure. Handlers are set in the turn in which it was handed over; `ended` is called once, after `open` has returned. */
+/**
+ * A raw stream: no buffering, no back-pressure. Handlers are set in the turn in which it was handed over; `ended` is
+ * called once, after `open` has returned.
+ */
 export interface RawStream {
   readonly remote: RpcAddress;
   handlers: RawHandlers;
   send(message: Uint8Array): void;
   /** Sends what is queued, then closes; `ended("closed")` follows on this side, too. */
   close(): void;
-  /** Closes at once; the other side sees "reset". */
+  /** Closes immediately; the other side sees "reset". */
   abort(): void;
 }
 
 export interface RawHandlers {
-  /** `message` only posts a copy to another thread and calls no role, so it is safe to call within the peer's `send`. */
+  /**
+   * `message` only posts a copy to another thread and calls no role, so it is safe to call within the peer's `send`.
+   */
   readonly isRelay?: true;
   message(message: Uint8Array): void;
-  /** One or more messages with so many bytes have left the queue. Not called for those that are lost with the stream. */
+  /** Messages totaling `bytes` have left the send queue. Not called for messages that are lost with the stream. */
   sent(bytes: number): void;
   ended(end: RpcEnd): void;
 }
@@ -110,7 +117,7 @@ class CarriedStream implements RpcStream {
     this.life.check();
     if (this.#state !== "open") return true; // dropped: the end is or will be reported
     this.#queuedBytes += message.length;
-    this.raw.send(message); // which may have left already when this returns
+    this.raw.send(message); // may call `sent` synchronously
     if (this.#queuedBytes > this.marks.highBytes) this.#aboveHigh = true;
     return !this.#aboveHigh;
   }

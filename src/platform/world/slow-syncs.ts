@@ -1,12 +1,12 @@
-/** Measures syncs, and notes those that took long: the reason why a replica falls behind, which its leader cannot see. */
+/** Measures fsyncs and records slow ones as events. They explain follower lag, whose cause the leader cannot see. */
 import type { EventRing } from "./event-ring.js";
 
 export const SLOW_SYNC_MS = 1_000;
 
 /**
  * How long a write waits for a disk: the larger of two measures. The typical fsync time is a geometric mean, which one
- * outlier among a few fsyncs hardly changes. The other is the length of the fsync that is running at a random moment,
- * or a thousand fast fsyncs would hide that the disk spent half of its time in one.
+ * outlier among a few fsyncs hardly changes. The other is the length of the fsync that is running at a random moment.
+ * Without it, a thousand fast fsyncs would hide that the disk spent half of its time in one.
  */
 export class SyncTimes {
   #count = 0;
@@ -37,7 +37,7 @@ export class SlowSyncs {
 
   constructor(readonly events: Pick<EventRing, "note">) {}
 
-  /** Of syncs that ran at the same time, only one is noted, unless another took much longer. */
+  /** Records only one of several concurrent slow fsyncs, unless another took much longer. */
   onSync(beganMs: number, endedMs: number): void {
     const tookMs = endedMs - beganMs;
     if (tookMs < SLOW_SYNC_MS || (beganMs < this.#notedMs && tookMs < 2 * this.#longestMs)) return;

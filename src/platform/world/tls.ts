@@ -1,8 +1,14 @@
-/** TLS settings of one side: its certificate, and the authorities it trusts. Files, formats and passwords are read elsewhere. */
+/**
+ * TLS settings of one side: its certificate, and the authorities it trusts. Files, formats and passwords are read
+ * elsewhere.
+ */
 
-/** PEM text. Holds secrets: never logged, never in an error. Each change needs a new object, since the network caches by identity. */
+/**
+ * PEM text. Holds secrets: never logged, never in an error. Each change needs a new object, since the network caches by
+ * identity.
+ */
 export interface TlsMaterial {
-  /** Null for a client that shows no certificate. */
+  /** Null for a client that presents no certificate. */
   readonly own: { readonly key: string; readonly chain: string } | null;
   /** Null: the authorities that the system trusts. */
   readonly authorities: string | null;
@@ -16,7 +22,7 @@ export interface TlsIdentity {
   /** Called for each handshake, since certificates are renewed while the node runs. */
   current(): TlsMaterial;
   readonly versions: readonly TlsVersion[];
-  /** By OpenSSL's names; null: the default. */
+  /** Cipher suites by their OpenSSL names, or null for the default. */
   readonly ciphers: string | null;
 }
 

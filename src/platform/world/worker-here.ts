@@ -1,4 +1,4 @@
-/** A dedicated worker without a thread of its own: jobs run in the caller's, one after the other, and share their memory. */
+/** A dedicated worker without its own thread. Jobs run sequentially in the caller's thread, and share their memory. */
 import { never } from "./lifetime.js";
 import type { OffloadMemory, OwnWorker } from "./world.js";
 

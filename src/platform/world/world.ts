@@ -1,10 +1,10 @@
 /**
- * All that is not computation. A process gets a real World (`host/`), a test or a simulation one made from a seed
- * (`sim-host/`).
+ * The interface to all side effects: time, randomness, disk, network and logging. A process gets a real World
+ * (`host/`), and a test or simulation gets a deterministic, seeded World (`sim-host/`).
  *
  * A World belongs to one incarnation of one role of one node. `halt` is the only way to stop: afterwards the World is
- * dead, its awaited calls never settle, its synchronous ones throw Halted, and nothing reaches disk or network. A
- * World is passed to constructors, never looked up.
+ * dead, its awaited calls never settle, its synchronous ones throw Halted, and nothing reaches disk or network. A World
+ * is passed to constructors, never looked up.
  */
 import type { Clock } from "./clock.js";
 import type { Disk } from "./disk.js";
@@ -22,7 +22,7 @@ import type { Slices } from "./slices.js";
 export interface World {
   readonly clock: Clock;
   readonly pass: Pass;
-  /** This is left out, except where a test moves time: read it with `expiryOf`. */
+  /** Set only when a test controls expiration time. Read it with `expiryOf`. */
   readonly expiry?: Expiry;
   readonly random: Random;
   readonly disk: Disk;
@@ -40,13 +40,13 @@ export interface World {
   offload(job: string, input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array>;
   /** Starts a dedicated thread, which lasts until the caller ends it: for jobs that share memory between them. */
   worker(limits?: WorkerLimits): OwnWorker;
-  /** How many busy workers the cores and the memory allow besides the node's other threads. None if left out. */
+  /** How many busy workers the cores and the memory allow besides the node's other threads. Defaults to 0. */
   readonly spareThreads?: number;
-  /** This only saves time, and is left out where nodes share a process. */
+  /** An optional fast path, absent when nodes share a process. */
   readonly zstdDecoder?: ZstdDecoder;
-  /** This is left out where time is simulated, since work takes none there. */
+  /** Absent in simulations, where work takes no time. */
   watchThread?(onPause: (pause: Pause) => void): ThreadWatch;
-  /** Takes a promise that is not awaited: its rejection halts this node. */
+  /** Supervises a promise that is not awaited. If it rejects, this node halts. */
   own(promise: Promise<unknown>, what: string): void;
   /**
    * Ends this incarnation. `reason` is for the log; `cause` is a fault or a broken invariant, absent for a clean stop.
@@ -61,20 +61,20 @@ export type ZstdDecoder = (frame: Uint8Array, output: Uint8Array) => number | nu
 
 export type OffloadParameters = { readonly [name: string]: string | number | boolean };
 
-/** They hold where the worker has a thread of its own. */
+/** These limits apply only if the worker has its own thread. */
 export interface WorkerLimits {
   /** A job that needs more is rejected with the code ERR_WORKER_OUT_OF_MEMORY. */
   readonly heapMaxMb: number;
 }
 
-/** Runs the same jobs as `offload`, in order. `input` is lent until the promise settles. */
+/** Runs the same jobs as `offload`, in order. `input` must not be modified until the promise settles. */
 export interface OwnWorker {
   run(job: string, input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array>;
   /** Ends the thread and frees its memory. Pending jobs never settle. */
   end(): void;
 }
 
-/** What a job keeps for the next one of the same worker. Always empty for jobs run by `offload`. */
+/** State that persists between the jobs of one worker. Always empty for jobs run by `offload`. */
 export type OffloadMemory = Map<string, unknown>;
 
 export type Job = (

@@ -1,4 +1,4 @@
-/** The Disk on Node: files under one root. */
+/** The Node.js implementation of Disk, for files under one root directory. */
 import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";
@@ -33,11 +33,11 @@ const stat = promisify(fs.stat);
 const QUIRKS = fileQuirks(process.platform);
 const FILE_MODE = 0o640;
 const FOLDER_MODE = 0o750;
-/** Windows says EISDIR on a file system without hard links. */
+/** Windows reports EISDIR on a file system without hard links. */
 const NO_LINK = new Set(["EXDEV", "EPERM", "EACCES", "EROFS", "EMLINK", "ENOTSUP", "ENOSYS", "EISDIR"]);
 
 export class HostDisk implements Disk {
-  /** Thousands of metadata records, or 256 small files. */
+  /** Enough for thousands of metadata records, or 256 small files. */
   readonly ballastBytes = 1024 * 1024;
   readonly #root: DiskRoot;
   readonly #traffic: DiskTraffic;
@@ -45,7 +45,7 @@ export class HostDisk implements Disk {
   #ignoresCase: boolean | null = null;
 
   /**
-   * @param syncClass "raft" for the quorum's log, whose work never waits for that of data
+   * @param syncClass "raft" for the quorum's log, whose I/O never queues behind partition I/O
    * @param onWait if set, asynchronous calls wait for a descriptor indefinitely, and this is called while they do
    */
   constructor(
@@ -141,7 +141,7 @@ export class HostDisk implements Disk {
   link(from: string, to: string): Promise<boolean> {
     return this.#run(from, async (full) => {
       try {
-        const file = await fs.promises.realpath(full); // or a symbolic link would get the name
+        const file = await fs.promises.realpath(full); // otherwise the symbolic link itself would be linked
         await fs.promises.access(file, fs.constants.W_OK);
         await fs.promises.link(file, this.#at(to));
         return true;
@@ -218,7 +218,7 @@ export class HostDisk implements Disk {
         free = () => undefined;
         held.release();
       };
-      // All work of the halted World in the thread pool must end before another one may use the folder.
+      // The halted World's thread pool work must finish before another World may use the directory.
       const whenIdle = () => this.#traffic.whenIdle(() => free());
       if (this.life.halted) whenIdle(); // halted while waiting for this lock
       const forget = this.life.keep(whenIdle);
@@ -271,13 +271,16 @@ function identityOf(full: string): string | null {
   }
 }
 
-/** For systems without a boot id: the time of boot, in units of 6 s. If the clock is set it changes, which errs on the safe side. */
+/**
+ * For systems without a boot id: the time of boot, in units of 6 s. It changes if the clock is adjusted, which errs on
+ * the safe side.
+ */
 function bootIdFromUptime(): string {
   return `boot-${Math.round((Date.now() - os.uptime() * 1000) / 6000)}`;
 }
 
 async function describe(folder: string, name: string): Promise<DiskEntry | null> {
-  const stats = await unlessMissing(stat(`${folder}${path.sep}${name}`), null); // null: removed meanwhile
+  const stats = await unlessMissing(stat(`${folder}${path.sep}${name}`), null); // null if the entry was just removed
   if (stats?.isDirectory() === true) return { name, kind: "directory", bytes: 0, modifiedMs: 0 };
   if (stats?.isFile() !== true) return null;
   const entry = { name, kind: "file", bytes: stats.size, modifiedMs: Math.floor(stats.mtimeMs) } as const;

@@ -1,5 +1,6 @@
 /**
- * Shares the descriptors of the process. The system assigns the lowest free number, so a high one means that few are left.
+ * Budgets the process's file descriptors. The system assigns the lowest free number, so a high one means that few are
+ * left.
  *
  *     0 ─── connections and files ───┬─── files ───┬─── other threads, outgoing connections ─── limit
  *                           connectionFdLimit  fileFdLimit
@@ -19,10 +20,10 @@ const REFILL_MS = 1_000;
 /** Pauses between retries of asynchronous work. */
 const RETRY_MS = [5, 20, 100] as const;
 const RETRY_MAX_MS = 500;
-/** About seven seconds. */
+/** The retries take about seven seconds in total. */
 const TRIES = 17;
 
-/** The limit of its C library. Connections do not count there. */
+/** The open file limit of the Windows C library. Sockets do not count toward it. */
 const WINDOWS_FILES = 8_192;
 
 /** The soft limit, which Node raises to the hard limit at startup; null if unknown. */
@@ -71,7 +72,7 @@ export class FileDescriptors {
   readonly openFilesMax = openFilesShare(this.#limit);
   readonly #owners: (() => void)[] = [];
   readonly #spare: number[] = [];
-  /** How often descriptors were freed. */
+  /** How many times descriptors have been freed. */
   #made = 0;
   #refill: NodeJS.Timeout | null = null;
 
@@ -91,12 +92,12 @@ export class FileDescriptors {
     this.#owners.push(closeSome);
   }
 
-  /** Closes files that can be reopened, to make room for a connection. */
+  /** Closes files that can be reopened, to free a descriptor for a connection. */
   giveWay(): void {
     for (const closeSome of this.#owners) closeSome();
   }
 
-  /** Opens a file, if necessary in place of a client's connection. */
+  /** Opens a file, closing a client connection if necessary. */
   open(act: () => number): number {
     const fd = this.now(act);
     if (this.#limit === null || fd < fileFdLimit(this.#limit)) return fd;
@@ -117,7 +118,7 @@ export class FileDescriptors {
     return act();
   }
 
-  /** The same for asynchronous work, which must be safe to repeat. */
+  /** Like `now`, for asynchronous work, which must be safe to repeat. */
   async soon<T>(act: () => Promise<T>): Promise<T> {
     for (let tries = 0; ; tries++) {
       const made = this.#made;
@@ -134,7 +135,10 @@ export class FileDescriptors {
     }
   }
 
-  /** Clients keep a quarter of the limit: if files need more than the rest, closing connections would only add an outage. */
+  /**
+   * Clients keep a quarter of the limit: if files need more than the rest, closing connections would only add an
+   * outage.
+   */
   #closeClient(): void {
     if (this.#limit !== null) closeNewestClient(this.#limit / 4);
   }
@@ -154,7 +158,7 @@ export class FileDescriptors {
     try {
       while (this.#spare.length < SPARE) this.#spare.push(fs.openSync(os.devNull, "r"));
     } catch {
-      // Too few are left for spare ones.
+      // Too few descriptors are free to keep spares.
     }
   }
 
@@ -163,7 +167,7 @@ export class FileDescriptors {
   }
 }
 
-/** As a system error, or as a DiskFault. */
+/** The codes for descriptor exhaustion in system errors and in DiskFault. */
 const CROWDED: ReadonlySet<string> = new Set(["EMFILE", "ENFILE", "crowded"]);
 
 function isCrowded(error: unknown): boolean {

@@ -1,4 +1,4 @@
-/** How files and folders on macOS, Windows and unusual file systems differ from those on Linux. */
+/** How files and directories on macOS, Windows and unusual file systems differ from those on Linux. */
 import * as fs from "node:fs";
 import { errorCode } from "../../base/realm.js";
 import { sleep } from "../real-timers.js";
@@ -9,7 +9,7 @@ export function syncHandle({ fd }: { readonly fd: number }): Promise<void> {
 }
 
 export interface FileQuirks {
-  /** Windows cannot sync a folder: NTFS writes metadata in order, with the next file that is synced. */
+  /** Windows cannot fsync a directory. NTFS writes metadata in order, along with the next file fsync. */
   readonly syncsFolders: boolean;
   /**
    * Windows cannot move or remove a file that is open elsewhere for a moment: by one of our reads, a virus scanner or
@@ -31,7 +31,7 @@ export function fileQuirks(platform: NodeJS.Platform): FileQuirks {
 
 const OPEN_SOMEWHERE: ReadonlySet<string> = new Set(["EPERM", "EACCES", "EBUSY", "ENOTEMPTY"]);
 const RETRY_MS = 50;
-/** After that the error is final. */
+/** How long to retry before the error is final. */
 const PATIENCE_MS = 10_000;
 
 /** Moves or removes a file, with retries while it is open elsewhere. */
@@ -50,16 +50,16 @@ export async function retryWhileOpen<T>(
 }
 
 /**
- * Makes a folder, and those above it.
- * @returns the first one that it has made; undefined if all were there
+ * Creates a directory and its parents.
+ * @returns the first directory created, or undefined if all existed
  */
 export async function makeFolder(path: string, mode: number): Promise<string | undefined> {
   try {
     return await fs.promises.mkdir(path, { recursive: true, mode });
   } catch (error) {
     if (errorCode(error) !== "ENOENT") throw error;
-    // Node looks for the folder after a failure, and reports that it is missing. Only the synchronous call tells of a
-    // full or broken disk.
+    // After a failure, Node's asynchronous mkdir reports only that the directory is missing. The synchronous call
+    // reports the real cause, such as a full or failed disk.
     return fs.mkdirSync(path, { recursive: true, mode });
   }
 }

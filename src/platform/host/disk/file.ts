@@ -1,4 +1,7 @@
-/** One open file. Appends and tail reads are synchronous calls into the page cache; calls that may wait for a device use the thread pool. */
+/**
+ * One open file. Appends and tail reads are synchronous calls into the page cache; calls that may wait for a device use
+ * the thread pool.
+ */
 import * as fs from "node:fs";
 import { DiskFault, type DiskFile, type FileRegion } from "../../world/disk.js";
 import { diskFault } from "./fault.js";
@@ -46,7 +49,10 @@ export class HostFile implements DiskFile {
     });
   }
 
-  /** The kernel may write only a part, after a signal or on a nearly full disk: the rest is retried until it succeeds or fails. */
+  /**
+   * The kernel may write only a part, after a signal or on a nearly full disk: the rest is retried until it succeeds or
+   * fails.
+   */
   #writeSome(position: number, parts: readonly Uint8Array[]): number {
     const total = parts.reduce((sum, part) => sum + part.length, 0);
     let rest = parts;

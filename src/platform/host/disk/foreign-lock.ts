@@ -1,9 +1,9 @@
 /**
  * Finds out whether another process has locked a file, without taking the lock and without writing. Java locks with
- * fcntl, for which Node has no call. On Linux there are two ways to ask:
+ * fcntl, for which Node has no call. On Linux there are two ways to check:
  *
  *   1. F_GETLK, through an optional native package. It sees holders in other containers, and on other clients of NFS;
- *   2. /proc/locks, which lists only the holders in this container: that it names none proves nothing.
+ *   2. /proc/locks, which lists only the holders in this container, so a missing entry proves nothing.
  */
 import * as fs from "node:fs";
 import { withSystemLibrary } from "../system-library.js";
@@ -14,11 +14,11 @@ const [F_WRLCK, F_UNLCK] = [1, 2];
 /** `struct flock` has 32 bytes and begins with its type. All else is 0, which means the whole file. */
 const FLOCK_WORDS = 16;
 
-/** @returns null where this system cannot tell */
+/** @returns null if this system cannot determine it */
 export async function isLockedByOther(file: string): Promise<boolean | null> {
   const stats = fs.statSync(file, { bigint: true, throwIfNoEntry: false });
   if (stats === undefined) return false;
-  if (stats.isSocket()) return answersAt(file); // the lock of a Kontiki
+  if (stats.isSocket()) return answersAt(file); // a Kontiki node's lock
   if (process.platform !== "linux") return null;
   return askKernel(file) ?? (listsLock(readLocks(), stats) ? true : null);
 }

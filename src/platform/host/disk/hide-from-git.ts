@@ -5,14 +5,14 @@ import * as path from "node:path";
 const IGNORE_ALL = "# Data of kontiki dev.\n*\n";
 
 /**
- * Creates the folder, with a .gitignore that covers all in it, itself too. One that is there already stays as it is.
- * Never fails: whoever uses the folder next says why it cannot be written.
+ * Creates the directory with a .gitignore that ignores everything, including itself. An existing .gitignore is kept.
+ * Errors are ignored, because the next write to the directory reports them.
  */
 export function hideFromGit(folder: string): void {
   try {
     fs.mkdirSync(folder, { recursive: true });
     fs.writeFileSync(path.join(folder, ".gitignore"), IGNORE_ALL, { flag: "wx" });
   } catch {
-    // It exists, or the folder is not writable.
+    // The file exists, or the directory is not writable.
   }
 }

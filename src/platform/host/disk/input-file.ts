@@ -1,4 +1,4 @@
-/** Files that users name: inputs of commands, and keys and certificates. A node's own files belong to the Disk. */
+/** Reads user-specified files: command inputs, keys and certificates. A node's own files go through Disk. */
 import * as fs from "node:fs";
 import { closeSync, fstatSync, openSync, readFileSync, readSync } from "node:fs";
 import * as path from "node:path";
@@ -14,7 +14,7 @@ export const hasReadStream = (): boolean => streamsRead > 0;
 
 export const isDescriptorPath = (path: string): boolean => /^\/(dev|proc\/[^/]+)\/(fd\/|stdin$)/.test(path);
 
-/** @returns the content, or what is wrong with the path */
+/** @returns the content, or an error message */
 export function readInputFile(
   path: string,
   mostBytes = Infinity,
@@ -32,7 +32,7 @@ export function readInputFile(
   }
 }
 
-/** @param bytes left out: the size is not known */
+/** @param bytes omitted if the size is unknown */
 export function tooLargeText(what: string, mostBytes: number, bytes = mostBytes): string {
   const [size, limit] = [sizeText(bytes), sizeText(mostBytes)];
   return size === limit
@@ -47,10 +47,10 @@ export interface FolderEntry {
 }
 
 /**
- * What a folder holds, by name, without the names that begin with a dot. Kubernetes replaces a mounted ConfigMap by
- * its link `..data`, so the paths lead to where that points now: files of two versions are never combined.
+ * Lists a directory in name order, without dotfiles. Kubernetes updates a mounted ConfigMap by swapping its `..data`
+ * link, so the paths use the link's current target, and never mix two versions.
  *
- * @returns null where the path is no folder
+ * @returns null if the path is not a directory
  */
 export function readInputFolder(folder: string): readonly FolderEntry[] | { readonly wrong: string } | null {
   if (!isFolder(folder)) return null;
@@ -64,7 +64,7 @@ export function readInputFolder(folder: string): readonly FolderEntry[] | { read
   }
 }
 
-/** Whoever reads a path that cannot be looked at finds out why. */
+/** Errors are ignored here, because the subsequent read reports them. */
 function isFolder(given: string): boolean {
   try {
     return fs.statSync(given).isDirectory();
@@ -97,10 +97,11 @@ function readUpTo(path: string, mostBytes: number): ReturnType<typeof readInputF
 // Files with keys and certificates are replaced while a node runs, so all of them must be read from one version.
 
 /**
- * Reads a file; or several files of a folder, as Kubernetes mounts a Secret. It updates such a folder by one symbolic
- * link, so all files are read from where that points now: a new key is never combined with an old certificate.
+ * Reads a file, or several files in a directory such as a mounted Kubernetes Secret. Kubernetes updates it by swapping
+ * a symbolic link, so all files are read from the link's current target. A new key is thus never combined with an old
+ * certificate.
  *
- * @returns the content, or what is wrong
+ * @returns the content, or an error message
  */
 export function readStoreFile(from: string, inFolder: readonly string[]): Uint8Array | { readonly wrong: string } {
   try {
@@ -120,7 +121,7 @@ export function readStoreFile(from: string, inFolder: readonly string[]): Uint8A
   }
 }
 
-/** Certificates are valid by the wall clock. */
+/** The wall clock time, for checking certificate validity. */
 export function wallMs(): number {
   return Date.now();
 }

@@ -2,12 +2,12 @@
  * An exclusive lock without native code. The kernel releases it when the holder dies, even by kill -9, and keeps it
  * while the holder is only frozen. (Node has no flock, and a process id in a file means nothing in another container.)
  *
- *   1. a listening Unix socket in Linux's abstract namespace, named after the lock file's device and folder inode:
+ *   1. a listening Unix socket in Linux's abstract namespace, named after the lock file's device and directory inode:
  *      bind is atomic, so exactly one process of a network namespace succeeds;
  *   2. a listening Unix socket at the lock's path. A connection to it succeeds while the holder lives, from any
- *      container on the host that mounts the folder (a pod that was force deleted may still run beside its successor).
+ *      container on the host that mounts the directory (a force-deleted pod may overlap with its successor).
  *
- * On file systems without sockets, or without room for one, only step 1 is used. On macOS and Windows an opened file
+ * On file systems without sockets, or without space for one, only step 1 is used. On macOS and Windows an opened file
  * is the lock; other systems use only step 2.
  */
 import { randomBytes } from "node:crypto";
@@ -18,11 +18,11 @@ import { errorCode } from "../../base/realm.js";
 import { abstractAddress } from "../network/local-socket.js";
 
 export interface HeldLock {
-  /** It is synchronous, since the lock must be free after a halt. */
+  /** Synchronous, because the lock must be free right after a halt. */
   release(): void;
 }
 
-const TRIES = 5; // each lost to a process that took or released the lock at the same moment
+const TRIES = 5; // an attempt fails if another process takes or releases the lock concurrently
 const NO_SOCKETS_HERE = new Set(["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL", "EROFS", "EACCES"]);
 const NO_ROOM = new Set(["ENOSPC", "EDQUOT"]);
 
@@ -36,8 +36,7 @@ export async function lockFile(file: string): Promise<HeldLock | null> {
     const { dev, ino } = fs.fstatSync(folder);
     const first = await lockByName(`kontiki-lock:${dev}:${ino}:${path.basename(file)}`);
     if (first === null) return null;
-    // A socket's path may have 107 characters; through the open folder it is short whatever the data directory is
-    // called.
+    // A socket path is limited to 107 characters. A path through the directory's descriptor is always short enough.
     const short = `/proc/self/fd/${folder}/${path.basename(file)}`;
     const second = await lockByPath(file, short).catch(async (error: unknown) => {
       if (NO_SOCKETS_HERE.has(errorCode(error))) return "unsupported" as const;
@@ -121,7 +120,7 @@ async function setAside(short: string): Promise<void> {
     if (errorCode(error) === "ENOENT") return;
     throw error;
   }
-  if (await answers(aside)) link(aside, short); // a live one was created in between: restore it
+  if (await answers(aside)) link(aside, short); // a live holder has just created this socket, so restore it
   fs.rmSync(aside, { force: true });
 }
 
@@ -135,7 +134,7 @@ function link(from: string, to: string): boolean {
   }
 }
 
-/** Whether a process listens at the socket with this path, however long that is. */
+/** Whether a process listens on this socket path, which may have any length. */
 export async function answersAt(file: string): Promise<boolean> {
   if (process.platform !== "linux") return answers(file);
   const folder = fs.openSync(path.dirname(file), "r");
@@ -174,8 +173,8 @@ function listen(address: string): Promise<net.Server | null> {
 // on Windows.
 
 /**
- * UV_FS_O_EXLOCK: on macOS an flock (O_EXLOCK), with O_NONBLOCK so that open fails at once; on Windows a file without
- * sharing. Null: not supported.
+ * UV_FS_O_EXLOCK: on macOS an flock (O_EXLOCK), with O_NONBLOCK so that open fails immediately; on Windows a file
+ * without sharing. Null: not supported.
  */
 export function exclusiveFlags(platform: NodeJS.Platform): number | null {
   if (platform === "darwin") return 0x20 | 0x4;
@@ -184,11 +183,11 @@ export function exclusiveFlags(platform: NodeJS.Platform): number | null {
 
 /** The lock is taken: EAGAIN from flock, EBUSY from Windows. */
 const TAKEN: ReadonlySet<string> = new Set(["EAGAIN", "EWOULDBLOCK", "EBUSY"]);
-/** There is a socket, the lock of an earlier build. */
+/** The path is a socket, which earlier versions used as the lock. */
 const IS_SOCKET: ReadonlySet<string> = new Set(["EOPNOTSUPP", "ENOTSUP", "ENXIO"]);
 
 export interface OpenLockSystem {
-  /** Creates the file if it is missing. @throws if it is open with these flags */
+  /** Creates the file if it is missing. @throws if another holder has it open exclusively */
   open(file: string, exclusive: number): number;
   /** Whether a process listens at this socket. */
   answers(file: string): Promise<boolean>;

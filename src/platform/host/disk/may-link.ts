@@ -6,7 +6,7 @@ import { errorCode } from "../../base/realm.js";
 
 const OBSTACLES = new Set(["EXDEV", "EACCES", "EPERM"]);
 
-/** A read-only mount is no obstacle, because a dry run may use one. Neither is a file that has been deleted. */
+/** Ignores read-only mounts, which a dry run may use, and files that have been deleted. */
 export async function mayLink(from: string, directory: string): Promise<boolean> {
   try {
     const file = await fs.promises.realpath(from);
@@ -14,7 +14,8 @@ export async function mayLink(from: string, directory: string): Promise<boolean>
     const source = path.dirname(file);
     if (process.platform !== "linux")
       return (await fs.promises.stat(source)).dev === (await fs.promises.stat(directory)).dev;
-    // Two mounts of one device have the same number. Linux compares the mounts before it finds that the name is missing.
+    // Device numbers cannot distinguish two mounts of one device. Renaming a nonexistent file can, because Linux
+    // reports EXDEV before ENOENT.
     const missing = randomUUID();
     await fs.promises.rename(path.join(source, missing), path.join(directory, missing));
     return true;

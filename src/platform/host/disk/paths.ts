@@ -1,13 +1,14 @@
 /**
- * Maps names of a Disk to paths of this machine. Names have `/` on every system and follow Kafka's rules, while Windows would take a folder `aux.events-0` for
- * a device, and refuse paths of more than 260 characters. So Node passes every path in the form that has neither limit (`\\?\C:\...`).
+ * Maps Disk names to local paths. Names use `/` on every system and follow Kafka's rules. Windows would treat a
+ * directory such as `aux.events-0` as a device, and reject paths over 260 characters, so Node passes every path in the
+ * extended form (`\\?\C:\...`), which has neither limit.
  */
 import type { PlatformPath } from "node:path";
 
 export interface DiskRoot {
   /** `node:path`, or the rules of another system. */
   readonly rules: PlatformPath;
-  /** Absolute, by those rules. */
+  /** An absolute path under `rules`. */
   readonly folder: string;
 }
 
@@ -30,7 +31,8 @@ export function withSlashes({ rules }: Pick<DiskRoot, "rules">, full: string): s
 export type Identify = (path: string) => string | null;
 
 /**
- * Whether the file system is case-insensitive, as on most disks of macOS and Windows: then a folder of the path is also found in the other case.
+ * Whether the file system is case-insensitive, as on most disks of macOS and Windows. The test looks up one directory
+ * of the path in the opposite letter case.
  * @param otherwise the result if no part of the path exists and has letters
  */
 export function isCaseInsensitive({ rules, folder }: DiskRoot, identify: Identify, otherwise: boolean): boolean {

@@ -1,4 +1,4 @@
-/** One file for the user, which only its owner can read. */
+/** Writes an output file that only its owner can read. */
 import * as fs from "node:fs";
 import * as path from "node:path";
 import { errorCode, errorMessage } from "../../base/realm.js";
@@ -12,7 +12,7 @@ const WRONG: { readonly [code: string]: string } = {
   ENOSPC: "the disk is full",
 };
 
-/** Why `writePrivateFile` would fail, as far as that can be known before; null if nothing speaks against it. */
+/** Predicts why `writePrivateFile` would fail. Returns null if no problem is detected. */
 export function whyUnwritable(file: string, { replace }: { readonly replace: boolean }): string | null {
   return attempt(() => {
     const found = fs.lstatSync(file, { throwIfNoEntry: false });
@@ -24,7 +24,10 @@ export function whyUnwritable(file: string, { replace }: { readonly replace: boo
   });
 }
 
-/** Whole or not at all; a file that is replaced does not pass on its mode. @returns what went wrong; null if it is written */
+/**
+ * Leaves no partial file on error, and does not inherit a replaced file's mode.
+ * @returns an error message, or null on success
+ */
 export function writePrivateFile(
   file: string,
   text: string,

@@ -1,4 +1,6 @@
-/** Files below a folder that a user names. Only their owner can read them, and each appears whole and synced, or not at all. */
+/**
+ * Files under a user-specified directory. Only their owner can read them, and each is created atomically and durably.
+ */
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs/promises";
 import * as path from "node:path";
@@ -6,12 +8,12 @@ import { errorCode } from "../../base/realm.js";
 import { makeFolder, syncHandle } from "./file-quirks.js";
 
 const READ_BYTES = 1024 * 1024;
-/** A removal may take an empty folder away just after it was created. */
+/** A concurrent `remove` may delete an empty directory right after it was created. */
 const CREATE_ATTEMPTS = 10;
 
 export interface NewFile {
   append(bytes: Uint8Array): Promise<void>;
-  /** Gives it its name, in place of any file of that name. */
+  /** Moves the file to its final name, replacing any existing file. */
   commit(): Promise<void>;
   /** Never fails. */
   discard(): Promise<void>;
@@ -26,9 +28,9 @@ export interface ListedFile {
 /** Is it the temporary name of a file that was not committed? */
 export const isUnfinished = (key: string): boolean => /(^|\/)\.[\da-f]{16}\.partial$/.test(key);
 
-/** Keys are relative paths with `/`. Errors are those of Node. */
+/** Keys are relative paths with `/`. Node's errors are passed through. */
 export class PrivateFolder {
-  /** The highest folder whose entries may be unsynced: the root, or the parent of the first folder that was created for it. */
+  /** The highest directory that may need an fsync: the root, or the parent of the first directory created for it. */
   #top: Promise<string> | null = null;
 
   constructor(private readonly root: string) {}
@@ -45,7 +47,7 @@ export class PrivateFolder {
         await syncHandle(file);
         await file.close();
         await fs.rename(temporary, target);
-        // Each level: another writer may have created one, and not synced it yet.
+        // Fsync every level, because another writer may have created a directory and not yet synced it.
         for (let at = folder; ; at = path.dirname(at)) {
           await syncFolder(at);
           if (at === top || at === path.dirname(at)) return;
@@ -74,13 +76,14 @@ export class PrivateFolder {
     }
   }
 
-  /** Unfinished files too, in no order. */
+  /** Lists files in no particular order, including unfinished files. */
   async list(prefix: string): Promise<ListedFile[]> {
     const files: ListedFile[] = [];
     const visit = async (folder: string): Promise<void> => {
       for (const name of (await unlessGone(fs.readdir(path.join(this.root, folder)))) ?? []) {
         const key = folder + name;
-        if (!key.startsWith(prefix) || key === "lost+found") continue; // at the top of a volume, and only root may read it
+        // Only root may read `lost+found`, which exists at the top of a volume.
+        if (!key.startsWith(prefix) || key === "lost+found") continue;
         const found = await unlessGone(fs.stat(path.join(this.root, key)));
         if (found?.isDirectory() === true) await visit(`${key}/`);
         else if (found?.isFile() === true)
@@ -91,7 +94,7 @@ export class PrivateFolder {
     return files;
   }
 
-  /** Durably, so that removals survive a crash in their order. Folders that become empty go too. */
+  /** Removes a file durably, so that a crash cannot reorder removals. Also removes directories that become empty. */
   async remove(key: string): Promise<void> {
     const target = path.join(this.root, key);
     if ((await unlessGone(fs.unlink(target))) === null) return;
@@ -99,7 +102,7 @@ export class PrivateFolder {
     try {
       for (let at = path.dirname(target); at.length > this.root.length; at = path.dirname(at)) await fs.rmdir(at);
     } catch {
-      // not empty
+      // The directory is not empty.
     }
   }
 
@@ -120,19 +123,21 @@ async function openNew(file: string): Promise<fs.FileHandle> {
       await makeFolder(path.dirname(file), 0o700);
       return await fs.open(file, "wx", 0o600);
     } catch (error) {
-      const mayBeRemoved = ["ENOENT", "ENOTDIR"].includes(errorCode(error)); // a recursive mkdir says the second of a folder that vanishes under it
+      // A recursive mkdir reports ENOTDIR if a directory is removed concurrently.
+      const mayBeRemoved = ["ENOENT", "ENOTDIR"].includes(errorCode(error));
       if (!mayBeRemoved || attempt === CREATE_ATTEMPTS) throw error;
     }
   }
 }
 
 async function syncFolder(folder: string): Promise<void> {
-  if (process.platform === "win32") return; // it cannot open a folder
+  if (process.platform === "win32") return; // Windows cannot open a directory
   const handle = await fs.open(folder, "r");
   try {
     await syncHandle(handle);
   } catch (error) {
-    if (!["EINVAL", "ENOTSUP"].includes(errorCode(error))) throw error; // some network file systems cannot sync a folder
+    // Some network file systems cannot fsync a directory.
+    if (!["EINVAL", "ENOTSUP"].includes(errorCode(error))) throw error;
   } finally {
     await handle.close();
   }

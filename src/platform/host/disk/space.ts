@@ -1,6 +1,7 @@
 /**
- * Free disk space. File systems count it in blocks of `frsize`, which Node reports since version 26. Before, there is only `bsize`, the preferred size of a write: the same
- * number nearly everywhere, but up to 256 times as much on FUSE and virtiofs, where Docker Desktop keeps its volumes. For those, `df` is used.
+ * Free disk space. File systems count it in blocks of `frsize`, which Node reports since version 26. Before, there is
+ * only `bsize`, the preferred size of a write: the same number nearly everywhere, but up to 256 times as much on FUSE
+ * and virtiofs, where Docker Desktop keeps its volumes. For those, `df` is used.
  */
 import { execFile } from "node:child_process";
 import * as fs from "node:fs";
@@ -23,18 +24,19 @@ export function blockBytesOf({ type, bsize, frsize }: SpaceStats): number | null
   return type === FUSE ? null : bsize;
 }
 
-/** Bytes in a block, by the total size in the second column of `df -Pk`. Null for other output. */
+/** Derives the block size from the total size in the second column of `df -Pk`. Null for unrecognized output. */
 export function blockBytesByDf(output: string, blocks: number): number | null {
   const [, kib] = /\s(\d+)\s+\d+\s+\d+\s+\d+%\s[^\n]*\n?$/.exec(output) ?? [];
   return kib === undefined || blocks === 0 ? null : Math.round((Number(kib) * 1024) / blocks);
 }
 
-/** By path: `df` is a process, and room is measured often. */
+/** Cached by path, because `df` starts a process and free space is measured often. */
 const blockBytesKnown = new Map<string, number>();
 
 export async function space(path: string): Promise<DiskSpace> {
   const stats = await fs.promises.statfs(path);
-  if (stats.blocks === 0) return { freeBytes: UNLIMITED_BYTES, totalBytes: UNLIMITED_BYTES }; // as ramfs, and tmpfs without a size
+  // File systems such as ramfs and unlimited tmpfs report no size.
+  if (stats.blocks === 0) return { freeBytes: UNLIMITED_BYTES, totalBytes: UNLIMITED_BYTES };
   const blockBytes = blockBytesOf(stats) ?? blockBytesKnown.get(path) ?? (await askDf(path, stats));
   return {
     freeBytes: stats.bavail * blockBytes,
@@ -44,7 +46,8 @@ export async function space(path: string): Promise<DiskSpace> {
 }
 
 async function askDf(path: string, { blocks, bsize }: fs.StatsFs): Promise<number> {
-  const blockBytes = blockBytesByDf(await df(path), blocks) ?? Math.min(bsize, SMALL_BLOCK); // rather too low than too high
+  // The fallback errs toward too little free space.
+  const blockBytes = blockBytesByDf(await df(path), blocks) ?? Math.min(bsize, SMALL_BLOCK);
   blockBytesKnown.set(path, blockBytes);
   return blockBytes;
 }

@@ -5,7 +5,7 @@ import * as os from "node:os";
 import * as path from "node:path";
 import { realProcess } from "../real-timers.js";
 
-/** Temporary folders, which are removed when this process ends, even by a failed assertion or `process.exit`. */
+/** Temporary directories, which are removed when this process ends, even by a failed assertion or `process.exit`. */
 const untilExit = new Set<string>();
 
 export async function makeTemporaryFolder(prefix: string): Promise<string> {
@@ -22,10 +22,10 @@ export async function removeFolder(folder: string): Promise<void> {
 }
 
 /**
- * Also removes the folder if this thread ends without a last word: test runners kill their workers. A shell waits until its input closes. Where there is
- * no shell, as on Windows, the folder stays in that case.
+ * Removes the directory even if this thread is killed, as test runners do to their workers. A shell process waits for
+ * its input to close, and then removes it. This does nothing on systems without a shell, such as Windows.
  *
- * @returns ends the shell, once the folder is not needed any more
+ * @returns a function that ends the shell once the directory is no longer needed
  */
 export function removeIfKilled(folder: string): () => Promise<void> {
   if (process.platform === "win32") return () => Promise.resolve();
@@ -34,7 +34,7 @@ export function removeIfKilled(folder: string): () => Promise<void> {
     detached: true, // Ctrl-C does not reach it
   });
   const ended = new Promise<void>((resolve) => shell.on("error", () => resolve()).on("close", () => resolve()));
-  const input = shell.stdin as Partial<Socket> | undefined; // missing if no file could be opened
+  const input = shell.stdin as Partial<Socket> | undefined; // undefined if no file descriptor was available
   input?.on?.("error", () => undefined);
   input?.unref?.();
   shell.unref();
@@ -50,12 +50,12 @@ function removeAll(): void {
     try {
       fs.rmSync(folder, { recursive: true, force: true });
     } catch {
-      // Files in it are open elsewhere; the other folders are still removed.
+      // Its files are open elsewhere. Continue with the other directories.
     }
   }
 }
 
-/** Names of the entries of a folder; null if there is no such folder. */
+/** The names in a directory, or null if it does not exist. */
 export function listFolder(folder: string): readonly string[] | null {
   try {
     return fs.readdirSync(folder);

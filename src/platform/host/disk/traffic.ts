@@ -1,6 +1,7 @@
 /**
- * The asynchronous work of one Disk in the thread pool: limited unless it is the quorum's, never started by a halted World, and
- * counted, so that the folder's lock is released only when all of it has ended.
+ * Schedules one Disk's asynchronous I/O in the thread pool. Concurrency is limited except for the Raft log, and a
+ * halted World starts no work. Operations are counted, so that the directory lock is released only after all have
+ * finished.
  */
 import { diskFault } from "./fault.js";
 import { never } from "../../world/lifetime.js";
@@ -12,8 +13,8 @@ import { dataGate, type PoolWork } from "../threads/thread-pool.js";
 export type SyncClass = "raft" | "data";
 
 /**
- * "space": the kernel knows it without the device, so a response does not show that the disk still works.
- * "bounded": like a sync, it is quick on a working disk. "other" work, such as removing a tree, may take any time.
+ * "space" queries do not reach the device, so their completion does not prove that the disk works. "bounded" work, like
+ * an fsync, is quick on a healthy disk. "other" work, such as removing a tree, may take arbitrarily long.
  */
 export type DiskWork = PoolWork | "space" | "bounded";
 
@@ -76,7 +77,7 @@ export class DiskTraffic {
     }
   }
 
-  /** Calls back at once, or when all work in flight has ended. */
+  /** Calls back immediately if idle, or else when all work in flight has ended. */
   whenIdle(fn: () => void): void {
     this.#onIdle.push(fn);
     this.#settle();

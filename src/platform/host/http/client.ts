@@ -1,25 +1,27 @@
-/** Requests to an HTTP or HTTPS server that a user names. No redirect is followed, and no proxy is used. */
+/** A client for a user-specified HTTP or HTTPS server. It follows no redirects and uses no proxy. */
 import * as http from "node:http";
 import * as https from "node:https";
 import { unacknowledgedBytes } from "../network/unacknowledged.js";
 import { clearTimeout, setTimeout } from "../real-timers.js";
 
-/** A larger body is announced first: a server that refuses it midway resets the connection, and its reason is lost. */
+/**
+ * Larger bodies use `Expect: 100-continue`, because a rejection mid-upload resets the connection and loses the error.
+ */
 const ANNOUNCE_FROM_BYTES = 64 * 1024;
-/** Some servers and proxies never answer the announcement. */
+/** Some servers and proxies never send 100 Continue. */
 const CONTINUE_MS = 1_000;
 /** Each slice that the kernel takes counts as progress. */
 const SLICE_BYTES = 256 * 1024;
 /** The kernel's send buffer drains without an event. It is polled this many times per timeout. */
 const UPLOAD_POLLS = 10;
-/** Shorter than servers keep an idle connection. */
+/** Shorter than servers' idle timeouts. */
 const IDLE_MS = 4_000;
 
 export interface HttpRequest {
   readonly method: string;
   /** Scheme, host and port. */
   readonly origin: string;
-  /** With the query; sent as it is. */
+  /** The path and query, sent unmodified. */
   readonly path: string;
   readonly headers: { readonly [name: string]: string };
   readonly body: Uint8Array;
@@ -28,13 +30,13 @@ export interface HttpRequest {
 export interface HttpResponse {
   readonly status: number;
   header(name: string): string | null;
-  /** Must be read, if only in part, or discarded. Throws if it is cut short. */
+  /** Must be read, if only in part, or discarded. Throws if the body is truncated. */
   readonly body: AsyncIterable<Uint8Array>;
   discard(): void;
 }
 
 export interface Http {
-  /** @throws errors of Node; code "ESTALLED" if nothing moves for too long */
+  /** @throws Node's errors, or an error with code "ESTALLED" if there is no progress for too long */
   send(request: HttpRequest): Promise<HttpResponse>;
   close(): void;
 }
@@ -118,7 +120,7 @@ export class HttpClient implements Http {
     this.#secure.destroy();
   }
 
-  /** The time that the reader takes for a chunk is no stall. */
+  /** Time that the caller spends on a chunk does not count as a stall. */
   async *#read(request: http.ClientRequest, response: http.IncomingMessage): AsyncIterable<Uint8Array> {
     const watch = () => setTimeout(() => response.destroy(this.#stalled()), this.stallMs);
     let stall = watch();
@@ -130,7 +132,7 @@ export class HttpClient implements Http {
       }
     } finally {
       clearTimeout(stall);
-      if (!request.writableEnded) request.destroy(); // answered before its body was sent
+      if (!request.writableEnded) request.destroy(); // the server responded before the body was sent
     }
   }
 

@@ -1,6 +1,6 @@
 /**
- * A very small HTTP server for metrics and health, with fixed paths and limits for everything. Any client may read (GET). Commands (POST) are accepted only from this machine,
- * and neither from browsers nor from proxies.
+ * A very small HTTP server for metrics and health, with fixed paths and limits for everything. Any client may read
+ * (GET). Commands (POST) are accepted only from this machine, and neither from browsers nor from proxies.
  */
 import * as http from "node:http";
 import type { Socket } from "node:net";
@@ -14,7 +14,7 @@ export interface HttpAnswer {
   readonly body: string | Uint8Array;
 }
 
-/** The next piece is requested once the client has taken the earlier ones. */
+/** A response whose body is generated as the client reads it. */
 export interface StreamedAnswer extends Omit<HttpAnswer, "body"> {
   readonly body: AsyncIterable<Uint8Array>;
 }
@@ -45,7 +45,10 @@ const CONNECTIONS_MAX = 64;
 const HEADERS_MAX_BYTES = 8 * 1024;
 const REQUEST_MAX_MS = 10_000;
 
-/** Required for commands. Browsers do not let pages of other origins send it without a CORS preflight, which is not answered. */
+/**
+ * Required for commands. Browsers do not let pages of other origins send it without a CORS preflight, which this server
+ * never approves.
+ */
 export const COMMAND_HEADER = "x-kontiki-command";
 
 /** @throws NetworkFault "address-in-use", "failed" */
@@ -66,14 +69,15 @@ async function serveAt(host: string, port: number, served: Served): Promise<Http
   const server = http.createServer(limits, (request, response) => void answer(served, request, response));
   server.maxConnections = CONNECTIONS_MAX;
   server.setTimeout(REQUEST_MAX_MS);
-  server.on("clientError", (error, socket) => refuse(error, socket as Socket, served)); // a net.Socket, though the type is wider
+  // A net.Socket, though the type is wider.
+  server.on("clientError", (error, socket) => refuse(error, socket as Socket, served));
   return { port: (await startListening(server, host, port)).port, close: () => close(server) };
 }
 
 const TOO_SLOW = "ERR_HTTP_REQUEST_TIMEOUT";
 const TOO_LONG = "HPE_HEADER_OVERFLOW";
 
-/** Answers malformed requests as Node does by default. */
+/** Responds to malformed requests as Node does by default. */
 function refuse(error: Error & { readonly rawPacket?: Uint8Array }, socket: Socket, { onStranger }: Served): void {
   const code = errorCode(error);
   if (error.rawPacket !== undefined && code !== TOO_LONG)
@@ -98,7 +102,8 @@ async function answer(served: Served, request: http.IncomingMessage, response: h
     "x-content-type-options": "nosniff",
   };
   if (status === 405) head["allow"] = "GET, HEAD";
-  if (status === 405 || status === 413 || request.method === "POST") head["connection"] = "close"; // its body is not read
+  // Close the connection, because the request body is not read.
+  if (status === 405 || status === 413 || request.method === "POST") head["connection"] = "close";
   response.writeHead(status, head);
   if (request.method === "HEAD") response.end();
   else if (isWhole) response.end(body);
@@ -132,10 +137,16 @@ async function judge(
   }
 }
 
-/** Where local connections come from. Proxies of service meshes forward requests of any client from other loopback addresses, such as 127.0.0.6. */
+/**
+ * The source addresses of local connections. Proxies of service meshes forward requests of any client from other
+ * loopback addresses, such as 127.0.0.6.
+ */
 const OWN: ReadonlySet<string> = new Set(["127.0.0.1", "::1"]);
 
-/** A connection from this machine, without headers of a proxy (`l5d-` is Linkerd's). Its Host must be an address or `localhost`, since other names could be rebound by DNS. */
+/**
+ * A connection from this machine, without headers of a proxy (`l5d-` is Linkerd's). Its Host must be an address or
+ * `localhost`, since other names could be rebound by DNS.
+ */
 export function isFromHere({ socket, headers }: http.IncomingMessage): boolean {
   const [from, to] = [plainHost(socket.remoteAddress), plainHost(socket.localAddress)];
   if (from === "" || (!OWN.has(from) && from !== to)) return false;

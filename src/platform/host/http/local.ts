@@ -15,19 +15,23 @@ export interface LocalAnswer {
   readonly status: number;
   /** JSON. */
   readonly body: string;
-  /** The methods of this path, with status 405. */
+  /** The allowed methods, for status 405. */
   readonly allow?: string;
 }
 
 export const BODY_MAX_BYTES = 1 << 20;
 const CONNECTIONS_MAX = 256;
-/** To receive a request. Its answer may take any time. */
+/** The timeout for receiving a request. Responses have no timeout. */
 const REQUEST_MAX_MS = 30_000;
 
 export const jsonText = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
 export const refusal = (status: number, error: string): LocalAnswer => ({ status, body: jsonText({ error }) });
 
-/** On 127.0.0.1 and ::1. @param answer never rejects. @throws NetworkFault "address-in-use", "failed" */
+/**
+ * Listens on 127.0.0.1 and ::1.
+ * @param answer must not reject
+ * @throws NetworkFault "address-in-use", "failed"
+ */
 export async function serveLocally(
   port: number,
   answer: (request: LocalRequest) => Promise<LocalAnswer>,
@@ -41,7 +45,9 @@ export async function serveLocally(
   return { port: servers[0].port, close: async () => void (await Promise.all(servers.map((one) => one.close()))) };
 }
 
-/** A body that is refused is read to its end too: a client that still writes would see a reset in place of the answer. */
+/**
+ * Reads the whole body even if it is rejected. A client that is still writing would otherwise see a connection reset.
+ */
 function receive(
   request: http.IncomingMessage,
   response: http.ServerResponse,
@@ -74,13 +80,14 @@ function send(response: http.ServerResponse, { status, body, allow }: LocalAnswe
     "content-length": Buffer.byteLength(body),
     "cache-control": "no-store",
     "x-content-type-options": "nosniff",
-    connection: "close", // no client finds a pooled connection closed under its POST, or holds on to the limit
+    // Without keep-alive, a POST cannot hit a stale pooled connection, and idle connections cannot fill the limit.
+    connection: "close",
     ...(allow === undefined ? {} : { allow }),
   });
   response.end(body);
 }
 
-/** Waits for as long as the answer takes. @throws NetworkFault */
+/** Sends a request without a timeout. @throws NetworkFault */
 export function askLocally(port: number, { method, target, body }: LocalRequest): Promise<LocalAnswer> {
   return new Promise((resolve, reject) => {
     const failed = (error: unknown): void => reject(networkFault(error));

@@ -1,4 +1,4 @@
-/** The files of a web page, from one folder. Each is compressed once, off this thread, and again when a build has replaced it. */
+/** Serves static files from one directory. Each is compressed in the thread pool, and cached until the file changes. */
 import { createHash } from "node:crypto";
 import * as fs from "node:fs/promises";
 import * as path from "node:path";
@@ -20,7 +20,7 @@ const TYPES: ReadonlyMap<string, string> = new Map([
   [".txt", "text/plain; charset=utf-8"],
   [".svg", "image/svg+xml"],
 ]);
-/** The two higher ones take ten times as long, while the first visitor waits. */
+/** Levels 10 and 11 take ten times as long, which would delay the first visitor. */
 const BROTLI_QUALITY = 9;
 
 export class WebFiles {
@@ -28,7 +28,10 @@ export class WebFiles {
 
   constructor(readonly folder: string) {}
 
-  /** @param name as a client has sent it. @returns null if the folder has no such file, or it is of no type for browsers */
+  /**
+   * @param name the untrusted name from the request
+   * @returns null if the file does not exist or has an unsupported type
+   */
   async read(name: string, encoding: Encoding): Promise<WebFile | null> {
     const type = TYPES.get(path.extname(name));
     if (type === undefined || !/^\w[\w.-]*$/.test(name)) return null;

@@ -1,4 +1,7 @@
-/** HTTP and HTTPS for browsers and programs: whole requests in, whole responses out, with limits for connections, sizes and time. It runs no timer while it has no connection. */
+/**
+ * An HTTP and HTTPS server with buffered requests and responses, and limits on connections, sizes and time. It runs no
+ * timers while there are no connections.
+ */
 import * as http from "node:http";
 import * as net from "node:net";
 import { errorCode } from "../../base/realm.js";
@@ -17,13 +20,13 @@ export interface WebRequest {
   readonly method: string;
   /** Path and query, as they were sent. */
   readonly target: string;
-  /** By names in lower case. */
+  /** Keyed by lowercase name. */
   readonly headers: { readonly [name: string]: string | undefined };
-  /** Null: it is above the limit, or too many large ones are in memory. */
+  /** Null if the body exceeds the limit, or too many large bodies are in memory. */
   readonly body: string | null;
   /** The peer's address. */
   readonly from: string;
-  /** Of the peer's certificate, if it was asked for one and has shown one. It is trusted. */
+  /** The subject of the client's verified certificate, if one was requested and presented. */
   readonly subject?: string | undefined;
 }
 
@@ -33,34 +36,36 @@ export interface WebResponse {
   readonly body: Uint8Array | string;
 }
 
-/** @param gone aborted if the client leaves first */
+/** @param gone aborted if the client disconnects before the response */
 export type WebHandler = (request: WebRequest, gone: AbortSignal) => Promise<WebResponse>;
 
 export interface WebLimits {
   readonly bodyMaxBytes: number;
-  /** Beyond so many bytes in all bodies, only small ones are taken. */
+  /** When all buffered bodies together exceed this size, only small bodies are accepted. */
   readonly allBodiesMaxBytes: number;
   readonly connectionsMax: number;
-  /** Connections that have yet to send a request. Beyond that the oldest is dropped, so that silent peers lock nobody out. */
+  /**
+   * Limits connections that have yet to send a request. The oldest is dropped, so idle peers cannot lock others out.
+   */
   readonly waitingMax: { readonly all: number; readonly perHost: number };
 }
 
 export interface WebOptions {
-  /** Default: those for browsers. */
+  /** Defaults to `FOR_BROWSERS`. */
   readonly limits?: WebLimits;
-  /** Default: clients are not asked for any. */
+  /** By default, client certificates are not requested. */
   readonly certificates?: Pick<TlsServerOptions, "clients" | "admits">;
   /** Neither the listener nor its connections keep the process alive. */
   readonly unref?: boolean;
-  /** The response to what reaches no handler: malformed HTTP, and plain HTTP at a port with TLS. Default: plain text. */
+  /** Builds the error response for malformed HTTP, and for plain HTTP on a TLS port. The default is plain text. */
   readonly refusal?: (status: number, message: string) => WebResponse;
 }
 
 export const BODY_MAX_BYTES = 1024 * 1024;
 const SMALL_BODY_BYTES = 32 * 1024;
-/** Responses that clients have yet to read. Beyond so many bytes in all, only small ones are sent. */
+/** When unread responses together exceed `allMaxBytes`, only small responses are sent. */
 const UNSENT = { allMaxBytes: 64 * 1024 * 1024, smallBytes: 128 * 1024 };
-const HEADERS_MAX_BYTES = 32 * 1024; // with the cookies of all other programs on localhost
+const HEADERS_MAX_BYTES = 32 * 1024; // browsers also send the cookies of all other programs on localhost
 export const WAITING_MAX = { all: 256, perHost: 128 };
 const FOR_BROWSERS: WebLimits = {
   bodyMaxBytes: BODY_MAX_BYTES,
@@ -69,8 +74,9 @@ const FOR_BROWSERS: WebLimits = {
   waitingMax: WAITING_MAX,
 };
 /**
- * receive: from the connection, or the headers of a later request, to the end of that request. idle: from a response to the next headers. It is longer
- * than load balancers keep a connection (Google's: 600 s), since one that sends a request while this side closes answers 502.
+ * `receive` runs from the connect, or from a later request's headers, to the end of that request. `idle` runs from a
+ * response to the next headers. It exceeds load balancers' idle timeouts (600 s for Google's), because a load balancer
+ * returns 502 if this side closes while it sends a request.
  */
 const PHASE_MAX_MS = { receive: 15_000, send: 60_000, idle: 620_000 };
 /** Receiving and sending continue past their limit at this rate or more. A peer that only trickles bytes is dropped. */
@@ -79,7 +85,10 @@ const MIN_BYTES_PER_SECOND = 1_024;
 const NO_CERTIFICATES: NonNullable<WebOptions["certificates"]> = { clients: "none" };
 const USE_HTTPS = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\nUse https://\n";
 
-/** @param busy is sent in place of a response for which there is no room. @throws NetworkFault "address-in-use", "failed" */
+/**
+ * @param busy sent instead of a response that exceeds the memory limit
+ * @throws NetworkFault "address-in-use", "failed"
+ */
 export async function serveWeb(
   at: { readonly host: string; readonly port: number; readonly tls: TlsIdentity | null },
   handler: WebHandler,
@@ -111,17 +120,17 @@ export async function serveWeb(
 }
 
 class WebConnections {
-  /** It does not listen itself, which would start Node's timer for slow requests. */
+  /** This server never listens, because that would start Node's timer for slow requests. */
   readonly #http = http.createServer({ maxHeaderSize: HEADERS_MAX_BYTES, keepAliveTimeout: PHASE_MAX_MS.idle });
   readonly #handshakes = new TlsHandshakes();
   readonly #waiting: PendingPeers;
-  /** Each with what ends its current time limit. */
+  /** Maps each socket to the function that cancels its current timeout. */
   readonly #sockets = new Map<net.Socket, () => void>();
-  /** Those whose request has no response yet. */
+  /** Sockets with a request in progress. */
   readonly #asking = new WeakSet<net.Socket>();
-  /** Those that have had a request. */
+  /** Sockets that have received at least one request. */
   readonly #used = new WeakSet<net.Socket>();
-  /** Of their certificates. */
+  /** The subject of each socket's client certificate. */
   readonly #subjects = new WeakMap<net.Socket, string>();
   #bodyBytes = 0;
   #unsentBytes = 0;
@@ -172,7 +181,8 @@ class WebConnections {
         this.#track(socket);
         this.#http.emit("connection", socket);
       },
-      () => clients === "none" && plain.destroy(), // otherwise an alert may be on its way, after which the socket closes
+      // With client certificates, a TLS alert may still be in flight, after which the socket closes.
+      () => clients === "none" && plain.destroy(),
     );
   }
 
@@ -180,7 +190,7 @@ class WebConnections {
     this.#sockets.set(socket, () => undefined);
     if (this.options.unref === true) socket.unref();
     socket.on("error", () => undefined); // "close" follows
-    socket.setMaxListeners(0); // one for each unsent response
+    socket.setMaxListeners(0); // each unsent response adds a listener
     socket.once("close", () => {
       this.#limit(socket, null);
       this.#sockets.delete(socket);
@@ -201,12 +211,12 @@ class WebConnections {
     this.#sockets.set(socket, () => (cancel?.(), leave?.()));
   }
 
-  /** @returns how to cancel it */
+  /** @returns a function that cancels the timeout */
   #timeout(socket: net.Socket, phase: keyof typeof PHASE_MAX_MS, drop: () => void): () => void {
     const periodMs = PHASE_MAX_MS[phase];
     if (phase === "idle") return deadline(periodMs, drop);
     const start = phase === "send" ? socket.bytesWritten : socket.bytesRead;
-    // Bytes beyond the largest valid request are discarded, and are no progress.
+    // Bytes beyond the largest valid request are discarded, and do not count as progress.
     const receivedMax = start + HEADERS_MAX_BYTES + this.options.limits.bodyMaxBytes;
     let position = start;
     const check = () => {
@@ -220,10 +230,11 @@ class WebConnections {
     return () => cancel();
   }
 
-  /** A body that is too large is read to its end too: a client that still writes would see a reset in place of the response. */
+  /** Reads the whole body even if it is too large. A client that is still writing would otherwise see a reset. */
   #receive(request: http.IncomingMessage, response: http.ServerResponse): void {
     const { socket } = request;
-    if (this.#asking.has(socket)) return void socket.destroy(); // no browser pipelines, and it would get around the limit of connections
+    // Browsers do not pipeline requests, and pipelining would bypass the connection limit.
+    if (this.#asking.has(socket)) return void socket.destroy();
     this.#asking.add(socket);
     if (this.#used.has(socket)) this.#limit(socket, "receive");
     this.#used.add(socket);
@@ -280,7 +291,7 @@ class WebConnections {
   }
 }
 
-/** As it is written to a socket that closes afterwards. */
+/** Serializes a final response, after which the socket is closed. */
 function lastResponse({ status, headers, body }: WebResponse): Buffer {
   const all = { ...headers, "content-length": Buffer.byteLength(body), connection: "close" };
   const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}\r\n`);

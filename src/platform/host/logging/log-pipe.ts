@@ -1,6 +1,7 @@
 /**
- * Writes log lines to a descriptor, in order. If the reader stalls, lines are dropped; if it has closed the pipe, all further ones are. Neither takes memory, or keeps the
- * process from exiting. (Pino's own destination waits forever in both cases.)
+ * Writes log lines to a descriptor, in order. If the reader stalls, lines are dropped; if it has closed the pipe, all
+ * further lines are dropped. Neither case accumulates memory or keeps the process from exiting. (Pino's own destination
+ * waits forever in both cases.)
  */
 import { constants, fstatSync, openSync, write, writeSync } from "node:fs";
 import { errorCode } from "../../base/realm.js";
@@ -8,12 +9,12 @@ import { setTimeout } from "../real-timers.js";
 
 const BACKLOG_MAX_BYTES = 4 << 20;
 const RETRY_MS = 50;
-/** For the last lines of a process with a slow reader. */
+/** How long an exiting process waits for a slow reader. */
 const FLUSH_MAX_MS = 1_000;
 
 export class LogPipe {
   readonly #descriptor: number;
-  /** Whether writes may block until the reader reads: then another thread makes them. */
+  /** Whether writes may block, in which case they run in the thread pool. */
   readonly #waits: boolean;
   #queue: string[] = [];
   #queuedBytes = 0;
@@ -38,7 +39,7 @@ export class LogPipe {
   flush(): void {
     if (this.#state === "writing") {
       pause(RETRY_MS);
-      this.#rest = Buffer.alloc(0); // it was first: by now it is written as a whole, or never will be
+      this.#rest = Buffer.alloc(0); // the in-flight write has completed by now, or never will
     }
     for (let leftMs = FLUSH_MAX_MS; leftMs > 0 && !this.#writeAll(); leftMs -= RETRY_MS) pause(RETRY_MS);
   }
@@ -86,7 +87,8 @@ export class LogPipe {
   }
 
   #mayTryAgain(error: unknown): boolean {
-    if (["EAGAIN", "EBUSY", "ENOSPC", "EDQUOT"].includes(errorCode(error))) return true; // a file on a full disk is a slow reader
+    // A full disk is treated like a slow reader.
+    if (["EAGAIN", "EBUSY", "ENOSPC", "EDQUOT"].includes(errorCode(error))) return true;
     this.#state = "reader gone";
     this.#queue = [];
     this.#rest = Buffer.alloc(0);
@@ -94,14 +96,17 @@ export class LogPipe {
   }
 }
 
-/** Reopens a pipe in non-blocking mode, since its other users may rely on blocking writes. Null if that is not possible, and for anything but pipes. */
+/**
+ * Reopens a pipe in non-blocking mode, since its other users may rely on blocking writes. Null if that is not possible,
+ * and for anything but pipes.
+ */
 function withoutWaiting(descriptor: number): number | null {
   try {
     return fstatSync(descriptor).isFIFO()
       ? openSync(`/proc/self/fd/${descriptor}`, constants.O_WRONLY | constants.O_NONBLOCK)
       : null;
   } catch {
-    return null; // another system, another user's pipe, or no reader
+    return null; // not Linux, another user's pipe, or no reader
   }
 }
 

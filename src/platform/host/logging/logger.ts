@@ -1,6 +1,6 @@
 /**
- * Log lines by pino to a descriptor: one JSON object a line, or a short text on a terminal. Written in the background and flushed when the
- * process ends.
+ * Logging with pino: one JSON object per line, or short text on a terminal. Lines are written in the background and
+ * flushed when the process exits.
  */
 import { isatty } from "node:tty";
 import type pino from "pino";
@@ -14,10 +14,10 @@ import { setTimeout } from "../real-timers.js";
 
 export type LogLevel = "debug" | "info" | "warn" | "error" | "silent";
 
-/** `kontiki dev` prints its own lines for these. */
+/** Events shown for a standalone node. `kontiki dev` prints its own lines for them. */
 const OF_ONE_NODE = { "node-ready": "ready", "node-stopping": "stopping" } as const;
 
-/** Takes lines of JSON. */
+/** Returns a writer that converts JSON log lines to text. */
 export function humanReadable(print: (text: string) => void): (line: string) => void {
   const events = new NodeEvents(print, (ms, then) => void setTimeout(then, ms).unref(), OF_ONE_NODE);
   return (line) => events.line(Number(/"node":(\d+)/.exec(line)?.[1] ?? 0), line.trimEnd());
@@ -30,7 +30,7 @@ export interface LogSink {
   flush(): void;
 }
 
-/** @param options.descriptor 1 is standard output; `write` takes the lines instead (tests, in-process clusters) */
+/** @param options.descriptor 1 is standard output; `write` receives the lines instead (tests, in-process clusters) */
 export function openLog(options: {
   readonly level: LogLevel;
   readonly descriptor?: number;
@@ -91,7 +91,7 @@ function loggerOf(inner: pino.Logger, life: Life | null): Logger {
   };
 }
 
-/** Errors as plain objects, with their causes; 64-bit numbers as strings. */
+/** Converts errors and their causes to plain objects, and bigints to strings. */
 function plainFields(fields: LogFields): { [name: string]: unknown } {
   const plain: { [name: string]: unknown } = {};
   for (const [name, value] of Object.entries(fields))

@@ -1,4 +1,7 @@
-/** Reads a role's metrics when the node is scraped. The controller's come from another thread; prometheus.ts writes it as text. */
+/**
+ * Reads a broker's or controller's metrics on each scrape. Controller metrics come from another thread. prometheus.ts
+ * formats the results.
+ */
 import { assert } from "../../base/assert.js";
 import {
   labelsOf,
@@ -23,17 +26,17 @@ interface Metric {
   readonly name: string;
   readonly help: string;
   readonly type: MetricType;
-  /** By the labels that a single number has. */
+  /** The readers, keyed by the labels that apply if the reader returns a plain number. */
   readonly reads: Map<string, Read>;
 }
 
 const NAME = /^[a-zA-Z_:][a-zA-Z0-9_:]*$/;
 
-/** Works after its World has halted: the last numbers are worth reading. */
+/** Keeps working after its World has halted, so that the final values can still be read. */
 export class HostMeter implements Meter {
   readonly #metrics = new Map<string, Metric>();
 
-  /** @param always labels of every single number, for instance the role */
+  /** @param always labels added to every plain-number reading, such as the role */
   constructor(private readonly always: Labels = {}) {}
 
   observe(
@@ -78,7 +81,7 @@ async function samplesOf(labels: string, read: Read, scrape: Scrape): Promise<Sa
     const reading = await read(scrape);
     return typeof reading === "number" ? { labels: [labels], values: [reading] } : (reading ?? NONE);
   } catch {
-    return { labels: [labels], values: [NaN] }; // one that fails must not hide the others
+    return { labels: [labels], values: [NaN] }; // a failing metric must not hide the others
   }
 }
 
@@ -86,7 +89,7 @@ function joined(found: readonly Samples[]): Samples {
   return { labels: found.flatMap(labelsOf), values: found.flatMap(({ values }) => values) };
 }
 
-/** A scrape cannot use the slices of a World: it spans several, and works before they start and after they halt. */
+/** A scrape has its own time slicer, because it spans several Worlds and also runs before and after their lifetimes. */
 export const scrapeSlice = new Slices(
   { nowMs: () => realNowMs(), yield: () => new Promise((resolve) => setImmediate(resolve)) },
   () => undefined,
@@ -101,6 +104,6 @@ class HostScrape implements Scrape {
 
   share<Value>(read: (scrape: Scrape) => Value): Value {
     if (!this.#shared.has(read)) this.#shared.set(read, read(this));
-    return this.#shared.get(read) as Value; // what this very function returned
+    return this.#shared.get(read) as Value; // the value was returned by this same function
   }
 }

@@ -42,12 +42,15 @@ export function observeProcess(meter: Meter): void {
 
 const RESOLUTION_MS = 20;
 
-/** The event loop and the heap of the calling thread. Percentiles and shares are of the time since the last scrape. */
+/**
+ * The event loop and the heap of the calling thread. Percentiles and utilization cover the time since the last scrape.
+ */
 export function observeThread(meter: Meter, thread: string): void {
   const histogram = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   histogram.enable();
   let used = performance.eventLoopUtilization();
-  const seconds = (nanoseconds: number) => Math.max(0, nanoseconds / 1e9 - RESOLUTION_MS / 1e3); // the sampling interval is not lag
+  // The sampling interval is not lag.
+  const seconds = (nanoseconds: number) => Math.max(0, nanoseconds / 1e9 - RESOLUTION_MS / 1e3);
   const read = async () => {
     const now = await lagNow();
     const [p50, p90, p99] = [50, 90, 99].map((share) => seconds(histogram.percentile(share)));
@@ -103,7 +106,7 @@ async function diskTraffic(): Promise<string> {
 /** Null where the system does not report it. */
 async function openFiles(): Promise<number | null> {
   try {
-    return (await readdir("/proc/self/fd")).length - 1; // without the one of the listing itself
+    return (await readdir("/proc/self/fd")).length - 1; // excludes the descriptor that readdir uses
   } catch {
     return null;
   }

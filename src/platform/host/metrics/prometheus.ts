@@ -6,7 +6,7 @@ export const PROMETHEUS_CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8
 const PIECE_CHARS = 1 << 14;
 const PIECE_STEPS = 300;
 
-/** The whole text in memory. */
+/** Builds the whole text in memory. */
 export async function prometheusText(
   snapshots: readonly (readonly MetricSnapshot[])[],
 ): Promise<readonly Uint8Array[]> {
@@ -15,7 +15,9 @@ export async function prometheusText(
   return pieces;
 }
 
-/** @param snapshots of several meters. Prometheus requires all lines of a metric together */
+/**
+ * @param snapshots one list per meter. They are merged, because Prometheus requires a metric's lines to be adjacent.
+ */
 export async function* prometheusPieces(snapshots: readonly (readonly MetricSnapshot[])[]): AsyncGenerator<Uint8Array> {
   const byName = new Map<string, MetricSnapshot[]>();
   for (const metric of snapshots.flat()) {

@@ -1,6 +1,6 @@
 /**
  * Node accepts one connection per event loop turn, so on a busy broker the last of 2,000 reconnecting clients would
- * wait 2,000 turns. Whenever Node has accepted a connection, this accepts those that wait behind it.
+ * wait 2,000 turns. Whenever Node has accepted a connection, this accepts the other pending connections.
  */
 import * as net from "node:net";
 import { descriptorOf, socketCalls } from "./socket-calls.js";

@@ -11,7 +11,7 @@ export function addClient(socket: net.Socket): void {
   socket.once("close", () => sockets.delete(socket));
 }
 
-/** For a connection that has proved to be another node's. */
+/** Exempts a connection that has proved to belong to another node. */
 export function removeClient(socket: net.Socket): void {
   sockets.delete(socket);
 }

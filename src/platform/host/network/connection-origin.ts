@@ -1,4 +1,4 @@
-/** Where a connection comes from, judged by this machine's interfaces and routes. */
+/** Classifies where a connection comes from, using this machine's interfaces and routes. */
 import { existsSync } from "node:fs";
 import { BlockList, isIPv6 } from "node:net";
 import { networkInterfaces, release } from "node:os";
@@ -6,11 +6,11 @@ import type { Origin, Remote } from "../../world/network.js";
 import { environment, readTextFile } from "../process/process.js";
 
 export interface Surroundings {
-  /** `172.17.0.2/16`, of each interface. */
+  /** Each interface's subnet, such as `172.17.0.2/16`. */
   readonly subnets: readonly string[];
-  /** Of default routes. */
+  /** The gateways of the default routes. */
   readonly gateways: readonly string[];
-  /** desktop: in the virtual machine of Docker Desktop or the like, whose proxy brings all connections from outside. */
+  /** "desktop" means a VM such as Docker Desktop's, whose proxy relays all external connections. */
   readonly place: "machine" | "pod" | "container" | "desktop";
 }
 
@@ -19,7 +19,7 @@ interface Ends {
   readonly remote: Remote;
 }
 
-/** Looks each time, since a running container can be connected to more networks. */
+/** Not cached, because a running container can be attached to more networks. */
 export function originOf(ends: Ends): Origin {
   return originIn(surroundings(), ends);
 }
@@ -66,7 +66,9 @@ function placeOf(): Surroundings["place"] {
   return /linuxkit|microsoft|orbstack/i.test(release()) ? "desktop" : "container";
 }
 
-/** Linux prints IPv4 addresses in the processor's byte order, which is little-endian on both of the image's. */
+/**
+ * Linux prints IPv4 addresses in host byte order, which is little-endian on both of the container image's platforms.
+ */
 export function gatewaysIn(routes: string, routes6: string): readonly string[] {
   const four = [...routes.matchAll(/^\S+\s+0{8}\s+(?!0{8})([0-9A-F]{8})\s/gm)];
   const six = [...routes6.matchAll(/^0{32} 00 0{32} 00 (?!0{32})([0-9a-f]{32}) /gm)];

@@ -1,25 +1,29 @@
 /**
- * Connects to a name even while no name server answers: to its last known addresses, and to the current ones as soon as there is an answer. An immediate answer always wins, since
- * addresses of pods are reused. After that, the first connection is taken.
+ * Connects to a host name even during a DNS outage, by trying its last known addresses and then the current ones as
+ * soon as they resolve. A prompt DNS response always takes precedence, because pod addresses are reused. Otherwise the
+ * first successful connection wins.
  */
 import type { LookupAddress } from "node:dns";
 import type { LookupFunction } from "node:net";
 import { lookupFor, type NameResolver } from "./name-resolver.js";
 import { sleep } from "../real-timers.js";
 
-/** Healthy name servers answer within it. */
+/** Healthy name servers respond within this time. */
 export const HEAD_START_MS = 30;
-/** How long to wait for an answer after the last known address has failed. It takes milliseconds, or seconds if a name server is down. */
+/**
+ * How long to wait for DNS after the last known address has failed. A lookup takes milliseconds, or seconds if a name
+ * server is down.
+ */
 const ANSWER_MS = 500;
 
-/** Addresses of an answer that are not being connected to yet. */
+/** The resolved addresses that are not already being tried. */
 export function unknownAmong(answer: readonly LookupAddress[], known: readonly LookupAddress[]): LookupAddress[] {
   return answer.filter(({ address }) => !known.some((one) => one.address === address));
 }
 
 /**
  * @param dial connects to the addresses of the lookup
- * @param drop closes a second connection
+ * @param drop closes the connection that lost the race
  * @throws the error of `dial` for the newest addresses
  */
 export async function connectKnownFirst<Connected>(
@@ -32,7 +36,8 @@ export async function connectKnownFirst<Connected>(
   const asked = names.resolve(name);
   const found = await Promise.race([asked.catch(() => null), sleep(HEAD_START_MS).then(() => null)]);
   const known = names.known.of(name);
-  if (found !== null || known.length === 0) return dial(lookupFor(await asked)); // a missing name is an answer, too
+  // Also if DNS reports that the name does not exist.
+  if (found !== null || known.length === 0) return dial(lookupFor(await asked));
   const before = dial(lookupFor(known));
   const enough = before.then(
     () => known,

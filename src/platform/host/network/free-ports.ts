@@ -2,13 +2,13 @@ import * as net from "node:net";
 import { addressesOf, startListening } from "./listening.js";
 
 /**
- * These lie below the ephemeral ports, or an outgoing connection could take the port of a node that restarts.
- * TEST_KONTIKI_PORTS ("first-end") narrows them, so that each worker of the project's tests has ports of its own.
+ * The range is below the ephemeral ports. Otherwise an outgoing connection could take the port of a node that restarts.
+ * TEST_KONTIKI_PORTS ("first-end") narrows it, so that each test worker has its own ports.
  */
 const RANGE = "10240-20000";
 const TRIES_MAX = 1_000;
 
-/** Ports are tried in turn from a random one, so that no two callers in a process get the same before it is bound. */
+/** Ports are tried sequentially from a random start, so that two callers in one process never get the same port. */
 let turn = Math.floor(Math.random() * 1_000_000);
 
 /** Distinct ports that are free now. */

@@ -1,6 +1,7 @@
 /**
- * Sends bytes of files from the kernel's page cache (sendfile), without copying them through our memory. Node has no call for it, so a native package is used.
- * Without that package, or on other systems than Linux, files are read and written as usual.
+ * Sends bytes of files from the kernel's page cache (sendfile), without copying them through our memory. Node has no
+ * call for it, so a native package is used. Without that package, or on other systems than Linux, files are read and
+ * written as usual.
  */
 import type * as net from "node:net";
 import type { FileRegion } from "../../world/disk.js";
@@ -19,10 +20,13 @@ const UNACKNOWLEDGED = 0x5411;
 const AT_ONCE = 0x4040;
 const MORE = 0x8000;
 
-/** Files that a connection remembers before it asks the kernel what has arrived: that costs as much as the rest of a small response. */
+/**
+ * How many files a connection tracks before it asks the kernel what has been delivered. That system call costs as much
+ * as the rest of a small response.
+ */
 const FILES_MAX = 64;
 const position = new BigInt64Array(1);
-/** Sockets that were sent pages of files. */
+/** The sockets that have used sendfile. */
 const sendfileSockets = new Map<net.Socket, SentPages>();
 let calls: SystemCalls | null | undefined;
 
@@ -31,11 +35,13 @@ export function canSendFiles(): boolean {
 }
 
 /**
- * The file pages of one connection that may still be in flight. The kernel sends the pages themselves, not copies: if the file is truncated and written again, a client would receive
- * a mixture. A page has arrived when the client has acknowledged it and sent something afterwards: on the same host, acknowledged but unread bytes are still the page itself.
+ * The file pages of one connection that may still be in flight. The kernel sends the pages themselves, not copies: if
+ * the file is truncated and written again, a client would receive a mixture. A page has arrived when the client has
+ * acknowledged it and sent something afterwards: on the same host, acknowledged but unread bytes still reference the
+ * page.
  */
 class SentPages {
-  /** By inode, up to the highest offset that was sent since all pages of the file had arrived. */
+  /** By inode. `end` is the highest position sent since the file last had no pages in flight. */
   readonly #files = new Map<number, { end: number; sentBytes: number; receivedBytes: number }>();
   /** Bytes sent by `sendNow`, which Node does not count. */
   #bytes = 0;
@@ -61,7 +67,7 @@ class SentPages {
     this.#bytes += bytes;
   }
 
-  /** Whether bytes of this file from `from` on are in flight. */
+  /** Whether any bytes of this file at or after `from` are in flight. */
   hasAfter(inode: number, from: number): boolean {
     if ((this.#files.get(inode)?.end ?? 0) <= from) return false;
     this.#forgetArrived();
@@ -84,12 +90,12 @@ export function kernelQueueBytes(descriptor: number): number | null {
   return systemCalls()?.ioctl(descriptor, UNACKNOWLEDGED, bytes) === 0 ? (bytes[0] ?? 0) : null;
 }
 
-/** Whether a connection has bytes of this file from `from` on in flight. */
+/** Whether any connection has bytes of this file at or after `from` in flight. */
 export function hasReaders(inode: number, from: number): boolean {
   return [...sendfileSockets.values()].some((pages) => pages.hasAfter(inode, from));
 }
 
-/** Resets connections with bytes of this file from `from` on in flight, before these change. Their clients retry. */
+/** Call before modifying a file from position `from`. Resets connections with that data in flight, so clients retry. */
 export function resetReaders(inode: number, from: number): void {
   for (const [socket, pages] of sendfileSockets) {
     if (!pages.hasAfter(inode, from)) continue;

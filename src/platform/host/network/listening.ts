@@ -1,6 +1,7 @@
 /**
- * The addresses that a listener's host stands for. Empty: all interfaces, with IPv6 and IPv4, or only IPv4 without IPv6. `localhost`: both of its addresses, with the same
- * port, since clients may use either. Anything else is an address of this machine, or a name for one.
+ * Maps a listener's host to bind addresses. An empty host means all interfaces, dual-stack if IPv6 is available.
+ * `localhost` means both loopback addresses on the same port, since clients may use either. Any other host is a local
+ * address or name.
  */
 import type * as net from "node:net";
 import * as os from "node:os";
@@ -23,7 +24,7 @@ export function addressesOf(host: string, own: readonly string[] = ownAddresses(
   return [host];
 }
 
-/** Opens all of them, or none. @throws the error of `open` */
+/** Listens on all of the host's addresses, or on none. @throws the error of `open` */
 export async function listenAt<T extends Opened>(
   at: { readonly host: string; readonly port: number },
   open: (host: string, port: number) => Promise<T>,
@@ -50,7 +51,7 @@ export function startListening(server: net.Server, host: string, port: number): 
     server.listen({ host, port, backlog: BACKLOG }, () => {
       server.removeAllListeners("error");
       server.on("error", () => undefined); // a failed accept does not affect the listener
-      resolve(server.address() as net.AddressInfo); // a TCP listener has one
+      resolve(server.address() as net.AddressInfo); // always an AddressInfo for TCP
     });
   });
 }

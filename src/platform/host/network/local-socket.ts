@@ -1,4 +1,6 @@
-/** One question and one answer, as JSON, between processes of this machine that know a name. It takes no port, and no web page can reach it. */
+/**
+ * A single JSON request and response over a named local socket. It needs no TCP port, and web pages cannot reach it.
+ */
 import * as fs from "node:fs";
 import * as net from "node:net";
 import * as os from "node:os";
@@ -24,9 +26,9 @@ function addressOf(name: string): { readonly at: string; readonly isFile: boolea
 }
 
 /**
- * Answers until this process ends, and does not keep it alive.
- * @param answer never rejects
- * @returns false if the name is taken, or the system refuses it
+ * Serves requests until this process exits, without keeping it alive.
+ * @param answer must not reject
+ * @returns false if the name is in use or cannot be bound
  */
 export async function serveName(name: string, answer: (question: unknown) => Promise<unknown>): Promise<boolean> {
   const { at, isFile } = addressOf(name);
@@ -55,7 +57,7 @@ export function isNameServed(name: string): Promise<boolean> {
   });
 }
 
-/** @returns undefined if there is no answer in time */
+/** @returns undefined if there is no response in time */
 export async function askName(name: string, question: unknown, timeoutMs: number): Promise<unknown> {
   const socket = net.connect(addressOf(name).at);
   socket.setTimeout(timeoutMs, () => socket.destroy());
@@ -65,7 +67,7 @@ export async function askName(name: string, question: unknown, timeoutMs: number
   return answer;
 }
 
-/** @returns undefined if the socket ends before a line, or that is too long or no JSON */
+/** @returns undefined if the socket closes early, or the line is too long or not JSON */
 function readLine(socket: net.Socket): Promise<unknown> {
   return new Promise((resolve) => {
     let text = "";

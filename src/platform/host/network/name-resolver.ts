@@ -1,8 +1,8 @@
 /**
- * Resolves names by the system's lookup, since only that knows the hosts file and the search domains. While a name
- * server is silent, each lookup blocks one of the few threads that all lookups of a process share. So concurrent calls
- * for a name share one lookup, and names that were slow before are limited among themselves. The last answer is kept
- * for connections that cannot wait (dial-known-address.ts); each connection asks again.
+ * Resolves names with the system resolver, which alone honors the hosts file and search domains. While a name server is
+ * unresponsive, each lookup blocks one of the process's few lookup threads. Concurrent calls for a name therefore share
+ * one lookup, and previously slow names have a concurrency limit. Every connection resolves the name again, but the
+ * last result is kept as a fallback (dial-known-address.ts).
  */
 import * as dns from "node:dns";
 import type { LookupAddress } from "node:dns";
@@ -21,8 +21,8 @@ export type LookUp = (name: string) => Promise<readonly dns.LookupAddress[]>;
 export const NAME_MAX_MS = 2_500;
 const SLOW_MS = 1_000;
 /**
- * This limit is per thread. A process has two that connect, and libuv gives lookups half of its 32 threads: ten are
- * left for names that answer, and none is taken from disks.
+ * The limit per thread. Two threads of a process open connections, and libuv gives lookups half of its 32 pool threads.
+ * That leaves ten for responsive names, and takes none from disk I/O.
  */
 const SLOW_AT_ONCE = 3;
 
@@ -106,14 +106,12 @@ interface Answer {
   readonly addresses: readonly LookupAddress[];
 }
 
-/**
- * Shares DNS answers between the threads of a process, since its broker and its controller connect to the same nodes.
- */
+/** Shares DNS results between a process's threads, because its broker and controller connect to the same nodes. */
 function sharedNames(): Pick<KnownNames<LookupAddress>, "of" | "note"> {
   const known = new KnownNames<LookupAddress>();
   const channel = new BroadcastChannel(CHANNEL);
   channel.onmessage = (event) => {
-    const { name, addresses } = (event as { readonly data: Answer }).data; // only this function sends there
+    const { name, addresses } = (event as { readonly data: Answer }).data; // only this function posts to the channel
     known.note(name, addresses);
   };
   channel.unref();

@@ -9,7 +9,7 @@ export function networkFault(error: unknown): NetworkFault {
   return new NetworkFault(code, code === "address-in-use" ? `${message}: ${IN_USE}` : message, { cause: error });
 }
 
-/** Advice in the error with which a node does not start. */
+/** The advice appended to an "address in use" startup error. */
 export const IN_USE = "stop the process that uses the port, or configure another one";
 
 function faultCode(code: string): NetworkFaultCode {

@@ -24,18 +24,21 @@ export interface NetworkOptions {
   readonly names?: NameResolver;
   /** How many files and connections the process may have open. Default: the system's limit. */
   readonly openFilesMax?: number;
-  /** Closes files that can be reopened, before a client is refused for lack of descriptors. */
+  /** Closes files that can be reopened, before a client is rejected for lack of descriptors. */
   readonly giveWay?: () => void;
-  /** Its listeners do not keep the process alive. */
+  /** If true, listeners do not keep the process alive. */
   readonly unref?: boolean;
 }
 
 const SHARED_BYTES = 64 * 1024;
 
-/** Shared by this thread, which is 2 to 3 times cheaper than a buffer for each read. A chunk is valid only within its callback, so one is enough for all connections. */
+/**
+ * The thread's shared read buffer, which is 2 to 3 times cheaper than a buffer for each read. A chunk is valid only
+ * within its callback, so one is enough for all connections.
+ */
 const shared = Buffer.allocUnsafeSlow(SHARED_BYTES);
 
-/** Bun has sockets of its own under Node's names: their handles cannot be moved or written to. */
+/** Bun has its own implementation of Node's sockets, whose handles cannot be moved or written to. */
 const HAS_NODE_SOCKETS = process.versions["bun"] === undefined;
 
 /** Receives a socket's bytes. The connection is created after the socket, and set later. */
@@ -51,7 +54,7 @@ export class HostNetwork implements Network {
   /** The TCP socket of each accepted connection. */
   readonly #accepted = new WeakMap<Connection, net.Socket>();
 
-  /** @param onCrowded called when clients are refused, since the process is close to its limit of open files */
+  /** @param onCrowded called when clients are rejected because the process is close to its limit of open files */
   constructor(
     private readonly life: Life,
     private readonly onCrowded: () => void,
@@ -161,8 +164,9 @@ export class HostNetwork implements Network {
       (error: unknown) => {
         forget();
         const fault = networkFault(error);
+        // Resets are not reported, because port probes close without sending anything.
         if (fault.code !== "reset")
-          this.life.run(() => onRefused?.(remote, fault, fault instanceof NotTls ? fault.sent : null)); // port checks close without a word
+          this.life.run(() => onRefused?.(remote, fault, fault instanceof NotTls ? fault.sent : null));
       },
     );
   }
@@ -257,7 +261,7 @@ function remoteOf(socket: net.Socket): { readonly host: string; readonly port: n
   return { host: plainHost(socket.remoteAddress), port: socket.remotePort ?? 0 };
 }
 
-/** For a name with several addresses: a refusal by one says nothing about another that has timed out. */
+/** Picks the error to report for a name with several addresses. A timeout outranks a refused connection elsewhere. */
 function worst(errors: readonly unknown[]): unknown {
   return errors.find((error) => errorCode(error) === "ETIMEDOUT") ?? errors[0];
 }
@@ -272,7 +276,10 @@ function sinkReader(sink: Sink): net.OnReadOpts {
   };
 }
 
-/** Moves an accepted connection's handle to a socket that reads into the shared buffer. Node offers that only for outgoing connections. */
+/**
+ * Moves an accepted connection's handle to a socket that reads into the shared buffer. Node offers that only for
+ * outgoing connections.
+ */
 function readIntoShared(accepted: net.Socket, sink: Sink): net.Socket {
   const inner = accepted as unknown as { _handle: unknown }; // not in Node's types
   const handle = inner._handle;

@@ -1,4 +1,4 @@
-/** Keeps names resolved before they are connected to. They are refreshed, since nodes move. */
+/** Resolves host names ahead of connections, and refreshes them because nodes change addresses. */
 import { isIP } from "node:net";
 import type { Life } from "../process/life.js";
 import type { NameResolver } from "./name-resolver.js";
@@ -26,7 +26,7 @@ export class PreparedNames {
     this.life.keep(() => clearTimeout(timer));
   }
 
-  /** One after the other, since lookups have few threads. */
+  /** Resolves sequentially, because few threads are available for lookups. */
   async #ask({ again = false } = {}): Promise<void> {
     if (this.#asking) return;
     this.#asking = true;
@@ -35,7 +35,7 @@ export class PreparedNames {
       this.#hosts.find((host) => !asked.has(host) && (again || this.names.known.of(host).length === 0));
     for (let host = next(); host !== undefined && !this.life.halted; host = next()) {
       asked.add(host);
-      await this.names.resolve(host).catch(() => undefined); // no name server answers, or the name is not published yet
+      await this.names.resolve(host).catch(() => undefined); // DNS is down, or the name is not published yet
     }
     this.#asking = false;
   }

@@ -5,7 +5,7 @@ import { procFile } from "../process/signals.js";
 
 /**
  * Finds the process at the other end of a local connection, on Linux and for processes of the same user.
- * @param toPort that it is connected to: connections to different ports may share a local one, closed ones too
+ * @param toPort the destination port, needed because connections (even closed ones) may share a local port
  * @returns which of these processes has a loopback socket with this local port; null if none is found
  */
 export function processAtPort(port: number, pids: Iterable<number>, toPort: number): number | null {
@@ -25,7 +25,7 @@ function descriptorsOf(pid: number): readonly string[] {
       try {
         return [readlinkSync(`/proc/${pid}/fd/${fd}`)];
       } catch {
-        return []; // it has ended
+        return []; // the descriptor was closed
       }
     });
   } catch {
@@ -33,12 +33,12 @@ function descriptorsOf(pid: number): readonly string[] {
   }
 }
 
-// The kernel counts what processes have sent over their open TCP connections, so different programs are comparable.
+// Traffic as counted by the kernel on open TCP connections, which makes different programs comparable.
 
 export interface SocketTraffic {
   /** A connection between two of the processes counts at both ends. */
   readonly sockets: number;
-  /** Segments with data. On loopback, a message of a few kilobytes is one. */
+  /** The number of TCP data segments. On loopback, a message of a few kilobytes is one segment. */
   readonly messages: number;
   readonly bytes: number;
 }
@@ -54,7 +54,7 @@ export function socketTraffic(pids: ReadonlySet<number>): Promise<SocketTraffic 
   });
 }
 
-/** @param output of `ss -tinp`: a line for each connection, and an indented one with its counters */
+/** @param output the output of `ss -tinp`: a line for each connection, and an indented one with its counters */
 export function trafficIn(output: string, pids: ReadonlySet<number>): SocketTraffic {
   const total = { sockets: 0, messages: 0, bytes: 0 };
   for (const connection of output.split(/\n(?=\S)/)) {

@@ -1,6 +1,7 @@
 /**
- * The name to pass to the resolver. Kubernetes gives pods a list of search domains, which is tried even for fully qualified names: up to twenty queries for one address, each of
- * which may hang. A trailing dot avoids that. It is used only in the query, never in advertised names or for certificates.
+ * The name to pass to the resolver. Kubernetes gives pods a list of search domains, which is tried even for fully
+ * qualified names: up to twenty queries for one address, each of which may hang. A trailing dot avoids that. It is used
+ * only in the query, never in advertised names or for certificates.
  */
 import { readFileSync } from "node:fs";
 
@@ -14,7 +15,8 @@ export interface NameSettings {
 /**
  * Adds the dot only to names of Services and their pods, since other names may be resolved by other means than DNS.
  *
- * @param settings  read only for such names: on a developer's machine the hosts file may block 100,000 trackers, and reading it takes longer than an election
+ * @param settings  read only for such names: on a developer's machine the hosts file may block 100,000 trackers, and
+ *   reading it takes longer than an election
  */
 export function queryNameFor(name: string, settings: () => NameSettings): string {
   const [, domain] = /^[^.].*\.svc\.(.*[^.])$/.exec(name.toLowerCase()) ?? [];
@@ -34,7 +36,7 @@ export function nameSettingsOf(files: { readonly resolvConf: string; readonly ho
     );
   const searches = words(files.resolvConf).filter(([key]) => key === "search" || key === "domain");
   return {
-    searched: (searches.at(-1) ?? []).slice(1).map((domain) => domain.replace(/\.$/, "")), // the last line counts
+    searched: (searches.at(-1) ?? []).slice(1).map((domain) => domain.replace(/\.$/, "")), // the last line wins
     local: new Set(words(files.hosts).flatMap(([, ...names]) => names)),
   };
 }

@@ -1,4 +1,7 @@
-/** A free port that stays ours while nothing listens on it: the system gives out no port that has a connection, so one is kept open. */
+/**
+ * Reserves a free port without listening on it. It keeps a connection open, because the kernel does not assign a port
+ * that has a connection.
+ */
 import * as net from "node:net";
 import type { Life } from "../process/life.js";
 import { addressesOf, startListening } from "./listening.js";
@@ -6,7 +9,7 @@ import { networkFault } from "./network-fault.js";
 
 const LOOPBACK_OF: { readonly [wildcard: string]: string } = { "0.0.0.0": "127.0.0.1", "::": "::1" };
 
-/** Until `life` ends. It does not keep the process alive. @throws NetworkFault */
+/** Reserves the port until `life` ends, without keeping the process alive. @throws NetworkFault */
 export async function reservePort(life: Life, host: string): Promise<number> {
   const server = net.createServer();
   const keep = (socket: net.Socket) => {

@@ -20,8 +20,8 @@ const TCP_NOTSENT_LOWAT: Option = [6, 25];
 const RTT_WORD = 17;
 const INT_MAX = 2 ** 31 - 1;
 /**
- * With Kafka's size, a producer's requests in flight do not fit into the buffer. If there are few producers, each
- * fsync then covers fewer requests, which costs a tenth of the throughput.
+ * With Kafka's default buffer size, a producer's requests in flight do not fit into the buffer. If there are few
+ * producers, each fsync then covers fewer requests, which costs a tenth of the throughput.
  */
 const ENLARGED_BYTES = 512 * 1024;
 
@@ -34,7 +34,7 @@ export function limitBuffers(socket: net.Socket, buffers: SocketBuffers): void {
     socket.once("close", () => (buffers.spareBytes[kind] += bytes));
     return true;
   };
-  // SO_SNDBUF would also limit the bytes in flight, and with them the throughput of a long link.
+  // SO_SNDBUF would also limit the bytes in flight, and with them the throughput of a high-latency link.
   if (buffers.unsentBytes > 0) set(socket, TCP_NOTSENT_LOWAT, doubled(buffers.unsentBytes));
   if (buffers.receiveBytes <= 0) return;
   const isDistant = roundTripMs(socket) >= buffers.distantFromMs;
@@ -61,7 +61,7 @@ function readAutotunedMax(): number {
   }
 }
 
-/** Linux doubles SO_SNDBUF and SO_RCVBUF, so this is how much a socket of Kafka holds with the same setting. */
+/** Linux doubles SO_SNDBUF and SO_RCVBUF, so this is how much a Kafka broker's socket holds with the same setting. */
 function doubled(bytes: number): number {
   return Math.min(INT_MAX, 2 * bytes);
 }

@@ -15,7 +15,7 @@ export function socketCalls(): SocketCalls | null {
 }
 
 function load(): SocketCalls | null {
-  // Bun and Deno have sockets of their own under Node's names.
+  // Bun and Deno have their own implementations of Node's sockets.
   if (process.versions["bun"] !== undefined || process.versions["deno"] !== undefined) return null;
   return withSystemLibrary((system) => ({
     accept4: system.func("int accept4(int listener, void *address, void *length, int flags)"),
@@ -24,7 +24,8 @@ function load(): SocketCalls | null {
   }));
 }
 
-/** -1 if it is unknown or the socket is closed. */
+/** The socket's file descriptor, or -1 if it is unknown or the socket is closed. */
 export function descriptorOf(socket: net.Socket | net.Server): number {
-  return (socket as unknown as { readonly _handle: { readonly fd?: number } | null })._handle?.fd ?? -1; // not in Node's types
+  // `_handle` is not in Node's types.
+  return (socket as unknown as { readonly _handle: { readonly fd?: number } | null })._handle?.fd ?? -1;
 }

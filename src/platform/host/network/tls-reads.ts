@@ -16,7 +16,8 @@ interface Internals {
 const plaintext = Buffer.allocUnsafeSlow(16 * 1024);
 
 /**
- * Without Node's internals, the socket continues to emit "data" for every record, so the caller must listen to that too.
+ * Without Node's internals, the socket continues to emit "data" for every record, so the caller must listen to that
+ * too.
  * @param onChunk receives bytes that are valid only until it returns
  */
 export function shareTlsReads(socket: net.Socket, onChunk: (chunk: Uint8Array) => void): void {

@@ -17,7 +17,7 @@ export class TlsSender {
     private readonly pieceBytes = PIECE_BYTES,
   ) {}
 
-  /** While it is, all writes must go through here, to keep their order. */
+  /** While the sender is busy, all writes must use it to preserve their order. */
   get isBusy(): boolean {
     return this.#waiting.length > 0;
   }

@@ -1,4 +1,7 @@
-/** Child processes that run our own scripts, such as the nodes of `kontiki dev`. They notice by a closed channel when their parent has ended (process/parent.ts). */
+/**
+ * Child processes that run Kontiki's own scripts, such as the nodes of `kontiki dev`. They detect their parent's exit
+ * when the IPC channel closes (process/parent.ts).
+ */
 import { spawn, type ChildProcess } from "node:child_process";
 import { POOL_THREADS } from "../threads/pool-threads.js";
 import { stopMessage } from "./stop-message.js";
@@ -8,11 +11,13 @@ export interface Child {
   /** Whole lines of standard output. */
   onLine(callback: (line: string) => void): void;
   onErrorLine(callback: (line: string) => void): void;
-  /** Facts that it sends with `sendToParent`. */
+  /** Messages that the child sends with `sendToParent`. */
   onMessage(callback: (fact: unknown) => void): void;
-  /** Once, after its last line. `signal` is null if it ended by itself; both are null if it could not be started. */
+  /**
+   * Called once, after the last line. `signal` is null on a normal exit, and both fields are null if spawning failed.
+   */
   onExit(callback: (end: { readonly code: number | null; readonly signal: string | null }) => void): void;
-  /** Plain data for its `onParentMessage`. No effect once it has ended. */
+  /** Sends plain data to the child's `onParentMessage`. Has no effect after the child has exited. */
   send(fact: { readonly [name: string]: unknown }): void;
   signal(name: "SIGTERM" | "SIGKILL" | "SIGINT" | "SIGSTOP" | "SIGCONT"): void;
 }
@@ -20,8 +25,9 @@ export interface Child {
 const LINE_MAX_CHARACTERS = 1 << 20;
 
 /**
- * Runs one of our scripts with the same Node, in its own process group: a terminal's Ctrl-C only reaches the parent, which then stops
- * its nodes in order. A node that got both signals would take the second as a request to exit at once.
+ * Runs one of our scripts with the same Node, in its own process group: a terminal's Ctrl-C only reaches the parent,
+ * which then shuts down its nodes cleanly. A node that got both signals would take the second as a request to exit
+ * immediately.
  */
 export function startNodeProcess(options: {
   readonly script: string;
@@ -32,7 +38,7 @@ export function startNodeProcess(options: {
     env: { UV_THREADPOOL_SIZE: POOL_THREADS, ...process.env, ...options.environment },
     stdio: ["ignore", "pipe", "pipe", "ipc"],
     detached: true,
-    windowsHide: true, // otherwise each opens a console
+    windowsHide: true, // otherwise each child opens a console window
   });
   return {
     ...followed(child),

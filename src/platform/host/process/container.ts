@@ -1,9 +1,11 @@
-/** Files and mounts, as the image's start scripts need them. */
+/** File and mount helpers for the container image's start scripts. */
 import * as fs from "node:fs";
 import { dirname } from "node:path";
 import { readTextFile } from "./process.js";
 
-/** Also true in a folder that this user may not enter, so that reading fails: a node must not start without the settings in it. */
+/**
+ * Also true if the directory is inaccessible, so that the read fails instead of the node starting without its settings.
+ */
 export function exists(path: string): boolean {
   try {
     fs.statSync(path);
@@ -13,7 +15,7 @@ export function exists(path: string): boolean {
   }
 }
 
-/** None but on Linux. */
+/** Empty except on Linux. */
 export function mountPoints(): readonly string[] {
   return (readTextFile("/proc/self/mountinfo") ?? "").split("\n").flatMap((line) => line.split(" ")[4] ?? []);
 }
@@ -23,7 +25,7 @@ export function appendPrivateFile(path: string, text: string): void {
   fs.appendFileSync(path, text, { mode: 0o600 });
 }
 
-/** Reads and removes it. Empty if there is none, or if it is another user's. */
+/** Reads and removes the file. Returns an empty string if it is missing or belongs to another user. */
 export function takePrivateFile(path: string): string {
   const found = fs.lstatSync(path, { throwIfNoEntry: false });
   if (found?.isFile() !== true || found.uid !== process.getuid?.()) return "";
@@ -32,7 +34,7 @@ export function takePrivateFile(path: string): string {
   return text;
 }
 
-/** Its owner as `uid:gid`, if the folder exists and this user may not write to it; else null. */
+/** The directory's owner as `uid:gid` if it exists and is not writable by this user. Otherwise null. */
 export function ownerIfReadOnly(folder: string): string | null {
   try {
     fs.accessSync(folder, fs.constants.W_OK);
@@ -49,7 +51,10 @@ export type WriteObstacle =
   /** Ids are `uid:gid`. */
   | { readonly code: "EACCES"; readonly path: string; readonly owner: string; readonly user: string };
 
-/** What prevents this user from creating the directory `path` or writing to it. A recursive mkdir reports EROFS as ENOENT. */
+/**
+ * What prevents this user from creating the directory `path` or writing to it. A recursive mkdir reports EROFS as
+ * ENOENT.
+ */
 export function writeObstacle(path: string): WriteObstacle | null {
   if (!fs.existsSync(path)) return dirname(path) === path ? null : writeObstacle(dirname(path));
   try {

@@ -14,7 +14,7 @@ export function quotaCores(read: ReadFile): number {
       version === 2
         ? read(`${directory}/cpu.max`).split(" ")
         : [read(`${directory}/cpu.cfs_quota_us`), read(`${directory}/cpu.cfs_period_us`)];
-    const limit = Number(quota) / Number(period); // no limit is "max" or -1
+    const limit = Number(quota) / Number(period); // "max" or -1 means unlimited
     if (limit > 0) cores = Math.min(cores, limit);
   }
   return cores;

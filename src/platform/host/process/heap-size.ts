@@ -80,6 +80,6 @@ function canExecute(flags: readonly string[]): boolean {
     });
     return (stdout as string | null)?.trim() === process.version;
   } catch {
-    return false; // Node's permission model forbids it
+    return false; // Node's permission model forbids spawning
   }
 }

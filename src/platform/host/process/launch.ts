@@ -5,7 +5,10 @@ import { handleStopSignals } from "./signals.js";
 
 handleStopSignals();
 
-/** libuv reads the size of its thread pool at the first use; on Windows from the initial environment, which child.ts sets. */
+/**
+ * libuv reads the size of its thread pool at the first use; on Windows from the initial environment, which child.ts
+ * sets.
+ */
 if (process.platform !== "win32") process.env["UV_THREADPOOL_SIZE"] ??= POOL_THREADS;
 
 /** Node defines this global as an accessor, which V8 cannot inline: a record's path would call it about 50 times. */

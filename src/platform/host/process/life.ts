@@ -5,7 +5,7 @@ import { setImmediate } from "../real-timers.js";
 export class Life extends Lifetime {
   readonly pass = new TurnPass((fn) => setImmediate(() => this.run(fn)));
 
-  /** Starts an asynchronous operation and passes its result on, both only while alive. */
+  /** Starts an asynchronous operation and settles with its result. Neither happens after the World has halted. */
   living<T>(act: () => Promise<T>): Promise<T> {
     if (this.halted) return never();
     return new Promise((resolve, reject) => {

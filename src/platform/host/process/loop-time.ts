@@ -1,4 +1,4 @@
-/** Measures how long this thread's event loop was stalled, so that the time is not held against the disk. */
+/** Measures how long this thread's event loop was stalled, so that the time is not counted as disk latency. */
 import { realNowMs } from "../real-timers.js";
 
 export const TICK_MS = 100;

@@ -1,6 +1,6 @@
 import * as os from "node:os";
 
-/** Describes this machine in reports of measurements. */
+/** Describes this machine for benchmark reports. */
 export function machineFacts(): { readonly cores: number; readonly memoryMb: number; readonly system: string } {
   return {
     cores: os.availableParallelism(),

@@ -14,7 +14,7 @@ export async function machineName(): Promise<string> {
   try {
     return await Promise.race([canonical(own), late]);
   } catch {
-    return own; // unknown to name servers: its own name is the best available
+    return own; // not in DNS, so use the plain host name
   } finally {
     clearTimeout(timer);
   }
@@ -26,5 +26,5 @@ async function canonical(own: string): Promise<string> {
   return ONLY_HERE.test(name) || isIP(name) !== 0 ? own : name;
 }
 
-/** Names of loopback in Linux distributions: localhost.localdomain, localhost6, ip6-localhost. */
+/** Loopback host names in Linux distributions: localhost.localdomain, localhost6, ip6-localhost. */
 const ONLY_HERE = /^(ip6-)?localhost(\d|\.|$)/;

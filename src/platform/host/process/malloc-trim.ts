@@ -1,7 +1,7 @@
 /**
- * Returns free pages of glibc's heaps to the kernel. Record buffers are allocated on several threads and freed in bursts
- * by the garbage collector. By itself, glibc only shrinks a heap from its end, so one long-lived allocation keeps all
- * free pages below it resident, and they count against the container's memory limit.
+ * Returns free pages of glibc's heaps to the kernel. Record buffers are allocated on several threads and freed in
+ * bursts by the garbage collector. By itself, glibc only shrinks a heap from its end, so one long-lived allocation
+ * keeps all free pages below it resident, and they count against the container's memory limit.
  */
 import { lazy } from "../../base/lazy.js";
 import { setInterval } from "../real-timers.js";

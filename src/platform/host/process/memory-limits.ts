@@ -32,8 +32,8 @@ export function fixProcessLimit(limit: ProcessLimit): void {
 }
 
 /**
- * The lowest limit that the kernel enforces. Node's report is not sufficient: it omits the cgroup's ancestors, and under
- * cgroup v1 it includes the soft limit, which is only a reservation.
+ * The lowest limit that the kernel enforces. Node's report is not sufficient: it omits the cgroup's ancestors, and
+ * under cgroup v1 it includes the soft limit, which is only a reservation.
  */
 export function detectLimit(
   read: ReadFile,
@@ -41,7 +41,7 @@ export function detectLimit(
 ): ProcessLimit {
   let lowest: ProcessLimit = { bytes: machineBytes, source: "physical memory" };
   const consider = (bytes: number, source: string) => {
-    if (bytes > 0 && bytes < lowest.bytes) lowest = { bytes, source }; // no limit is "max", 0 or a huge number
+    if (bytes > 0 && bytes < lowest.bytes) lowest = { bytes, source }; // "max", 0 or a huge number means unlimited
   };
   const softLimits: number[] = [];
   for (const { version, directory } of cgroupsOf("memory", read)) {
@@ -70,7 +70,7 @@ export function runtimeViewBytes(): number {
 
 /**
  * Infinity without a flag. V8's reported limit includes the young generation, which can be larger than a small old
- * generation. As in Node, the percentage takes precedence wherever it stands.
+ * generation. As in Node, the percentage takes precedence regardless of flag order.
  */
 export function oldSpaceFlagBytes(flags: string, viewBytes = runtimeViewBytes()): number {
   const last = (pattern: RegExp) => Number([...flags.matchAll(pattern)].at(-1)?.[1] ?? 0);

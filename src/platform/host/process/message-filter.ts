@@ -1,4 +1,4 @@
-/** The process-wide rewriting of messages for people. A process runs one command, which sets it. */
+/** A process-wide filter for human-readable messages, set by the one command that the process runs. */
 type MessageFilter = (text: string) => string;
 
 let current: MessageFilter | null = null;

@@ -1,4 +1,7 @@
-/** Imported first by the package's entry points. In Jest's jsdom environment our dependencies resolve to their builds for browsers, and fail with errors that explain nothing. */
+/**
+ * Imported first by the package's entry points. In Jest's jsdom environment our dependencies resolve to their builds
+ * for browsers, and fail with errors that explain nothing.
+ */
 const { navigator } = globalThis as { readonly navigator?: { readonly userAgent?: string } };
 
 if (process.env["JEST_WORKER_ID"] !== undefined && navigator?.userAgent?.includes("jsdom") === true)

@@ -1,10 +1,13 @@
-/** Formats the logs of nodes for people: one line for each important event, and one for events of many partitions at once. */
+/** Formats node logs as text: one line per important event, with bursts of per-partition events summarized. */
 import { oneLine } from "../../base/terminal-text.js";
 import type { EventName } from "../../world/events.js";
 
 type Words = { readonly [event in EventName]?: string };
 
-/** The events that are shown, with their text. Warnings and errors are always shown as logged; everything else is only in the nodes' own logs. */
+/**
+ * The events that are shown, with their text. Warnings and errors are always shown as logged; everything else is only
+ * in the nodes' own logs.
+ */
 const SHOWN: Words = {
   "cluster-founded": "cluster created",
   "controller-elected": "controller elected",
@@ -31,12 +34,12 @@ const SHOWN: Words = {
   "node-failed": "node failed",
 };
 const WIDTH = Math.max(...Object.values(SHOWN).map((words) => words.length));
-/** Shown elsewhere in the line, or not useful to people. */
+/** Fields that are shown elsewhere in the line, or are not useful to a reader. */
 const HIDDEN: ReadonlySet<string> = new Set([
   ...["level", "time", "event", "node", "role", "msg"],
   ...["directory", "epoch", "result"],
 ]);
-/** The same for all nodes of a machine: only the first is shown. */
+/** Events that are the same for all nodes on a machine, so only the first is shown. */
 const SHOWN_ONCE: ReadonlySet<unknown> = new Set(["runtime-outdated", "sockets-untuned"] satisfies EventName[]);
 /** These events name the voter even if it is the node that logs them. */
 const ABOUT_A_VOTER: ReadonlySet<unknown> = new Set([
@@ -48,7 +51,7 @@ const TOGETHER_MS = 500;
 
 export class NodeEvents {
   readonly #words: ReadonlyMap<unknown, string>;
-  /** How many more lines came since the first was shown, by node and message. */
+  /** The number of suppressed repeats since the first line, by node and message. */
   readonly #more = new Map<string, number>();
   readonly #shownOnce = new Set<unknown>();
 
@@ -61,7 +64,10 @@ export class NodeEvents {
     this.#words = new Map(Object.entries({ ...SHOWN, ...also }));
   }
 
-  /** @param node  its id, or the name of another process. @param line  JSON by pino, or plain output */
+  /**
+   * @param node the node id, or the name of another process
+   * @param line a pino JSON line, or plain output
+   */
   line(node: number | string, line: string): void {
     const speaker = typeof node === "number" ? `node ${node}` : node;
     let fields: { readonly [name: string]: unknown };
@@ -82,20 +88,20 @@ export class NodeEvents {
     const about =
       words !== undefined && (fields["node"] !== node || ABOUT_A_VOTER.has(fields["event"]))
         ? [`node=${String(fields["node"])}`]
-        : []; // the node that the line is about comes last
+        : []; // if `node` occurs twice, the last value is the event's subject
     const facts = [
       ...about,
       ...Object.entries(fields)
         .filter(([name]) => !HIDDEN.has(name) && !(isAudit && name === "log"))
         .map(([name, value]) => `${name}=${typeof value === "object" ? JSON.stringify(value) : String(value)}`)
-        .map(oneLine), // values hold the names of clients
+        .map(oneLine), // values may contain client-chosen names
     ];
     this.print(
       `${`${String(fields["time"]).slice(11, 23)} ${speaker}: ${(words ?? message).padEnd(WIDTH)}  ${facts.join(" ")}`.trimEnd()}\n`,
     );
   }
 
-  /** The first event of a burst is shown at once, the rest as a count. */
+  /** Whether to suppress this line. The first event of a burst is shown immediately, and the rest as a count. */
   #isMore(head: string): boolean {
     const more = this.#more.get(head);
     if (more !== undefined) {

@@ -1,8 +1,8 @@
 /**
- * The parent of this process: the channel to it, and how its end is detected.
+ * The parent of this process: the IPC channel, and detection of its exit.
  *
- * A node of `kontiki dev` notices the end by that channel (child.ts). Processes started by npm have no channel: npm
- * starts them through a shell, forwards SIGTERM only to that shell, and forwards nothing when it is killed. So they
+ * A node of `kontiki dev` notices the exit through that channel (child.ts). Processes started by npm have no channel:
+ * npm starts them through a shell, forwards SIGTERM only to that shell, and forwards nothing when it is killed. So they
  * check whether their parents are still the same.
  */
 import { hasOutlivedTerminal, procFile } from "./signals.js";
@@ -10,7 +10,7 @@ import { clearTimeout, setImmediate, setInterval, setTimeout } from "../real-tim
 
 const LOOK_MS = 250;
 
-/** Called when a parent with a channel to this process has ended, also if that was before this call. */
+/** Called when a parent with a channel to this process has exited, even if that was before this call. */
 export function onParentGone(callback: () => void): void {
   if (process.connected === undefined) return; // there was no channel
   if (!process.connected) return void setImmediate(callback);
@@ -26,7 +26,7 @@ export function onNpmGone(callback: () => void): void {
   if (process.connected !== undefined) return; // the parent is one of our processes, and watches npm itself
   if (!isAwaitedByNpm(process.env["npm_lifecycle_script"])) return;
   const before = parents();
-  if (before[0] === 1) return; // it has already ended, or is process 1, which ends this process, too
+  if (before[0] === 1) return; // npm has already exited, or is PID 1, whose exit also ends this process
   const timer = setInterval(() => {
     if (parents().join() === before.join()) return;
     clearTimeout(timer);

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 
 const PS_MAX_MS = 2_000;
 
-/** False where that is unknown. */
+/** Returns false if the state is unknown. */
 export function isPaused(pid: number): boolean {
   if (process.platform === "win32") return false;
   try {

@@ -1,4 +1,4 @@
-/** The process for main and the command line: arguments, environment, signals, output, exit. */
+/** Process access for main and the CLI: arguments, environment, signals, output and exit. */
 import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";
@@ -12,7 +12,7 @@ import { clearTimeout, setTimeout } from "../real-timers.js";
 export { onNpmGone, onParentGone, sendToParent } from "./parent.js";
 export { onStopSignal, type StopSignal } from "./signals.js";
 
-/** Without the runtime and the script. */
+/** The arguments after the runtime and the script. */
 export function commandLine(): readonly string[] {
   return process.argv.slice(2);
 }
@@ -51,13 +51,13 @@ export function readTextFile(file: string): string | null {
   }
 }
 
-/** Writes a file for the user, and creates its folder if it is missing. */
+/** Writes a file for the user, and creates its directory if it is missing. */
 export function writeTextFile(file: string, text: string): void {
   fs.mkdirSync(path.dirname(file), { recursive: true });
   fs.writeFileSync(file, text);
 }
 
-/** The same for many lines in an existing folder: together they may exceed the maximum length of a string. */
+/** Writes lines one by one, because together they may exceed the maximum string length. The directory must exist. */
 export function writeTextLines(file: string, lines: Iterable<string>): void {
   const handle = fs.openSync(file, "w");
   try {
@@ -82,17 +82,19 @@ export function printBytes(bytes: Uint8Array): Promise<void> {
   return new Promise((resolve) => process.stdout.write(bytes, () => resolve()));
 }
 
-/** The same for a caller that has to know that all of them are written. @throws the system's error */
+/** Like `printBytes`, but fails unless all bytes are written. @throws the system's error */
 export async function printFully(bytes: Uint8Array): Promise<void> {
-  // Node's stream takes a short write to a file, as on a full disk, for a whole one.
+  // Node's stream treats a short write to a file, as on a full disk, as complete.
   if (fs.fstatSync(process.stdout.fd).isFile()) return fs.writeFileSync(process.stdout.fd, bytes);
-  if (process.stdout.listenerCount("error") === 0) process.stdout.on("error", () => undefined); // the callback has it
+  // The write callback receives the error.
+  if (process.stdout.listenerCount("error") === 0) process.stdout.on("error", () => undefined);
   await new Promise<void>((resolve, reject) =>
     process.stdout.write(bytes, (error) => (error ? reject(error) : resolve())),
   );
 }
 
-const READER_GONE = new Set(["EPIPE", "EOF", "EIO", "ERR_STREAM_DESTROYED"]); // a pipe (EOF on Windows), a terminal, and later writes
+// The errors from a closed pipe (EOF on Windows), a closed terminal, and subsequent writes.
+const READER_GONE = new Set(["EPIPE", "EOF", "EIO", "ERR_STREAM_DESTROYED"]);
 
 export const isReaderGone = (error: unknown): boolean => READER_GONE.has(errorCode(error) ?? "");
 
@@ -104,7 +106,7 @@ export function onOutputClosed(callback: () => void): void {
   });
 }
 
-/** For people only, so a line break in a name is escaped too. */
+/** For human-readable text only, because line breaks in names are escaped too. */
 export function printError(text: string): void {
   process.stderr.write(forPeople(text));
 }
@@ -119,7 +121,7 @@ export function terminalColumns(): number | null {
   return process.stdout.isTTY ? process.stdout.columns : null;
 }
 
-/** The same for standard error, which may be a file while standard output is a terminal, and vice versa. */
+/** Like `terminalColumns`, for standard error, which can be redirected independently. */
 export function errorColumns(): number | null {
   return process.stderr.isTTY ? process.stderr.columns : null;
 }
@@ -131,7 +133,7 @@ export function onUncaughtError(callback: (error: Error) => void): void {
   process.on("unhandledRejection", onThrown);
 }
 
-/** Anything can be thrown, and a log would show most of it as `{}`. */
+/** Wraps thrown non-Error values, most of which the log would show as `{}`. */
 function asError(thrown: unknown): Error {
   if (isError(thrown)) return thrown;
   return new Error(`a non-Error value was thrown: ${inspect(thrown, { showHidden: true, depth: 3 })}`);
@@ -155,12 +157,12 @@ export function deadline(ms: number, late: () => void): () => void {
   return () => clearTimeout(timer);
 }
 
-/** Keeps the process alive meanwhile. */
+/** Sleeps, and keeps the process alive. */
 export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** The path of a compiled module relative to another one's folder. */
+/** Resolves a compiled module's path relative to another module's directory. */
 export function pathBeside(folder: string, relative: string): string {
   return path.resolve(folder, relative);
 }

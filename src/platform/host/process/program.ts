@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { type Child, eachLine, followed } from "./child.js";
 import { clearTimeout, setTimeout } from "../real-timers.js";
 
-/** Its lines are those of standard output and standard error. */
+/** `onLine` receives both standard output and standard error. */
 export type Program = Pick<Child, "pid" | "onLine" | "onExit" | "signal">;
 
 /** In its own process group, so that a terminal's Ctrl-C only reaches this process. */
@@ -20,7 +20,10 @@ export function startProgram(command: string, given: readonly string[]): Program
   };
 }
 
-/** Runs a program to its end. @returns its exit code, null if it could not be started or took too long; and its last output */
+/**
+ * Runs a program to completion.
+ * @returns its last output lines and its exit code, which is null if it failed to start or timed out
+ */
 export function runProgram(
   command: string,
   given: readonly string[],
@@ -43,7 +46,7 @@ export function runProgram(
 
 const LINES_KEPT = 100;
 
-/** Other programs do not notice when this process is killed. A shell does, since its input ends. */
+/** Starts a shell that kills the program when its input closes, which happens even if this process is killed. */
 function killWithParent(pid: number): () => void {
   const guard = spawn("/bin/sh", ["-c", `read -r _; kill -KILL ${pid}`], {
     stdio: ["pipe", "ignore", "ignore"],

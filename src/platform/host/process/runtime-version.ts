@@ -1,9 +1,9 @@
 /**
- * Versions of Node with security faults in HTTP/2, which nodes use among themselves: a peer can make them send freed memory, or exhaust their memory
- * (CVE-2026-123866, CVE-2026-56846, CVE-2026-56848).
+ * Versions of Node with vulnerabilities in HTTP/2, which nodes use among themselves: a peer can make them send freed
+ * memory, or exhaust their memory (CVE-2026-123866, CVE-2026-56846, CVE-2026-56848).
  */
 
-/** The first fixed release of each maintained line. Other lines have reached their end of life, and keep the faults. */
+/** The first fixed release of each maintained line. Other lines have reached their end of life, and stay vulnerable. */
 const FIXED: readonly (readonly [major: number, minor: number, patch: number])[] = [
   [22, 23, 5],
   [24, 22, 3],

@@ -1,4 +1,4 @@
-/** Runs the shell commands that a container's variables name. */
+/** Runs shell commands specified in a container's environment variables. */
 import { spawnSync } from "node:child_process";
 
 export type ShellOutput = string | { readonly wrong: string };

@@ -1,6 +1,7 @@
 /**
- * Runs a command in a pod with the proxy of a service mesh. If that proxy is an ordinary container, it keeps running when the command has ended, and so do the pod and its Job. Such
- * proxies exit on a request to a certain address, which is sent only if KONTIKI_SIDECAR_QUIT_URL is set, and only to this machine.
+ * Runs a command in a pod with a service mesh sidecar proxy. If that proxy is an ordinary container, it keeps running
+ * when the command has ended, and so do the pod and its Job. Such proxies exit on a request to a quit endpoint, which
+ * is sent only if KONTIKI_SIDECAR_QUIT_URL is set, and only to this machine.
  */
 import { spawn } from "node:child_process";
 import * as net from "node:net";
@@ -29,7 +30,10 @@ export function quitAddress(text: string): QuitAddress | null {
   return { host: url.hostname.replace(/[[\]]/g, ""), port: Number(url.port || 80), path: url.pathname + url.search };
 }
 
-/** Runs this command as a child process, and stops the sidecar after it, however it ends. @returns null if there is no sidecar */
+/**
+ * Runs this command as a child process, and stops the sidecar after it, however it ends.
+ * @returns null if there is no sidecar
+ */
 export function runWithSidecar(): Promise<never> | null {
   const { [VARIABLE]: text = "", ...environment } = process.env;
   if (text === "") return null;
@@ -57,7 +61,7 @@ async function run(address: QuitAddress, environment: NodeJS.ProcessEnv): Promis
   return exit(code);
 }
 
-/** Waits for the proxy, since the pod may have no network before: the cluster would seem to be down. */
+/** Waits for the proxy. Until it starts, the pod may have no network, and the cluster would appear to be down. */
 async function hasStarted({ host, port }: QuitAddress): Promise<boolean> {
   for (let waitedMs = 0; waitedMs < START_MS; waitedMs += RETRY_MS) {
     const listens = await new Promise<boolean>((resolve) => {

@@ -1,6 +1,7 @@
 /**
- * Signals that ask this process to stop. A server handles them from its start (launch.ts), and exits at once until a handler is registered: it has not acknowledged anything
- * yet. So does process 1 of a container, for which the kernel ignores signals without a handler.
+ * Handles stop signals. A server catches them from launch (launch.ts), and exits immediately if no handler is
+ * registered yet, since it has acknowledged nothing. The same applies to PID 1 in a container, for which the kernel
+ * ignores unhandled signals.
  */
 import * as fs from "node:fs";
 import { isMainThread } from "node:worker_threads";
@@ -26,15 +27,17 @@ export function hasOutlivedTerminal(): boolean {
 /** To be called first in a process. */
 export function handleStopSignals(): void {
   if (!isMainThread) return;
-  const missed = process.pid === 1 ? missedSignal(procFile("self/status")) : null; // read before our handlers replace Node's
+  // Read before our handlers replace Node's.
+  const missed = process.pid === 1 ? missedSignal(procFile("self/status")) : null;
   const signals = handledSignals();
+  // These listeners are never removed, because a signal in delivery could be lost.
   if (process.pid === 1 || isServer())
-    for (const signal of signals) process.on(signal, () => exitUnlessHandled(signal)); // never removed, or a signal in delivery could be lost
+    for (const signal of signals) process.on(signal, () => exitUnlessHandled(signal));
   if (missed !== null) process.emit(missed, missed);
   if (process.platform === "win32") handleStopMessages();
 }
 
-/** On Windows, a signal from another process would terminate this one at once. */
+/** On Windows, a signal from another process would terminate this one without running its handlers. */
 function handleStopMessages(): void {
   if (process.connected !== true) return; // no channel, no messages
   process.on("message", (message) => {
@@ -69,8 +72,9 @@ function isServer(): boolean {
 }
 
 /**
- * A signal that arrived while Node was starting. Node's handler at that time runs once and then raises the signal again, which process 1 ignores. Afterwards, only one
- * of the two handlers is left. (If both are missing, this version of Node works differently.)
+ * A signal that arrived while Node was starting. Node's handler at that time runs once and then raises the signal
+ * again, which process 1 ignores. Afterwards, only one of the two handlers is left. (If both are missing, this version
+ * of Node works differently.)
  * @param status /proc/self/status
  */
 export function missedSignal(status: string): StopSignal | null {
@@ -89,8 +93,9 @@ export interface StartConditions {
 }
 
 /**
- * Whether SIGHUP was ignored when this process was started, by nohup or by `trap '' HUP`. Node resets it before our code runs, so this looks for traces: the
- * name nohup, the unreadable /dev/null with which it replaces a terminal, or a parent that ignores the signal.
+ * Whether SIGHUP was ignored when this process was started, by nohup or by `trap '' HUP`. Node resets it before our
+ * code runs, so this looks for traces: the name nohup, the unreadable /dev/null with which it replaces a terminal, or a
+ * parent that ignores the signal.
  */
 export function ignoresHangup({ by, standardInput, parentStatus }: StartConditions): boolean {
   if (by?.split("/").at(-1) === "nohup") return true;

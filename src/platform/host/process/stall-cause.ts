@@ -1,7 +1,7 @@
 /** Decides why an event loop stalled, from what its thread did meanwhile. */
 export interface StallFacts {
   readonly stalledMs: number;
-  /** The process has received SIGCONT since. Whatever it was doing when it was stopped only looks slow. */
+  /** The process has since received SIGCONT, so the work that was interrupted only appears slow. */
   readonly wasStopped?: boolean;
   readonly cpuMs: number;
   /** The thread was runnable, but had no CPU. */

@@ -21,7 +21,7 @@ export function watchStalls(world: World, thread: string): void {
   let continuedMs = -Infinity;
   process.on("SIGCONT", () => (continuedMs = realNowMs()));
   let before = read();
-  /** It is reported one tick later, because Node announces garbage collections with a delay. */
+  /** The last stall. It is reported one tick later, because Node reports garbage collections with a delay. */
   let stall: Stall | null = null;
   const tick = (): void => {
     const { diskMs } = loopTime;
@@ -69,7 +69,7 @@ function overlapMs(pauses: readonly Pause[], { fromMs, toMs }: Pause): number {
   return pauses.reduce((sum, one) => sum + Math.max(0, Math.min(toMs, one.toMs) - Math.max(fromMs, one.fromMs)), 0);
 }
 
-/** Linux reports the times of this thread. Elsewhere the CPU time of the whole process has to do. */
+/** Uses per-thread scheduler times on Linux, and the CPU time of the whole process elsewhere. */
 function cpuReader(): () => Pick<StallFacts, "cpuMs" | "runQueueMs"> {
   try {
     const fd = openSync("/proc/thread-self/schedstat", "r");

@@ -1,6 +1,6 @@
 /**
- * Windows has no signals that another process could handle: `kill` terminates it at once. So our processes are asked to stop over the channel to their parent, and
- * treat that like the signal.
+ * Windows has no signals that another process could handle: `kill` terminates it immediately. So our processes are
+ * asked to stop over the IPC channel to their parent, and treat that like the signal.
  */
 type AskedSignal = "SIGINT" | "SIGTERM";
 

@@ -1,4 +1,7 @@
-/** CPU and memory of processes and their descendants, from Linux. Zero on other systems, and for processes that have ended. */
+/**
+ * CPU and memory of processes and their descendants, from Linux. Zero on other systems, and for processes that have
+ * ended.
+ */
 import { readdirSync } from "node:fs";
 import { procFile } from "./signals.js";
 
@@ -11,7 +14,7 @@ export interface Usage {
   readonly writtenBytes: number;
 }
 
-const TICKS_PER_SECOND = 100; // of /proc, on every Linux
+const TICKS_PER_SECOND = 100; // the unit of /proc on every Linux system
 const NOTHING: Usage = { processes: 0, threads: 0, memoryBytes: 0, cpuSeconds: 0, writtenBytes: 0 };
 
 export function usageOf(pids: readonly number[]): Usage {
@@ -71,7 +74,8 @@ function statOf(pid: string): Stat | null {
   const text = procFile(`${pid}/stat`);
   if (text === "") return null;
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" "); // the name in parentheses may contain anything
-  const field = (number: number) => Number(fields[number - 3] ?? 0); // numbered as in proc(5), where the first one here is the third
+  // Fields are numbered as in proc(5), and `fields` starts with field 3.
+  const field = (number: number) => Number(fields[number - 3] ?? 0);
   const seconds = (field(14) + field(15)) / TICKS_PER_SECOND;
   return {
     seconds,

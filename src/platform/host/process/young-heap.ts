@@ -1,17 +1,22 @@
 /**
- * Returns memory that a thread took while it was busy, especially at startup. V8 lets the young generation grow to 32 MiB under load, and shrinks it only in a collection that
- * comes after seconds with little work, which an idle thread does not reach for minutes. So this triggers that collection. It takes a millisecond or two, since hardly any new objects are alive.
+ * Returns memory that a thread took while it was busy, especially at startup. V8 lets the young generation grow to 32
+ * MiB under load, and shrinks it only in a collection that comes after seconds with little work, which an idle thread
+ * does not reach for minutes. So this triggers that collection. It takes a millisecond or two, since hardly any new
+ * objects are alive.
  */
 import { performance } from "node:perf_hooks";
 import * as v8 from "node:v8";
 import * as vm from "node:vm";
 import { setTimeout } from "../real-timers.js";
 
-/** Check intervals: short after work, long when idle. V8 considers the last five seconds, which two short intervals cover. */
+/**
+ * Check intervals: short after work, long when idle. V8 considers the last five seconds, which two short intervals
+ * cover.
+ */
 const SOON_MS = 2_600;
 const SELDOM_MS = 15_000;
 const SMALL_BYTES = 3 * 1024 * 1024;
-/** The highest share of busy time since the last check. Above it, V8 collects by itself, and uses the space. */
+/** The maximum event loop utilization that counts as idle. Above it, V8 collects by itself and needs the space. */
 const QUIET = 0.25;
 
 type Collect = (options: { readonly type: "minor" }) => void;

@@ -1,5 +1,6 @@
 /**
- * The accepting side of gRPC. It has its own sockets, so that the TLS handshake and the check of the peer come before grpc-js and its HTTP/2.
+ * The accepting side of gRPC. It has its own sockets, so that the TLS handshake and the check of the peer come before
+ * grpc-js and its HTTP/2.
  *
  *     socket ─▶ first bytes ─┬─ TLS: handshake ─▶ a node? ─┬─▶ grpc-js
  *                            ├─ HTTP/2, if accepted ───────┘
@@ -21,7 +22,7 @@ const PREFACE = "PRI * HTTP/2.0";
 /** The protocol that nodes negotiate in the handshake (RFC 7301). */
 const HTTP2_WANTED = "\x02h2";
 const FIRST_BYTE_MS = 10_000;
-/** The most connections that have not sent anything yet. Beyond it, the oldest is closed: nodes send at once. */
+/** Maximum connections that have sent nothing yet. The oldest is closed, because real nodes send immediately. */
 const SILENT_MAX = 256;
 
 export interface BoundPort {
@@ -72,7 +73,8 @@ class Acceptor {
         ? opening.includes(HTTP2_WANTED)
         : PREFACE.startsWith(opening.toString("latin1", 0, PREFACE.length));
       if (!isNode) onStranger(plainHost(socket.remoteAddress), opening);
-      // Nodes that support both connect by TLS first. HTTP/2's response to their handshake makes them retry in plaintext.
+      // Nodes that support both TLS and plaintext try TLS first. HTTP/2's response to the handshake makes them retry in
+      // plaintext.
       if (isNode || isTls) this.#welcome(socket, socket);
       else socket.destroy();
     });

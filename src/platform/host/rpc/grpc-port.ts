@@ -15,7 +15,7 @@ import type { RpcSecurity } from "./security.js";
 /** A stream's end counts as a reset if one follows within this time. */
 const CANCEL_FOLLOWS_MS = 50;
 
-/** Listens at once; the gRPC server is made for the first node that connects. */
+/** Listens immediately, but creates the gRPC server only when the first node connects. */
 export class GrpcListener {
   #opened: readonly BoundPort[] = []; // one for each address
   #running: { readonly server: grpc.Server; readonly injector: grpc.ConnectionInjector } | null = null;
@@ -52,7 +52,7 @@ export class GrpcListener {
     try {
       grpcJs();
     } catch {
-      return void socket.destroy(); // no file can be opened now: the other node tries again
+      return void socket.destroy(); // the module could not be loaded for lack of descriptors; the peer retries
     }
     if (this.#running === null) {
       const server = new (grpcJs().Server)(COMMON);
@@ -67,7 +67,7 @@ export class GrpcListener {
 
 function register(server: grpc.Server, method: string, onStream: (stream: RawStream) => void): void {
   const handle: grpc.handleBidiStreamingCall<Buffer, Uint8Array> = (call) => {
-    call.sendMetadata(new (grpcJs().Metadata)()); // confirms the stream to the client at once
+    call.sendMetadata(new (grpcJs().Metadata)()); // confirms the stream to the client immediately
     onStream(new ServerStream(call));
   };
   // The type of `register` does not cover all kinds of handlers.
@@ -75,8 +75,9 @@ function register(server: grpc.Server, method: string, onStream: (stream: RawStr
 }
 
 /**
- * grpc-js applies its flow-control option only to clients. Without this, a server receives HTTP/2's 64 KiB a round trip: half a MiB takes longer than an
- * election at 100 ms. Its HTTP/2 servers are private; its version is pinned, and test/platform/host/rpc-distance.test.ts fails if this no longer has an effect.
+ * grpc-js applies its flow-control option only to clients. Without this, a server receives only HTTP/2's default of 64
+ * KiB per round trip, so at 100 ms, half a MiB takes longer than an election. The code uses private grpc-js fields, so
+ * the version is pinned, and test/platform/host/rpc-distance.test.ts fails if this no longer has an effect.
  */
 function configureSessions(server: grpc.Server): void {
   const { http2Servers } = server as unknown as { readonly http2Servers: ReadonlyMap<Http2Server, unknown> };
@@ -109,8 +110,8 @@ class ServerStream implements RawStream {
       if (!this.#over) this.handlers.message(ownBytes(message));
     });
     call.on("end", () => {
-      // Node ends a cancelled stream before it resets it, so an end alone may still be a reset: that is
-      // the next frame. Streams of a process that dies break without an end.
+      // Node ends a cancelled stream before it resets it, so an end alone may still be a reset, which would be the next
+      // frame. Streams of a process that dies break without an end.
       setTimeout(() => {
         if (this.#over) return;
         call.end();
@@ -146,7 +147,7 @@ class ServerStream implements RawStream {
   #finish(end: RpcEnd): void {
     if (this.#over) return;
     this.#over = true;
-    setImmediate(() => this.handlers.ended(end)); // never within a call by the stream's owner
+    setImmediate(() => this.handlers.ended(end)); // deferred, so that it never re-enters the stream's owner
   }
 }
 

@@ -1,7 +1,8 @@
 /**
- * The client side of gRPC: one generic bidirectional method per name, with messages as bytes. A channel to an
- * address is shared by its streams and discarded at the first failure, since a new one resolves the name and connects at once, while
- * grpc-js would wait for its own backoff. name-resolver.ts resolves names. Reconnecting is up to the callers.
+ * The client side of gRPC: one generic bidirectional method per name, with messages as bytes. A channel to an address
+ * is shared by its streams and discarded at the first failure, since a new one resolves the name and connects
+ * immediately, while grpc-js would wait for its own backoff. name-resolver.ts resolves names. Reconnecting is up to the
+ * callers.
  */
 import type { LookupAddress } from "node:dns";
 import { isIP, type Socket } from "node:net";
@@ -19,7 +20,7 @@ import { failedStream } from "./pair.js";
 import { secureDialled } from "./secure-dial.js";
 import type { RpcSecurity } from "./security.js";
 
-/** Limits for connecting and for closing. */
+/** Timeouts for connecting and closing. */
 const OPEN_MAX_MS = 3_000;
 const CLOSE_MAX_MS = 3_000;
 
@@ -31,20 +32,21 @@ export const COMMON: grpc.ChannelOptions = {
   "grpc.max_receive_message_length": MESSAGE_MAX_BYTES,
   "grpc.max_send_message_length": MESSAGE_MAX_BYTES,
   "grpc.keepalive_time_ms": PING_EVERY_MS,
-  "grpc.keepalive_timeout_ms": 0x7fffffff, // never: keepalive.ts decides
+  "grpc.keepalive_timeout_ms": 0x7fffffff, // disabled, because keepalive.ts detects dead connections
   "grpc.keepalive_permit_without_calls": 0,
   "grpc-node.flow_control_window": FLOW_WINDOW_BYTES,
 };
 
 const CHANNEL: grpc.ChannelOptions = {
   ...COMMON,
-  "grpc.use_local_subchannel_pool": 1, // two nodes in one process share no connection, and a new channel connects again
+  // Keeps two nodes in one process from sharing a connection, and makes each new channel reconnect.
+  "grpc.use_local_subchannel_pool": 1,
   "grpc.enable_http_proxy": 0,
   "grpc.enable_retries": 0,
   "grpc.service_config_disable_resolution": 1,
 };
 
-/** Nobody serves this method: the call only shows the server that its data arrives. */
+/** No server implements this method. The call only shows the server that its data is arriving. */
 const KEEPALIVE = "/kontiki.rpc.v1.Connection/Keepalive";
 
 /** Our own URI scheme of targets, and the channel option with its resolver. */
@@ -54,13 +56,13 @@ const UNRESOLVED = "kontiki: the name was not resolved";
 
 interface NamesOption {
   readonly names: NameResolver;
-  /** Resolves the name of an open channel again, since another host may have answered at the old address. */
+  /** Resolves the name of an open channel again, since another host may have responded at the old address. */
   askAgain: () => void;
 }
 
 /**
- * Resolves names for grpc-js: to the last known addresses if no name server answers at once, and then to the current ones. Asks again whenever grpc-js requests it, until a name was not
- * resolved, which ends the channel.
+ * Resolves names for grpc-js. It reports the last known addresses if DNS does not respond promptly, and then the
+ * current ones. It resolves again whenever grpc-js asks, until a resolution failure ends the channel.
  */
 class GrpcResolver implements grpc.experimental.Resolver {
   #turn = 0;
@@ -109,7 +111,7 @@ class GrpcResolver implements grpc.experimental.Resolver {
     this.#names.resolve(host).then(report, fail);
   }
 
-  /** A channel that was idle for long may be used again after this. */
+  /** grpc-js may reuse the resolver after this call, when a long-idle channel becomes active. */
   destroy(): void {
     this.#turn++;
     this.#reported = [];
@@ -131,7 +133,7 @@ export const same = (bytes: Buffer) => bytes;
 
 interface Channel {
   readonly client: grpc.Client;
-  /** Why its connection failed, where grpc-js cannot know. */
+  /** Why the connection failed, for causes that grpc-js cannot see. */
   failure: "untrusted" | "silent" | null;
   readonly names: NamesOption;
   streams: number;
@@ -153,7 +155,7 @@ export class GrpcDialer {
       try {
         channel = this.#channel(to, isIP(to.host) === 0 ? `${SCHEME}:${key}` : key);
       } catch {
-        return failedStream(to, "unreachable"); // thrown at once for an invalid address
+        return failedStream(to, "unreachable"); // thrown synchronously for an invalid address
       }
       this.#channels.set(key, channel);
     } else channel.names.askAgain();
@@ -306,25 +308,29 @@ class ClientStream implements RawStream {
   #endOf(status: grpc.StatusObject): RpcEnd {
     if (status.code === grpcJs().status.OK) return "closed";
     if (this.#closing && this.#established) return "closed"; // closed by us, as intended
-    if (!this.#established && this.failure() === "untrusted") return "untrusted"; // takes precedence over failures at other addresses
+    // Takes precedence over failures at other addresses.
+    if (!this.#established && this.failure() === "untrusted") return "untrusted";
     if (this.#timedOut) return "timed-out";
     if (this.#established) return this.failure() === "silent" ? "timed-out" : "reset";
     return dialEnd(status.details);
   }
 }
 
-/** grpc-js reports the reason of a failed connection only as text. Its version is pinned, and tests check these texts. */
+/**
+ * grpc-js reports the reason of a failed connection only as text. Its version is pinned, and tests check these texts.
+ */
 function dialEnd(details: string): RpcEnd {
   if (details.includes(UNRESOLVED)) return "unresolved";
   if (details.includes("ECONNREFUSED")) return "refused";
   if (details.includes("ETIMEDOUT") || /keepalive|deadline/i.test(details)) return "timed-out";
   if (/ECONNRESET|EPIPE|[Cc]onnection dropped|GOAWAY|RST_STREAM|Stream closed|socket hang up/.test(details))
     return "reset";
-  if (details.includes("Last error: Failed to connect")) return "hung-up"; // the session ended without an error before its first frame
+  // The session ended without an error before its first frame.
+  if (details.includes("Last error: Failed to connect")) return "hung-up";
   return "unreachable"; // no route, or a live node that does not serve the method (yet)
 }
 
-/** A small message cut from a large read is copied, so that keeping it does not keep the read. */
+/** Copies a small message that is a view into a large read buffer, so that the message does not retain the buffer. */
 export function ownBytes(message: Buffer): Uint8Array {
   return message.byteLength * 2 >= message.buffer.byteLength ? message : new Uint8Array(message);
 }

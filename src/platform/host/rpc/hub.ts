@@ -1,6 +1,6 @@
 /**
- * Connects all rpc streams of a node: owns the gRPC listener and channels, serves the roles of its own thread directly and
- * those of other threads over MessagePorts, and connects streams to the node's own address without the network.
+ * Connects all rpc streams of a node: owns the gRPC listener and channels, serves the roles of its own thread directly
+ * and those of other threads over MessagePorts, and connects streams to the node's own address without the network.
  */
 import type { MessagePort } from "node:worker_threads";
 import { assert } from "../../base/assert.js";
@@ -17,16 +17,19 @@ import { attachPort } from "./port.js";
 import type { RpcSecurity } from "./security.js";
 
 export interface RpcHubOptions {
-  /** Where this node listens; null for one that is only a broker, to which no other node connects. Port 0 for any. */
+  /** The listen address, with port 0 for any port. Null on a broker-only node, which accepts no RPC connections. */
   readonly listen: RpcAddress | null;
   /** The address under which peers and its own roles know this node. Default: `listen`. Port 0: the port in use. */
   readonly self?: RpcAddress;
   readonly names?: NameResolver;
-  /** Left out, or null: plaintext, without authentication. */
+  /** Undefined or null means plaintext without authentication. */
   readonly security?: RpcSecurity | null;
   /** Called for clients at this port that are not nodes. */
   readonly onStranger?: OnStranger;
-  /** The hubs of this process by address, if they are all that is expected. They connect to each other without the network; gRPC is loaded if another node comes. */
+  /**
+   * The hubs in this process by address, if no other nodes are expected. They connect in memory, and gRPC is loaded
+   * only if another node appears.
+   */
   readonly neighbours?: Map<string, RpcHub>;
 }
 
@@ -38,7 +41,7 @@ export class RpcHub implements Carrier {
   #closed = false;
 
   private constructor(
-    /** Its address for other nodes; null if it has none. */
+    /** The advertised address, or null if there is none. */
     readonly self: RpcAddress | null,
     private readonly listener: GrpcListener | null,
     /** The port it listens on; 0 if it does not. */
@@ -53,7 +56,8 @@ export class RpcHub implements Carrier {
   /** @throws NetworkFault "address-in-use", "failed" */
   static async start(options: RpcHubOptions): Promise<RpcHub> {
     const { listen, self = listen } = options;
-    if (options.neighbours === undefined) grpcJs(); // not later: its thread would pause, and files may run out
+    // Load gRPC now. Later it would stall the thread, and file descriptors may have run out.
+    if (options.neighbours === undefined) grpcJs();
     if (listen === null) return new RpcHub(self, null, 0, options);
     const listener = new GrpcListener();
     const port = await listener.listen(listen, options.security, options.onStranger);
@@ -87,7 +91,9 @@ export class RpcHub implements Carrier {
     return opener;
   }
 
-  /** Serves the roles behind a port, in another thread (PortCarrier). Ends when the port or its thread does. */
+  /**
+   * Serves the roles on another thread through a MessagePort (PortCarrier), until the port closes or the thread ends.
+   */
   attach(port: MessagePort): void {
     const detach = attachPort(this, port, () => this.#ports.delete(detach));
     this.#ports.add(detach);

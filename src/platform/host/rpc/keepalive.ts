@@ -12,12 +12,12 @@ const SILENT_CHECKS_MAX = 10;
 export interface WatchedConnection {
   /** Null once it is closed. */
   counters(): { readonly bytesRead: number; readonly bytesWritten: number } | null;
-  /** Sends a few bytes. A peer whose pings wait behind its own data would otherwise hear nothing. */
+  /** Sends a few bytes. A peer whose pings wait behind its own data would otherwise receive nothing. */
   acknowledge(): void;
   onSilent(): void;
 }
 
-/** @returns stops watching */
+/** @returns a function that stops watching */
 export function watchSilence(connection: WatchedConnection): () => void {
   let last = { bytesRead: 0, bytesWritten: 0 };
   let silentChecks = 0;

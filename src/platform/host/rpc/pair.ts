@@ -1,4 +1,7 @@
-/** A stream between two roles of one node: two queues. Messages are copied, since the receiver owns them, as with any other carrier. */
+/**
+ * An in-memory stream between a node's broker and controller. Messages are copied, because the receiver owns them, as
+ * with any other transport.
+ */
 import type { RpcAddress, RpcEnd } from "../../world/rpc.js";
 import { NO_HANDLERS, type RawStream } from "../../world/rpc-carrier.js";
 import { setImmediate } from "../real-timers.js";

@@ -1,11 +1,14 @@
-/** Rpc streams between a role and a hub in another thread, over one MessagePort: the role's end (PortCarrier) and the hub's (attachPort). */
+/**
+ * Rpc streams between a role and a hub in another thread, over one MessagePort: the role's end (PortCarrier) and the
+ * hub's (attachPort).
+ */
 import type { MessagePort } from "node:worker_threads";
 import { unreachable } from "../../base/assert.js";
 import type { RpcAddress, RpcEnd } from "../../world/rpc.js";
 import { type Carrier, NO_HANDLERS, type RawStream, type Served } from "../../world/rpc-carrier.js";
 import { failedStream } from "./pair.js";
 
-/** Ids of streams that the role has opened are positive, of those that it has accepted negative. */
+/** Stream ids are positive for streams that the role opened, and negative for streams that it accepted. */
 type ToHub =
   | { readonly kind: "serve" | "stop"; readonly method: string }
   | { readonly kind: "open"; readonly id: number; readonly to: RpcAddress; readonly method: string }
@@ -15,18 +18,20 @@ type ToHub =
 type ToRole =
   | { readonly kind: "accepted"; readonly id: number; readonly method: string; readonly remote: RpcAddress }
   | { readonly kind: "message"; readonly id: number; readonly message: Uint8Array }
-  /** So many bytes of messages have left the hub. Reported before the next message of that stream, or once they are worth waking the role for. */
+  /** The hub has sent this many bytes. Reported before the stream's next message, or at `REPORT_AT_BYTES`. */
   | { readonly kind: "sent"; readonly id: number; readonly bytes: number }
   | { readonly kind: "ended"; readonly id: number; readonly end: RpcEnd };
 
-/** Copies messages to their own buffers, which are then moved instead of copied again. Without that, Node would copy its whole pool. */
+/**
+ * Copies each message to its own buffer, which is then transferred. Node would otherwise clone the whole pooled buffer.
+ */
 function post<Message extends ToHub | ToRole>(port: MessagePort, event: Message): void {
   if (event.kind !== "message") return port.postMessage(event);
   const message = new Uint8Array(event.message);
   port.postMessage({ ...event, message }, [message.buffer]);
 }
 
-// ---------------------------------------------------------------------------------------------------------------- the role's end
+// The broker's or controller's end of the port.
 
 export class PortCarrier implements Carrier {
   readonly #served = new Map<string, (stream: RawStream) => void>();
@@ -57,7 +62,7 @@ export class PortCarrier implements Carrier {
     return this.#stream(id, to);
   }
 
-  /** Everything it carries ends at the hub. */
+  /** Closes the port, which makes the hub abort all of its streams. */
   close(): void {
     this.port.close();
   }
@@ -119,12 +124,15 @@ class PortStream implements RawStream {
   }
 }
 
-// ---------------------------------------------------------------------------------------------------------------- the hub's end
+// The hub's end of the port.
 
 /** Far below a queue's watermarks, and far above the size of a heartbeat. */
 const REPORT_AT_BYTES = 64 * 1024;
 
-/** @param onGone called once when the port is gone; @returns how to end it from here */
+/**
+ * @param onGone called once when the port closes
+ * @returns a function that detaches the port
+ */
 export function attachPort(carrier: Carrier, port: MessagePort, onGone: () => void): () => void {
   const served = new Map<string, Served>();
   const streams = new Map<number, RawStream>();
@@ -132,7 +140,7 @@ export function attachPort(carrier: Carrier, port: MessagePort, onGone: () => vo
   let gone = false;
 
   const join = (id: number, stream: RawStream) => {
-    let sentBytes = 0; // since the last report: one for each message would wake the role once more for every request
+    let sentBytes = 0; // batched, because a report per message would wake the other thread on every request
     const report = () => {
       if (sentBytes > 0) post(port, { kind: "sent", id, bytes: sentBytes });
       sentBytes = 0;

@@ -1,6 +1,6 @@
 /**
- * Sends a rejected node the reason, once its connection is encrypted: by a GOAWAY frame (RFC 9113, 6.8) in place of the SETTINGS with which an HTTP/2 server begins. Only
- * TLS clients are sent one, never plaintext ones.
+ * Tells a rejected node the reason after the TLS handshake, in a GOAWAY frame (RFC 9113, 6.8) that replaces the HTTP/2
+ * server's initial SETTINGS frame. Plaintext clients never receive it.
  */
 import type { NetworkFault } from "../../world/network.js";
 import { subjectOfChain } from "../tls/subject.js";
@@ -33,7 +33,10 @@ export function refusalFrame(reason: string): Buffer {
   return Buffer.concat([frame, text]);
 }
 
-/** Null if the connection begins normally. Unprintable characters are replaced, since the text comes from another machine. */
+/**
+ * Null if the connection begins normally. Unprintable characters are replaced, since the text comes from another
+ * machine.
+ */
 export function reasonIn(opening: Uint8Array): string | null {
   if (opening[3] !== GOAWAY) return null;
   const text = Buffer.from(opening.subarray(HEADER_BYTES + FIXED_BYTES, HEADER_BYTES + FIXED_BYTES + REASON_MAX_BYTES));

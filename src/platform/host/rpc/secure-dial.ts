@@ -1,6 +1,7 @@
 /**
- * The client side of gRPC over TLS: turns a connected socket into one that speaks HTTP/2 with a node of this cluster. In TLS 1.3 the handshake ends for the client before the
- * server has checked its certificate, so this also waits for the first bytes: an HTTP/2 server sends first, and one that rejects this node sends the reason.
+ * The client side of gRPC over TLS: turns a connected socket into one that speaks HTTP/2 with a node of this cluster.
+ * In TLS 1.3 the handshake ends for the client before the server has checked its certificate, so this also waits for
+ * the first bytes: an HTTP/2 server sends first, and one that rejects this node sends the reason.
  */
 import { once } from "node:events";
 import * as net from "node:net";
@@ -21,7 +22,7 @@ export interface SecureDial {
   /** The address that was connected to. */
   readonly to: RpcAddress;
   readonly dialling: TlsClientOptions;
-  /** Of each step. */
+  /** The timeout of each step. */
   readonly timeoutMs: number;
 }
 
@@ -44,7 +45,7 @@ export async function secureDialled(
     return { socket: secured.socket, secure: true };
   } catch (error) {
     if (error instanceof NotTls && security.accepts.plaintext)
-      return { socket: await dialPlain(at, timeoutMs), secure: false }; // it switches to TLS later than this node
+      return { socket: await dialPlain(at, timeoutMs), secure: false }; // the peer has not switched to TLS yet
     if (error instanceof NetworkFault && error.code === "untrusted")
       security.onUntrusted({ dial: "ours", peer: to, subject, why: reasonOf(error) });
     throw error;

@@ -1,4 +1,6 @@
-/** The whole terminal, for a program that draws it and reads single keys. However the process ends or is suspended, the terminal is left as it was. */
+/**
+ * Full-screen terminal mode with raw key input. The terminal is restored whenever the process exits or is suspended.
+ */
 import * as fs from "node:fs";
 import { emitKeypressEvents, type Interface, type Key } from "node:readline";
 
@@ -11,7 +13,7 @@ const SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGTERM: 15 } as const;
 
 export interface Screen {
   size(): { readonly columns: number; readonly rows: number };
-  /** From the top; what is below is cleared. */
+  /** Draws from the top, and clears the rest of the screen. */
   draw(lines: readonly string[]): void;
   close(): void;
 }
@@ -19,7 +21,7 @@ export interface Screen {
 export interface ScreenEvents {
   /** A character, or the name of another key: `up`, `return`, `escape`, `ctrl-c`. */
   readonly key: (key: string) => void;
-  /** It has another size, or was used by another program meanwhile. */
+  /** Called after a resize, or when the process resumes from suspension. */
   readonly redraw: () => void;
 }
 
@@ -49,7 +51,8 @@ export function openScreen(on: ScreenEvents): Screen {
     if (ctrl && name === "z") {
       if (process.platform === "win32") return;
       leave();
-      process.kill(0, "SIGTSTP"); // as the terminal would: npx and scripts that have started this stop too
+      // Signals the whole process group, as the terminal would, so that npx and scripts stop too.
+      process.kill(0, "SIGTSTP");
       return resume();
     }
     on.key(ctrl ? `ctrl-${name}` : text !== undefined && /^\P{C}$/u.test(text) ? text : name);
@@ -58,7 +61,7 @@ export function openScreen(on: ScreenEvents): Screen {
     enter();
     on.redraw();
   };
-  emitKeypressEvents(stdin, { escapeCodeTimeout: ESCAPE_MS } as unknown as Interface); // it reads only that
+  emitKeypressEvents(stdin, { escapeCodeTimeout: ESCAPE_MS } as unknown as Interface); // no other field is read
   for (const [signal, number] of Object.entries(SIGNALS)) process.on(signal, () => process.exit(128 + number));
   process.on("exit", leave).on("SIGCONT", resume);
   stdin.on("keypress", onKey).on("end", () => process.exit(0));

@@ -1,4 +1,4 @@
-/** The kind of standard input: a terminal, a file or pipe, or a folder, which Node would read as empty. */
+/** The kind of standard input: a terminal, a file or pipe, or a directory, which Node would read as empty. */
 import { createReadStream, fstatSync, type Stats } from "node:fs";
 
 export interface StandardInput {
@@ -13,7 +13,7 @@ export function standardInput(): StandardInput {
   };
 }
 
-/** Standard input that can be read twice; null unless it is a regular file. `reread` follows the end of `bytes`. */
+/** Standard input that can be read twice; null unless it is a regular file. Call `reread` after `bytes` has ended. */
 export function rereadableInput(): {
   bytes: AsyncIterable<Uint8Array>;
   reread: () => AsyncIterable<Uint8Array>;

@@ -1,6 +1,7 @@
 /**
- * Runs jobs in worker threads: pure functions over bytes, in a small pool that starts with the first job, or in a dedicated
- * thread, whose jobs share memory. In an in-process cluster, jobs run in the caller's thread, one turn of the loop later.
+ * Runs jobs in worker threads: pure functions over bytes, in a small pool that starts with the first job, or in a
+ * dedicated thread, whose jobs share memory. In an in-process cluster, jobs run in the caller's thread, one turn of the
+ * loop later.
  */
 import type { Worker } from "node:worker_threads";
 import { assert } from "../../base/assert.js";
@@ -16,8 +17,8 @@ import { zstdDecoder } from "../zstd-decoder.js";
 import { startWorker } from "./start-worker.js";
 
 /**
- * `{ module }`: the absolute path of a compiled CommonJS module that exports `jobs: JobTable`, loaded by each worker thread.
- * A table: jobs run in the caller's thread.
+ * `{ module }`: the absolute path of a compiled CommonJS module that exports `jobs: JobTable`, loaded by each worker
+ * thread. A table: jobs run in the caller's thread.
  */
 export type Jobs = JobTable | { readonly module: string };
 
@@ -33,8 +34,9 @@ export function poolThreads(processBytes: number): number {
 }
 
 /**
- * Two cores are left to the event loop, the quorum, the garbage collector and the kernel. A thread may take a tenth of
- * the 512 MiB that it requires. One event loop cannot keep more than four busy.
+ * The number of extra worker threads. Two cores are reserved for the event loop, the controller, the garbage collector
+ * and the kernel. Each thread requires 512 MiB of process memory, and may use a tenth of that. One event loop cannot
+ * keep more than four busy.
  */
 export function spareThreads(cores: number, processBytes: number): number {
   return Math.max(0, Math.floor(Math.min(4, cores - 2, processBytes / 2 ** 29 - 1)));
@@ -87,7 +89,10 @@ type Outcome =
   | { readonly output: Uint8Array }
   | { readonly error: { readonly name: string; readonly message: string; readonly code?: string } };
 
-/** The worker's source, as text so that it needs no file of its own. Runs one job at a time, with the thread's memory or a new one, and returns errors as plain data. */
+/**
+ * The worker's source, as text so that it needs no file of its own. Runs one job at a time, with the thread's memory or
+ * a new one, and returns errors as plain data.
+ */
 const WORKER = `
 const { parentPort, workerData } = require("node:worker_threads");
 const { jobs } = require(workerData.module);
@@ -175,7 +180,7 @@ class JobThreads {
       const at = this.#idle.indexOf(worker);
       if (at >= 0) this.#idle.splice(at, 1);
       order?.reject(threadFailure(error));
-      this.#next(); // in another thread
+      this.#next(); // continue with another thread
     };
     worker.on("error", lost);
     worker.on("exit", () => lost(new Error("the worker thread has ended")));

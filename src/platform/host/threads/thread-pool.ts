@@ -1,7 +1,8 @@
 /**
- * Keeps threads of libuv's shared pool free for the quorum's log, so that a busy or hung data disk does not delay elections and metadata commits. Syncs of
- * data use at most (size - 4) threads, and all work for data together leaves 2 free. Work for the quorum's log is not limited. A single thread does all the
- * work for data, so this limit holds for the whole process.
+ * Keeps threads of libuv's shared pool free for the quorum's log, so that a busy or hung data disk does not delay
+ * elections and metadata commits. Partition fsyncs use at most (size - 4) threads, and all partition I/O together
+ * leaves 2 free. Work for the quorum's log is not limited. A single thread issues all partition I/O, so this limit
+ * holds for the whole process.
  */
 const KEPT_FREE_BY_SYNCS = 4;
 const KEPT_FREE_BY_ALL = 2;
@@ -20,7 +21,7 @@ export class PoolGate {
     this.#allMax = Math.max(1, threads - KEPT_FREE_BY_ALL);
   }
 
-  /** Calls `begin` once a thread may be used, at once if that is now. `leave` has to follow, in a later turn. */
+  /** Calls `begin` when a thread is available, possibly immediately. The caller must call `leave` in a later turn. */
   enter(kind: PoolWork, begin: () => void): void {
     if (!this.#admits(kind)) return void this.#waiting[kind].push(begin);
     this.#take(kind);
@@ -66,7 +67,10 @@ export function threadPoolSize(): number {
 /** A pool of at most this size is too small to share. */
 const SMALL_POOL = 16;
 
-/** While a name server is silent, lookups block up to half of the pool for seconds, which is libuv's limit. The other half is left for disks. */
+/**
+ * While a name server is unresponsive, lookups block up to half of the pool for seconds, which is libuv's limit. The
+ * other half is left for disks.
+ */
 export function threadsForDisks(threads: number): number {
   return Math.max(Math.min(threads, SMALL_POOL), Math.floor(threads / 2));
 }

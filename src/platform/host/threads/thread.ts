@@ -1,6 +1,6 @@
 /**
- * A role in its own thread: starts it, exchanges plain data with it, and reports its end. Streams between nodes do not go this way, but
- * through the rpc port that comes with the thread.
+ * Runs a node role, such as the controller, in its own thread: starts it, exchanges plain data with it, and reports its
+ * exit. Streams between nodes use the thread's separate RPC port.
  */
 import { MessageChannel, type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { isError } from "../../base/realm.js";
@@ -9,15 +9,18 @@ import { startWorker } from "./start-worker.js";
 export interface RoleThread {
   /** For a PortCarrier here; the other end is `threadSide().rpcPort`. Messages wait until the thread reads them. */
   readonly rpcPort: MessagePort;
-  /** The value that the thread passes to `ready`; rejects with an earlier error. Errors keep name, message and code, but not their class. */
+  /**
+   * The value that the thread passes to `ready`; rejects with an earlier error. Errors keep name, message and code, but
+   * not their class.
+   */
   readonly started: Promise<unknown>;
   /** Sends a request to the thread; rejects with the error of its handler, or when the thread ends. */
   ask(question: string, argument?: unknown): Promise<unknown>;
-  /** Called for facts that the thread reports by itself. */
+  /** Called for unsolicited messages from the thread. */
   onMessage(callback: (fact: unknown) => void): void;
   /** Called once when the thread has ended, with its uncaught error if there is one. */
   onExit(callback: (cause: unknown) => void): void;
-  /** Terminates it at once. */
+  /** Terminates the thread immediately. */
   terminate(): Promise<void>;
 }
 
@@ -56,7 +59,7 @@ export function startThread(options: {
   readonly module: string;
   readonly name: string;
   readonly data: unknown;
-  /** Beyond it the thread ends with an error. Left out: the limit of the process. */
+  /** The thread fails if its heap exceeds this size. Defaults to the process's limit. */
   readonly heapMaxMb?: number;
 }): RoleThread {
   const { port1, port2 } = new MessageChannel();

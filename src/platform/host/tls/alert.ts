@@ -1,7 +1,9 @@
 /**
- * Sends a client a TLS alert when its certificate is rejected, as Kafka's brokers do. Node only checks it after the handshake, and can only close the connection: clients would take that for a
- * network failure, and retry until they time out. So the alert is written here. With TLS 1.3 it takes the place of the next record (RFC 8446, 5.2, 6, 7.3). With TLS 1.2
- * the server's last handshake message is not sent yet, and the alert goes before it, in plaintext like everything sent before (RFC 5246, 7.2).
+ * Sends a client a TLS alert when its certificate is rejected, as Kafka's brokers do. Node only checks it after the
+ * handshake, and can only close the connection: clients would take that for a network failure, and retry until they
+ * time out. So the alert is written here. With TLS 1.3 it takes the place of the next record (RFC 8446, 5.2, 6, 7.3).
+ * With TLS 1.2 the server's last handshake message is not sent yet, and the alert goes before it, in plaintext like
+ * everything sent before (RFC 5246, 7.2).
  */
 import { createCipheriv, createHmac } from "node:crypto";
 import type * as net from "node:net";
@@ -47,13 +49,16 @@ export class LastAlert {
     if (name === "SERVER_TRAFFIC_SECRET_0") this.#secret = Buffer.from(secret, "hex");
   };
 
-  /** The client is accepted. */
+  /** Discards the traffic secret once the client is accepted. */
   forget(): void {
     this.socket.off("keylog", this.#listen);
     this.#secret = null;
   }
 
-  /** Sends the alert and closes the connection. Must be called in the turn in which the handshake ends. @param code OpenSSL's code for the fault of the certificate */
+  /**
+   * Sends the alert and closes the connection. Must be called in the turn in which the handshake ends.
+   * @param code OpenSSL's certificate verification error
+   */
   send(code: string): void {
     const { socket, plain } = this;
     const secret = this.#secret;
@@ -71,7 +76,8 @@ export class LastAlert {
     setImmediate(() => {
       if (plain.destroyed) return;
       if (secret === null || parts === undefined) return void plain.end();
-      // OpenSSL's records after a handshake: two session tickets, one for a resumed session, none for clients without support.
+      // OpenSSL sends two session tickets after a full handshake, one after a resumption, and none to clients without
+      // ticket support.
       const tickets = plain.bytesWritten === before ? 0 : socket.isSessionReused() ? 1 : 2;
       plain.end(sealed(Buffer.from([FATAL, alert, ALERT]), tickets, secret, parts));
     });
@@ -92,7 +98,8 @@ function sealed(
   const nonce = Buffer.from(expand(hash, secret, "iv", 12));
   nonce.writeUInt8(nonce.readUInt8(11) ^ sequence, 11);
   const key = expand(hash, secret, "key", keyBytes);
-  const box = createCipheriv(cipher as "chacha20-poly1305", key, nonce, { authTagLength: TAG_BYTES }); // all three ciphers have this interface
+  // All three ciphers have this interface.
+  const box = createCipheriv(cipher as "chacha20-poly1305", key, nonce, { authTagLength: TAG_BYTES });
   box.setAAD(header, { plaintextLength: content.length });
   return Buffer.concat([header, box.update(content), box.final(), box.getAuthTag()]);
 }

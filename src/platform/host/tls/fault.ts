@@ -14,7 +14,7 @@ export class NotTls extends NetworkFault {
   }
 }
 
-/** Faults of the other side's certificate. */
+/** Problems with the peer's certificate. */
 const ABOUT_ITS_CERTIFICATE: readonly (readonly [RegExp, string])[] = [
   [/^CERT_HAS_EXPIRED$/, "its certificate, or that of its CA, has expired: renew the expired one"],
   [/^CERT_NOT_YET_VALID$/, "its certificate is not valid yet: check the clocks of both machines"],

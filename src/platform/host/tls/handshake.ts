@@ -26,7 +26,9 @@ export interface AcceptOptions {
   readonly maxBytes?: number;
   /** Application protocols (ALPN), one of which must be negotiated. */
   readonly alpn?: readonly string[];
-  /** A last message to a client with an untrusted certificate: with TLS 1.3 its side of the handshake is over by then. */
+  /**
+   * A last message to a client with an untrusted certificate: with TLS 1.3 its side of the handshake is over by then.
+   */
   readonly lastWords?: (why: string) => Uint8Array;
 }
 
@@ -37,7 +39,7 @@ export interface HandshakeLimits {
   readonly silent: { readonly allMax: number; readonly perHostMax: number };
   /** Handshakes that have begun. */
   readonly begun: { readonly allMax: number; readonly perHostMax: number };
-  /** Peers in the queue for a handshake. Beyond it, they are refused at once. */
+  /** Peers queued for a handshake. Further peers are rejected immediately. */
   readonly waiting: { readonly allMax: number; readonly perHostMax: number };
 }
 
@@ -45,7 +47,8 @@ export const HANDSHAKE_LIMITS: HandshakeLimits = {
   timeoutMs: 10_000,
   silent: { allMax: 4_000, perHostMax: 2_000 },
   begun: { allMax: 1_000, perHostMax: 500 },
-  waiting: { allMax: 20_000, perHostMax: 4_000 }, // all clients behind a proxy may reconnect at once; more could not be served in time
+  // All clients behind a proxy may reconnect simultaneously. A longer queue could not be served in time.
+  waiting: { allMax: 20_000, perHostMax: 4_000 },
 };
 
 const CROWDED = {
@@ -53,7 +56,7 @@ const CROWDED = {
   host: "too many pending TLS handshakes from this client address",
 };
 
-/** A client sends one message, and then waits. */
+/** The limit on bytes before the handshake starts. A client sends only its ClientHello, and then waits. */
 const OPENING_MAX_BYTES = 64 * 1024;
 
 /** Heap for a socket that waits for its handshake. */
@@ -77,7 +80,8 @@ export class TlsHandshakes {
 
   /**
    * @param socket accepted and paused; bytes that were read may have been put back by `unshift`
-   * @throws NetworkFault "untrusted" (NotTls if the peer did not begin a handshake), "timed-out", "reset"; the socket is destroyed then
+   * @throws NetworkFault "untrusted" (NotTls if the peer did not begin a handshake), "timed-out", "reset"; the socket
+   *   is destroyed then
    */
   accept(socket: net.Socket, serving: TlsServerOptions, options: AcceptOptions = {}): Promise<Secured> {
     const host = socket.remoteAddress ?? "";
@@ -119,7 +123,7 @@ export class TlsHandshakes {
       };
       const look = () => {
         const chunk = socket.read() as Buffer | null;
-        if (chunk === null) return; // the end, which is handled below
+        if (chunk === null) return; // end of stream, which is handled below
         const isFirst = opening === null;
         opening = opening === null ? chunk : Buffer.concat([opening, chunk]);
         this.#heldBytes += chunk.length + (isFirst ? SOCKET_BYTES : 0);
@@ -144,7 +148,7 @@ export class TlsHandshakes {
   }
 }
 
-/** Says what was received instead of a handshake, and what to do; null if it may be one. */
+/** Describes non-TLS opening bytes, with advice. Returns null if they may be a TLS handshake. */
 function foreignIn(opening: Buffer): string | null {
   if (opening[0] === HANDSHAKE && (opening.length < 2 || opening[1] === 3)) return null;
   if (/^(GET |HEAD|POST|PUT |DELE|OPTI|CONN|PRI )/.test(opening.toString("latin1", 0, 4)))
@@ -169,7 +173,8 @@ function handshake(
       isServer: true,
       secureContext: contextOf(serving),
       requestCert: serving.clients !== "none",
-      // If OpenSSL rejected clients without a certificate, the socket would be closed right after its alert, which often gets lost. So they are rejected below.
+      // If OpenSSL rejected clients without a certificate, the socket would be closed right after its alert, which
+      // often gets lost. So they are rejected below.
       rejectUnauthorized: serving.clients === "required" && lastWords !== undefined,
       ...(alpn === undefined ? {} : { ALPNProtocols: [...alpn] }),
     });
@@ -191,7 +196,8 @@ function handshake(
       return done(peer, true);
     }
     alert?.forget();
-    (socket as unknown as { secureConnecting: boolean }).secureConnecting = false; // as in tls.Server; HTTP/2 waits for it
+    // As in tls.Server; HTTP/2 waits for it.
+    (socket as unknown as { secureConnecting: boolean }).secureConnecting = false;
     done({ socket, peer });
   });
 }
@@ -214,7 +220,9 @@ function verifyPeer(socket: tls.TLSSocket, { clients, admits, rejection }: TlsSe
     : peer;
 }
 
-/** Peers may send any certificate. A malformed one must not throw within an event handler, which would end the process. */
+/**
+ * Peers may send any certificate. A malformed one must not throw within an event handler, which would end the process.
+ */
 function peerOf(socket: tls.TLSSocket): TlsPeer | NetworkFault {
   try {
     const shown = socket.getPeerX509Certificate();
@@ -226,7 +234,10 @@ function peerOf(socket: tls.TLSSocket): TlsPeer | NetworkFault {
   }
 }
 
-/** OpenSSL's verdict on the peer's certificate, which Node exposes only for a tls.Server. Without a verdict, the peer is not trusted. */
+/**
+ * OpenSSL's verification result for the peer's certificate, which Node exposes only for a tls.Server. If there is no
+ * result, the peer is not trusted.
+ */
 export function verifyError(socket: tls.TLSSocket): unknown {
   const inner = socket as unknown as { readonly _handle: { verifyError(): unknown } | null }; // not in Node's types
   return inner._handle === null
@@ -236,7 +247,8 @@ export function verifyError(socket: tls.TLSSocket): unknown {
 
 /**
  * @param socket connected, and not read yet
- * @throws NetworkFault "untrusted" (NotTls if the other side does not use TLS), "timed-out", "reset"; the socket is destroyed then
+ * @throws NetworkFault "untrusted" (NotTls if the other side does not use TLS), "timed-out", "reset"; the socket is
+ *   destroyed then
  */
 export function dialTls(
   plain: net.Socket,
@@ -271,7 +283,8 @@ export function dialTls(
     }
     socket.on("error", refuse);
     socket.once("close", () => refuse(new NetworkFault("reset", "the peer disconnected during the TLS handshake")));
-    // With TLS 1.3 our certificate is rejected after our side of the handshake, often in the same packet: wait one turn for that.
+    // With TLS 1.3 our certificate is rejected after our side of the handshake, often in the same packet: wait one turn
+    // for that.
     socket.once("secureConnect", () =>
       setImmediate(() => {
         if (settled) return;

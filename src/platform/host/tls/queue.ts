@@ -1,10 +1,12 @@
 /**
- * Schedules TLS handshakes. Each takes up to some milliseconds of this thread, and a peer that goes silent holds memory. Neither many at once nor unfinished ones may
- * affect established connections.
+ * Schedules TLS handshakes. Each takes up to some milliseconds of this thread, and a peer that goes silent holds
+ * memory. Neither bursts of handshakes nor unfinished handshakes may affect established connections.
  */
 import { nextTick, realNowMs, setImmediate, setTimeout } from "../real-timers.js";
 
-/** Peers that have to send something. If there are too many, the slowest is dropped: real clients respond soon. */
+/**
+ * Tracks peers from which data is awaited. At the limit the oldest is dropped, because real clients respond quickly.
+ */
 export class PendingPeers {
   readonly #all = new Set<() => void>();
   readonly #byHost = new Map<string, Set<() => void>>();
@@ -18,11 +20,14 @@ export class PendingPeers {
     return this.#all.size;
   }
 
-  /** @param drop drops the peer. @returns a function to call once, when the peer has sent it or is dropped */
+  /**
+   * @param drop disconnects the peer
+   * @returns a function to call once, when the peer has sent its data or was dropped
+   */
   wait(host: string, drop: () => void): () => void {
     const its = this.#byHost.get(host) ?? new Set();
     this.#byHost.set(host, its);
-    const entry = () => drop(); // the same function may wait twice
+    const entry = () => drop(); // wrapped, because the same function may be registered twice
     its.add(entry);
     this.#all.add(entry);
     const [oldest] = its.size > this.perHostMax ? its : this.#all.size > this.allMax ? this.#all : [];
@@ -35,9 +40,12 @@ export class PendingPeers {
   }
 }
 
-/** Longer handshakes are due to other processes on the machine. */
+/** The maximum pause after a handshake. A longer handshake was slowed by other processes. */
 const REST_MAX_MS = 5;
-/** The least time between cheap handshakes: a new connection also causes work that is not measured here, and garbage, which matters at a thousand a second. */
+/**
+ * The minimum time between handshakes. A new connection also causes unmeasured work and garbage, which matters at a
+ * thousand connections per second.
+ */
 const APART_MS = 2;
 
 /** How much time spent on other work counts toward the pauses of later handshakes. This limits a burst. */
@@ -45,8 +53,8 @@ const CREDIT_MAX_MS = 20;
 
 /**
  * One handshake at a time, round-robin by host. Each is followed by a pause of the same length, so that other work gets
- * at least half of the thread. A long event loop turn counts as several pauses: otherwise a busy node would perform only
- * one handshake per turn.
+ * at least half of the thread. A long event loop turn counts as several pauses: otherwise a busy node would perform
+ * only one handshake per turn.
  */
 export class HandshakeQueue {
   readonly #waiting = new Map<string, Set<() => void>>();
@@ -97,7 +105,7 @@ export class HandshakeQueue {
     if (begin === undefined) return this.#plan();
     its.delete(begin);
     this.#count--;
-    if (its.size > 0) this.#waiting.set(host, its); // at the end
+    if (its.size > 0) this.#waiting.set(host, its); // moves the host to the back of the queue
     const startMs = realNowMs();
     this.#planned = true;
     begin();

@@ -1,4 +1,6 @@
-/** Tests a TLS identity by a handshake with itself in memory, so that OpenSSL decides as it will on real connections. */
+/**
+ * Tests a TLS identity by a handshake with itself in memory, so that OpenSSL decides as it will on real connections.
+ */
 import { Duplex } from "node:stream";
 import * as tls from "node:tls";
 import type { TlsIdentity } from "../../world/tls.js";
