@@ -8,7 +8,7 @@ import { OffsetDeleteRequest, OffsetDeleteResponse } from "../../protocol/wire/m
 import type { Infer } from "../../protocol/wire/schema.js";
 import { Retriable, UserError } from "../cluster/errors.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { errorOf, rightTo } from "../cluster/refusals.js";
+import { errorOf, permissionFor } from "../cluster/refusals.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
 import { byTopic } from "./results.js";
 import { errorName } from "../../protocol/wire/errors.js";
@@ -71,7 +71,7 @@ export async function fetchOffsetsOfGroups(
           return { topic, partition, offset: Number(committedOffset), metadata };
         }),
       );
-      const right = rightTo(coordinator, "OffsetFetch", groupId);
+      const right = permissionFor(coordinator, "OffsetFetch", groupId);
       found.set(groupId, refused === undefined ? offsets : errorOf(`offsets of ${groupId}`, refused, right));
     }
   }
@@ -116,7 +116,7 @@ export async function deleteOffsets(
 ): Promise<void> {
   const topics = byTopic(partitions, ({ partition }) => ({ partitionIndex: partition }));
   const response = await coordinator.ask(OffsetDeleteRequest, OffsetDeleteResponse, { groupId: group, topics });
-  if (isRefused(response)) throw errorOf(what(group), response, rightTo(coordinator, "OffsetDelete", group));
+  if (isRefused(response)) throw errorOf(what(group), response, permissionFor(coordinator, "OffsetDelete", group));
   checkPartitions(coordinator, "OffsetDelete", group, response.topics, what);
 }
 
@@ -130,7 +130,7 @@ function checkPartitions(
   for (const { name: topic, partitions } of topics) {
     const refused = partitions.find(isRefused);
     if (refused === undefined) continue;
-    const rights = [rightTo(coordinator, "Fetch", topic), rightTo(coordinator, api, group)];
+    const rights = [permissionFor(coordinator, "Fetch", topic), permissionFor(coordinator, api, group)];
     throw errorOf(what(partitionKey({ topic, partition: refused.partitionIndex })), refused, ...rights);
   }
 }

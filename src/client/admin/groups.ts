@@ -20,7 +20,7 @@ import {
 } from "../../protocol/wire/messages/89-streams-group-describe.js";
 import { UNKNOWN_OPERATIONS } from "../cluster/authorized-operations.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { errorOf, type Refusal, rightTo } from "../cluster/refusals.js";
+import { errorOf, type Refusal, permissionFor } from "../cluster/refusals.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
 
 export interface ListedGroup {
@@ -103,7 +103,7 @@ export async function deleteGroup(coordinator: KafkaClient, group: string): Prom
   const { results } = await coordinator.ask(DeleteGroupsRequest, DeleteGroupsResponse, { groupsNames: [group] });
   const refused = results.find(({ errorCode }) => errorCode !== 0 && errorName(errorCode) !== "GROUP_ID_NOT_FOUND");
   if (refused !== undefined)
-    throw errorOf(`cannot delete group ${group}`, refused, rightTo(coordinator, "DeleteGroups", group));
+    throw errorOf(`cannot delete group ${group}`, refused, permissionFor(coordinator, "DeleteGroups", group));
 }
 
 /** All four describe APIs require the same permission. @returns null for a group of another type */
@@ -115,7 +115,7 @@ function groupIn<Group extends Refusal>(
   const error = errorName(found?.errorCode ?? 0);
   if (found === undefined || error === "GROUP_ID_NOT_FOUND" || error === "UNSUPPORTED_VERSION") return null;
   if (error === "NONE") return found;
-  throw errorOf(`group ${group}`, found, rightTo(coordinator, "DescribeGroups", group));
+  throw errorOf(`group ${group}`, found, permissionFor(coordinator, "DescribeGroups", group));
 }
 
 const partitionsOf = (topic: string, partitions: readonly number[]) =>

@@ -6,7 +6,7 @@ import {
   DescribeRebalancesResponse,
 } from "../../protocol/wire/internal/describe-rebalances.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { errorOf, rightTo } from "../cluster/refusals.js";
+import { errorOf, permissionFor } from "../cluster/refusals.js";
 import { memberName } from "./groups.js";
 
 /** `reason` and `awaited` are plain strings, because a newer broker may report unknown values. */
@@ -32,7 +32,7 @@ export async function describeRebalances(coordinator: KafkaClient, group: string
   const response = await coordinator.askOwn(DescribeRebalancesRequest, DescribeRebalancesResponse, { groupId: group });
   if (response === null || errorName(response.errorCode) === "GROUP_ID_NOT_FOUND") return null;
   if (response.errorCode !== 0)
-    throw errorOf(`group ${group}`, response, rightTo(coordinator, "DescribeGroups", group));
+    throw errorOf(`group ${group}`, response, permissionFor(coordinator, "DescribeGroups", group));
   return {
     nowMs: response.nowMs,
     sinceMs: response.sinceMs,

@@ -26,7 +26,7 @@ import {
 } from "../../protocol/wire/messages/92-delete-share-group-offsets.js";
 import { UserError } from "../cluster/errors.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { errorOf, type Refusal, rightTo } from "../cluster/refusals.js";
+import { errorOf, type Refusal, permissionFor } from "../cluster/refusals.js";
 import type { TopicPartition } from "../cluster/topic-partition.js";
 import type { CommittedOffset } from "./committed-offsets.js";
 import { memberName } from "./groups.js";
@@ -51,7 +51,7 @@ export async function describeShareGroupOffsets(coordinator: KafkaClient, group:
   if (found === undefined || errorName(found.errorCode) === "GROUP_ID_NOT_FOUND") return [];
   const refused = [found, ...found.topics.flatMap(({ partitions }) => partitions)].find(({ errorCode }) => errorCode);
   if (refused !== undefined)
-    throw errorOf(`offsets of ${group}`, refused, rightTo(coordinator, "DescribeGroups", group));
+    throw errorOf(`offsets of ${group}`, refused, permissionFor(coordinator, "DescribeGroups", group));
   const known = (value: bigint) => (value < 0n ? null : Number(value));
   return found.topics.flatMap(({ topicName: topic, partitions }) =>
     partitions.map(({ partitionIndex: partition, startOffset, lag, givenUp }) => {
@@ -109,7 +109,7 @@ export async function deleteShareGroupOffsets(
 function checker(coordinator: KafkaClient, group: string, like: "OffsetCommit" | "OffsetDelete") {
   return (refusal: Refusal, topic = ""): void => {
     if (refusal.errorCode === 0) return;
-    const rights = [rightTo(coordinator, "Fetch", topic), rightTo(coordinator, like, group)];
+    const rights = [permissionFor(coordinator, "Fetch", topic), permissionFor(coordinator, like, group)];
     const error = errorOf(
       `cannot set the offsets of share group ${group}${topic && ` in ${topic}`}`,
       refusal,
@@ -147,7 +147,7 @@ export async function dismissGivenUp(
   const request = { groupId: group, partitions };
   const response = await coordinator.askOwn(DismissGivenUpRequest, DismissGivenUpResponse, request);
   if (response === null || response.errorCode === 0) return response !== null;
-  const rights = [rightTo(coordinator, "Fetch", topic), rightTo(coordinator, "OffsetCommit", group)];
+  const rights = [permissionFor(coordinator, "Fetch", topic), permissionFor(coordinator, "OffsetCommit", group)];
   throw errorOf(`cannot dismiss the discarded records of group ${group} in ${topic}`, response, ...rights);
 }
 

@@ -21,7 +21,7 @@ import {
   AlterUserScramCredentialsResponse,
 } from "../../protocol/wire/messages/51-alter-user-scram-credentials.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { refusalOf, rightTo } from "../cluster/refusals.js";
+import { refusalOf, permissionFor } from "../cluster/refusals.js";
 import { indexBy, type PerItem, perItem, type Result, resultOf } from "./results.js";
 
 const MECHANISM_CODES: { readonly [mechanism in ScramMechanism]: number } = { "SCRAM-SHA-256": 1, "SCRAM-SHA-512": 2 };
@@ -41,7 +41,7 @@ export async function describeUserScramCredentials(
   const response = await client.ask(DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse, {
     users: names?.map((name) => ({ name })) ?? null,
   });
-  const right = rightTo(client, "DescribeUserScramCredentials");
+  const right = permissionFor(client, "DescribeUserScramCredentials");
   if (response.errorCode !== 0) throw refusalOf("cannot describe users", response, right);
   const users = response.results.flatMap((result) => {
     if (resultOf(result).error === "RESOURCE_NOT_FOUND") return [];

@@ -10,6 +10,3 @@ export function isAuthorized(authorizedOperations: number, operation: Operation)
     authorizedOperations === UNKNOWN_OPERATIONS || (authorizedOperations & (1 << OPERATION_CODES[operation])) !== 0
   );
 }
-
-/** @deprecated Use `UNKNOWN_OPERATIONS`. */
-export const UNKNOWN_RIGHTS = UNKNOWN_OPERATIONS;

@@ -90,12 +90,3 @@ export function silenceText({ clients, cluster }: Reached, consequence = ""): st
   if (silent.length === 0) return null;
   return `${named("broker", silent)} ${silent.length === 1 ? "is" : "are"} not responding${consequence === "" ? "" : `, ${consequence}`}: ${SEE_CHECK}`;
 }
-
-/** @deprecated Use `CommandFormatter`. */
-export type Aim = CommandFormatter;
-
-/** @deprecated Use `unchangedCommand`. */
-export const asItIs = unchangedCommand;
-
-/** @deprecated Use `FaultFormatter`. */
-export type Wording = FaultFormatter;

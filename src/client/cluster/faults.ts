@@ -44,6 +44,3 @@ export type ConnectionFault =
   | { readonly code: "advertised"; readonly from: string; readonly attempt: BrokerFault };
 
 export type Fault = RefusalFault | ConnectionFault;
-
-/** @deprecated Use `Permission`. */
-export type Right = Permission;

@@ -346,9 +346,3 @@ function toUserError(reach: ConnectOptions, where: string, error: unknown): unkn
   const fault = faultOf(error, where, { hasTls: tls !== null, hasLogin: sasl !== null });
   return fault === null ? error : errorFor(reach, fault, error);
 }
-
-/** @deprecated Use `ConnectOptions`. */
-export type Reach = ConnectOptions;
-
-/** @deprecated Use `tlsOptionsFor`. */
-export const diallingOf = tlsOptionsFor;

@@ -120,15 +120,3 @@ function faultOf(refusal: AnyRefusal, permissions: readonly Permission[]): Refus
 function textOf(what: string, { error, detail, right }: RefusalFault): string {
   return `${what}: ${error}${detail === null ? "" : `: ${detail}`}${right === null ? "" : grantAdvice(right)}`;
 }
-
-/** @deprecated Use `API_PERMISSIONS`. */
-export const FIRST_RIGHTS = API_PERMISSIONS;
-
-/** @deprecated Use `PERMISSIONS`. */
-export const RIGHTS = PERMISSIONS;
-
-/** @deprecated Use `permissionFor`. */
-export const rightTo = permissionFor;
-
-/** @deprecated Use `permissionOn`. */
-export const rightOn = permissionOn;

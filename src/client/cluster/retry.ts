@@ -34,6 +34,3 @@ export async function retryFor<T>(
     }
   }
 }
-
-/** @deprecated Use `RetryPolicy`. */
-export type Patience = RetryPolicy;

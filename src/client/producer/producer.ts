@@ -22,7 +22,7 @@ import { initProducerId, type ProducerId } from "../admin/producers.js";
 import type { ClusterClient } from "../cluster/cluster-client.js";
 import { refusalIn, Retriable, UserError } from "../cluster/errors.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { errorOf, grantAdvice, refusalOf, rightTo } from "../cluster/refusals.js";
+import { errorOf, grantAdvice, refusalOf, permissionFor } from "../cluster/refusals.js";
 import { SHORT } from "../cluster/retry.js";
 import { PAUSE_MS } from "../cluster/topic-leaders.js";
 import { Lane } from "./lane.js";
@@ -230,7 +230,7 @@ export class Producer {
       }
       return null;
     }
-    const fault = errorOf(`partition ${partition} of ${topic}`, result, rightTo(cluster, "Produce", topic));
+    const fault = errorOf(`partition ${partition} of ${topic}`, result, permissionFor(cluster, "Produce", topic));
     if (fault instanceof Retriable || error === "UNKNOWN_SERVER_ERROR") return fault; // the batch may be in the log
     const wrong = result.recordErrors.map((one) => ({ index: one.batchIndex, message: one.batchIndexErrorMessage }));
     const refused = lane.refused({ error, message: result.errorMessage, wrong });
@@ -292,7 +292,7 @@ function producerIdOf(client: KafkaClient, topic: string): Promise<ProducerId> {
   return initProducerId(client, what).catch((error: unknown) => {
     const refusal = refusalIn(error);
     if (refusal?.error !== "CLUSTER_AUTHORIZATION_FAILED") throw error;
-    const right = rightTo(client, "Produce", topic);
+    const right = permissionFor(client, "Produce", topic);
     const { message } = refusalOf("this user is not authorized to write to any topic", refusal);
     throw new UserError(message + grantAdvice(right), { ...refusal, right });
   });

@@ -5,7 +5,7 @@
 import { toError } from "../../platform/base/realm.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { isDenied, refusalIn, Retriable, UserError } from "../cluster/errors.js";
-import { errorOf, rightTo } from "../cluster/refusals.js";
+import { errorOf, permissionFor } from "../cluster/refusals.js";
 import { retryFor } from "../cluster/retry.js";
 import { maxBytesOf, missingPartition } from "../producer/limits.js";
 import { type Entry, newProducerId, NotAcknowledged, type Outcome, Producer } from "../producer/producer.js";
@@ -144,7 +144,7 @@ export class Sender {
       });
       if (found.errorCode === 0) return void (topic.refreshedMs = clock.nowMs());
       if (errorName(found.errorCode) !== "UNKNOWN_TOPIC_OR_PARTITION")
-        throw errorOf(`topic ${name}`, found, rightTo(this.#brokers.cluster, "Produce", name));
+        throw errorOf(`topic ${name}`, found, permissionFor(this.#brokers.cluster, "Produce", name));
       if (clock.nowMs() >= untilMs) throw new QueueError("unknown-topic", missingText(name));
     }
   }

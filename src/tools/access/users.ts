@@ -13,7 +13,7 @@ import {
 } from "../../client/admin/users.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, rightTo } from "../../client/cluster/refusals.js";
+import { refusalOf, permissionFor } from "../../client/cluster/refusals.js";
 import type { CommandResult } from "../common/result.js";
 
 const ADMIN_USER = "kontiki.admin.user";
@@ -117,7 +117,11 @@ async function alterEach(client: KafkaClient, changes: readonly CredentialChange
     const [result] = await alterUserScramCredentials(client, [change]);
     const done = changed.length === 0 ? "" : ` for ${change.mechanism}; ${changed.join(" and ")} was already changed`;
     if (hasFailed(result))
-      throw refusalOf(`cannot change user ${change.name}${done}`, result, rightTo(client, "AlterUserScramCredentials"));
+      throw refusalOf(
+        `cannot change user ${change.name}${done}`,
+        result,
+        permissionFor(client, "AlterUserScramCredentials"),
+      );
     changed.push(change.mechanism);
   }
 }

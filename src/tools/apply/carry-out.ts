@@ -7,7 +7,13 @@ import { hasFailed, type Result, resultOf } from "../../client/admin/results.js"
 import { describeTopics } from "../../client/admin/topics.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
-import { type API_PERMISSIONS, grantAdvice, refusalOf, rightOn, rightTo } from "../../client/cluster/refusals.js";
+import {
+  type API_PERMISSIONS,
+  grantAdvice,
+  refusalOf,
+  permissionOn,
+  permissionFor,
+} from "../../client/cluster/refusals.js";
 import type { ClusterFile, ClusterState, Problem } from "../cluster-file/cluster-file.js";
 import { type Change, sameButForCase } from "../cluster-file/plan.js";
 import { clusterState, possibleMoves } from "../reassign/cluster-state.js";
@@ -81,7 +87,7 @@ export async function validate(
   if (altering !== undefined && !(await cluster.first.may("alter")))
     refuse(
       altering,
-      `this user is not authorized to change users, ACLs or replica assignments${grantAdvice(rightOn(cluster, "cluster", "alter"))}`,
+      `this user is not authorized to change users, ACLs or replica assignments${grantAdvice(permissionOn(cluster, "cluster", "alter"))}`,
     );
   else for (const [change, why] of (await movesFor(cluster, fitting)).stuck) refuse(change, why);
   const ofThrottle = isThrottled ? await throttleProblems(cluster.first, fitting) : [];
@@ -149,7 +155,9 @@ async function sendPatiently(cluster: ClusterClient, batch: readonly Change[], h
 function problemOf(cluster: ClusterClient, change: Change, result: Result): Problem {
   const api = APIS[change.kind];
   const right =
-    api === undefined ? rightOn(cluster, { group: change.name }, "alter-configs") : rightTo(cluster, api, change.name);
+    api === undefined
+      ? permissionOn(cluster, { group: change.name }, "alter-configs")
+      : permissionFor(cluster, api, change.name);
   return { line: change.line, message: refusalOf(subjectOf(change), result, right).message };
 }
 

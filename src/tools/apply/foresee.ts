@@ -2,7 +2,7 @@
 import { describeTopics } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { grantAdvice, rightOn } from "../../client/cluster/refusals.js";
+import { grantAdvice, permissionOn } from "../../client/cluster/refusals.js";
 import type { Problem } from "../cluster-file/cluster-file.js";
 import type { Change } from "../cluster-file/plan.js";
 import { brokerSettings } from "../cluster/settings.js";
@@ -41,7 +41,7 @@ export async function deletionProblems(client: KafkaClient, changes: readonly Ch
     .filter((topic) => !isAuthorized(topic.topicAuthorizedOperations, "delete"))
     .map(({ name }) => ({
       line: null,
-      message: `topic ${name}: this user is not authorized to delete the topic${grantAdvice(rightOn(client, { topic: name ?? "" }, "delete"))}`,
+      message: `topic ${name}: this user is not authorized to delete the topic${grantAdvice(permissionOn(client, { topic: name ?? "" }, "delete"))}`,
     }));
 }
 
@@ -50,7 +50,7 @@ export async function throttleProblems(client: KafkaClient, changes: readonly Ch
   const moved = changes.filter(({ kind }) => kind === "add-replicas");
   if (moved.length === 0) return [];
   const lack = (topic: string | null): Problem => {
-    const right = rightOn(client, topic === null ? "cluster" : { topic }, "alter-configs");
+    const right = permissionOn(client, topic === null ? "cluster" : { topic }, "alter-configs");
     const line = moved.find(({ name }) => name === topic)?.line ?? null;
     return {
       line,

@@ -7,7 +7,7 @@ import { describeMetadata } from "../../client/admin/topics.js";
 import { describeUserScramCredentials } from "../../client/admin/users.js";
 import { isRefusedWith } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, rightTo } from "../../client/cluster/refusals.js";
+import { refusalOf, permissionFor } from "../../client/cluster/refusals.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { rulesThatMatch } from "../access/acls.js";
 import { quotasOf } from "../access/quotas.js";
@@ -89,7 +89,7 @@ async function topicConfigs(client: KafkaClient, all: readonly string[], interes
     if (topic.error === "UNKNOWN_TOPIC_OR_PARTITION") continue; // it was deleted meanwhile
     if (hasFailed(topic)) {
       if (!interest.configsOf(topic.name)) continue;
-      const right = rightTo(client, "DescribeTopicConfigs", topic.name);
+      const right = permissionFor(client, "DescribeTopicConfigs", topic.name);
       throw refusalOf(`cannot read the settings of topic ${topic.name}`, topic, right);
     }
     const configs = topic.configs.map(
@@ -103,6 +103,10 @@ async function topicConfigs(client: KafkaClient, all: readonly string[], interes
 async function clusterSettings(client: KafkaClient): Promise<ClusterState["settings"]> {
   const [defaults] = await describeConfigs(client, "broker", [""]);
   if (hasFailed(defaults))
-    throw refusalOf("cannot read the settings of the cluster", defaults, rightTo(client, "DescribeClusterConfigs"));
+    throw refusalOf(
+      "cannot read the settings of the cluster",
+      defaults,
+      permissionFor(client, "DescribeClusterConfigs"),
+    );
   return valuesOf(defaults.configs.filter(({ source }) => source === "cluster"));
 }

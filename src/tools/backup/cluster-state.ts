@@ -7,7 +7,7 @@ import { ABOUT_RECORDS, type SourceSetting } from "../copy/settings.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { configuredGroups, ownSettings } from "../groups/settings.js";
 import { someNames } from "../../platform/format/lists.js";
-import { errorOf, rightOn } from "../../client/cluster/refusals.js";
+import { errorOf, permissionOn } from "../../client/cluster/refusals.js";
 import { exportCredentials } from "../../client/admin/users.js";
 import type { Refused, StoredCluster, StoredGroup, StoredGroupSettings } from "./manifest.js";
 import { type ClusterPart, isRefusal, LoginNeeded, type Part } from "./parts.js";
@@ -90,5 +90,5 @@ async function credentialsOf(client: KafkaClient): Promise<NonNullable<StoredClu
     throw new LoginNeeded(
       `cannot read the users: ${exported.message}; authenticate with --command-config, on a listener with SASL or mTLS`,
     );
-  throw errorOf("cannot read the users", exported, rightOn(client, "cluster", "alter", "describe-configs"));
+  throw errorOf("cannot read the users", exported, permissionOn(client, "cluster", "alter", "describe-configs"));
 }

@@ -2,7 +2,7 @@
 import { Retriable } from "../../client/cluster/errors.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { errorOf, rightTo } from "../../client/cluster/refusals.js";
+import { errorOf, permissionFor } from "../../client/cluster/refusals.js";
 import { listOffsets } from "../../client/admin/offsets.js";
 
 export interface Position {
@@ -20,7 +20,7 @@ export async function positions(
   const listed = await side.atLeaders(partitions, async (leader, led) =>
     (await listOffsets(leader, led, spec)).map((partition) => {
       const key = partitionKey(partition);
-      if (partition.error !== "NONE") throw errorOf(key, partition, rightTo(leader, "Metadata", partition.topic));
+      if (partition.error !== "NONE") throw errorOf(key, partition, permissionFor(leader, "Metadata", partition.topic));
       return [key, { offset: partition.offset, epoch: partition.leaderEpoch }] as const;
     }),
   );

@@ -21,7 +21,7 @@ import {
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { type Position, positionOf, positions } from "./leaders.js";
 import { LONG, retryFor } from "../../client/cluster/retry.js";
-import { errorOf, rightOn, rightTo } from "../../client/cluster/refusals.js";
+import { errorOf, permissionOn, permissionFor } from "../../client/cluster/refusals.js";
 import { holdCommits } from "../../client/admin/transactions.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { listGroups } from "../../client/admin/groups.js";
@@ -164,7 +164,7 @@ async function hold(brokers: readonly KafkaClient[], forMs: number): Promise<str
       const answer = await holdCommits(broker, forMs);
       if (answer === null) throw new Retriable("a broker has closed the connection");
       if (hasFailed(answer))
-        throw errorOf("cannot find a consistent point", answer, rightOn(broker, "cluster", "alter"));
+        throw errorOf("cannot find a consistent point", answer, permissionOn(broker, "cluster", "alter"));
       return answer;
     }),
   );
@@ -188,7 +188,7 @@ async function topicsOf(side: ClusterClient, scope: Scope): Promise<Survey["topi
         `topic ${name} does not exist${await side.anyBroker((client) => didYouMeanTopic(client, name))}`,
       );
     }
-    if (errorCode !== 0) throw errorOf(`topic ${name}`, one, rightTo(side, "Fetch", name));
+    if (errorCode !== 0) throw errorOf(`topic ${name}`, one, permissionFor(side, "Fetch", name));
     const replicas = partitions.reduce((least, { replicaNodes }) => Math.min(least, replicaNodes.length), Infinity);
     found.push({ name, id, partitions: partitions.length, replicas });
   }

@@ -10,7 +10,7 @@ import { hasFailed } from "../../client/admin/results.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { Address, KafkaClient } from "../../client/cluster/kafka-client.js";
 import { canDescribeCluster, describeCluster } from "../../client/cluster/lookups.js";
-import { errorOf, grantAdvice, refusalOf, rightOn } from "../../client/cluster/refusals.js";
+import { errorOf, grantAdvice, refusalOf, permissionOn } from "../../client/cluster/refusals.js";
 import { VERSION } from "../../client/connection/version.js";
 import { shownValue } from "./secrets.js";
 import { type Asking, type Content, eachInTime } from "./section.js";
@@ -36,7 +36,7 @@ export async function brokersOf(client: KafkaClient): Promise<readonly Node[]> {
 /** Checked first, or each broker would log a denied request. @throws UserError */
 async function requireRight(client: KafkaClient): Promise<void> {
   if (await client.may("describe-configs")) return;
-  const advice = grantAdvice(rightOn(client, "cluster", "describe", "describe-configs"));
+  const advice = grantAdvice(permissionOn(client, "cluster", "describe", "describe-configs"));
   throw new UserError(`this user is not authorized to describe the cluster and its settings${advice}`);
 }
 

@@ -8,7 +8,7 @@ import { hasFailed, type Result } from "../../client/admin/results.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { answered, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, rightOn } from "../../client/cluster/refusals.js";
+import { refusalOf, permissionOn } from "../../client/cluster/refusals.js";
 import { lossesByDefaults } from "../apply/one-topic.js";
 import { HIDDEN, scrubbed } from "../bundle/secrets.js";
 import { changeableName } from "../cluster-file/settings.js";
@@ -108,7 +108,7 @@ async function send(cluster: ClusterClient, change: BrokerChange, options: { rea
 /** Kontiki's brokers begin these two refusals with Kafka's words. */
 function refusal(cluster: ClusterClient, broker: number | null, configs: readonly SettingChange[], result: Result) {
   const what = `cannot change the settings of ${broker === null ? "the brokers" : whom(broker)}`;
-  const plain = refusalOf(what, result, rightOn(cluster, "cluster", "alter-configs"));
+  const plain = refusalOf(what, result, permissionOn(cluster, "cluster", "alter-configs"));
   const message = result.message ?? "";
   const words = message.split(/[^\w.-]+/);
   const [name, value] = configs.find(([key]) => words.includes(key)) ?? [];

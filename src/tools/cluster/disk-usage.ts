@@ -3,7 +3,7 @@ import { describeLogDirs, type LogDir, mayDescribeLogDirs } from "../../client/a
 import { withConnections } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { grantAdvice, rightTo } from "../../client/cluster/refusals.js";
+import { grantAdvice, permissionFor } from "../../client/cluster/refusals.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 
 /** By broker. */
@@ -30,7 +30,7 @@ export async function topicSizes(
 ): Promise<{ readonly sizes: ReadonlyMap<string, TopicSize>; readonly missing: readonly number[] }> {
   if (!(await client.may("describe")))
     throw new UserError(
-      `cannot show sizes: this user is not authorized to describe the cluster${grantAdvice(rightTo(client, "DescribeLogDirs"))}`,
+      `cannot show sizes: this user is not authorized to describe the cluster${grantAdvice(permissionFor(client, "DescribeLogDirs"))}`,
     );
   return withConnections(client, async ({ clients, cluster }) => {
     const disks = await disksOf(clients);

@@ -12,7 +12,7 @@ import { type ClusterClient, withClusterClient } from "../../client/cluster/clus
 import { compareMetadata, currentLeaders } from "../../client/cluster/current-metadata.js";
 import { isRefusedWith, Retriable, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { errorOf, refusalOf, rightOn } from "../../client/cluster/refusals.js";
+import { errorOf, refusalOf, permissionOn } from "../../client/cluster/refusals.js";
 import { retryFor, SHORT } from "../../client/cluster/retry.js";
 import { commandOn } from "../common/advice.js";
 import type { Ask } from "../common/operator.js";
@@ -122,7 +122,7 @@ export function emptyTopic(client: KafkaClient, { name: topic, id: topicId, part
       return led.flatMap(({ partition, offset }, i) => {
         const [result, what] = [results[i], `cannot empty partition ${partition} of ${topic}`];
         if (result !== undefined && hasFailed(result))
-          return errorOf(what, result, rightOn(client, { topic }, "delete"));
+          return errorOf(what, result, permissionOn(client, { topic }, "delete"));
         if ((result?.start ?? -1) < offset)
           return new Retriable(`${what}: its log start offset is still below ${offset}`);
         left.delete(partition);
@@ -149,7 +149,7 @@ function chosenPartitions(client: KafkaClient, topic: TopicDescription, wanted: 
   const what = `cannot empty topic ${name}`;
   if (topic.isInternal) throw new UserError(`${what}: it is an internal topic`);
   if (!isAuthorized(topic.rights, "delete"))
-    throw refusalOf(what, { error: "TOPIC_AUTHORIZATION_FAILED" }, rightOn(client, { topic: name }, "delete"));
+    throw refusalOf(what, { error: "TOPIC_AUTHORIZATION_FAILED" }, permissionOn(client, { topic: name }, "delete"));
   const missing = wanted?.find((partition) => partition >= partitions.length);
   if (missing !== undefined)
     throw new UserError(`${what}: it has no partition ${missing}; its last partition is ${partitions.length - 1}`);

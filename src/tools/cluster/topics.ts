@@ -21,7 +21,7 @@ import { type ClusterClient, withClusterClient } from "../../client/cluster/clus
 import { answered, refusalIn, UserError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { API_PERMISSIONS, type Refusal, refusalOf, rightTo } from "../../client/cluster/refusals.js";
+import { API_PERMISSIONS, type Refusal, refusalOf, permissionFor } from "../../client/cluster/refusals.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { isSameValue } from "../cluster-file/settings.js";
@@ -260,7 +260,7 @@ export async function accepted<T extends Result | Refusal>(
   api: keyof typeof API_PERMISSIONS,
 ): Promise<T> {
   if (result === undefined) throw new UserError(`${what}: no response`);
-  const refusal = refusalOf(what, result, rightTo(client, api, name));
+  const refusal = refusalOf(what, result, permissionFor(client, api, name));
   if (refusalIn(refusal)?.error === "NONE") return result;
   if (refusalIn(refusal)?.error !== "UNKNOWN_TOPIC_OR_PARTITION") throw refusal;
   const near = await didYouMeanTopic(client, name);

@@ -20,7 +20,7 @@ import { arrivedText, planResult, progressText, resultOf } from "./report.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
 import { currentLeaders, requireCurrentMetadata, requireCurrentTopics } from "../../client/cluster/current-metadata.js";
 import { retryFor, type RetryPolicy } from "../../client/cluster/retry.js";
-import { rightTo } from "../../client/cluster/refusals.js";
+import { permissionFor } from "../../client/cluster/refusals.js";
 import { needsOf, roomForCopy } from "./sizes.js";
 import { checkSchemas } from "./schemas.js";
 import { CopyScope } from "./scope.js";
@@ -130,7 +130,7 @@ export async function copy(
     const { groups, rewind, hidden } = await during(copying, () => "copying group offsets");
     if (hidden[0] !== undefined)
       warn(
-        `source: this user is not authorized to describe group ${someNames(hidden)}, whose offsets are therefore not copied; if ${hidden[0]} reads these topics, an administrator can grant access with "${rightTo(source, "DescribeGroups", hidden[0]).command}"`,
+        `source: this user is not authorized to describe group ${someNames(hidden)}, whose offsets are therefore not copied; if ${hidden[0]} reads these topics, an administrator can grant access with "${permissionFor(source, "DescribeGroups", hidden[0]).command}"`,
       );
     const shared = groups.filter(({ type }) => type === "share").map(({ group }) => group);
     if (shared.length > 0)

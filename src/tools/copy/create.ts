@@ -6,7 +6,7 @@ import { isRefusedWith, Retriable } from "../../client/cluster/errors.js";
 import type { Settings } from "../cluster/settings.js";
 import { ABOUT_RECORDS, settingsFor, type SourceSetting } from "./settings.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { errorOf, rightOn, rightTo } from "../../client/cluster/refusals.js";
+import { errorOf, permissionOn, permissionFor } from "../../client/cluster/refusals.js";
 import { createPartitions, createTopics } from "../../client/admin/topics.js";
 import { hasFailed } from "../../client/admin/results.js";
 
@@ -63,7 +63,7 @@ export function addPartitions(target: ClusterClient, name: string, partitions: n
   return target.anyBroker(async (client) => {
     const [added] = await createPartitions(client, [{ name, partitions }]);
     if (!hasFailed(added)) return;
-    const error = errorOf(`cannot add partitions to ${name}`, added, rightOn(client, { topic: name }, "alter"));
+    const error = errorOf(`cannot add partitions to ${name}`, added, permissionOn(client, { topic: name }, "alter"));
     throw added.error === "INVALID_PARTITIONS" ? new Retriable(error.message, error.fault) : error;
   }, 0);
 }
@@ -97,8 +97,9 @@ function ask(target: ClusterClient, { name, partitions, replicas, settings }: Ne
     const options = { validateOnly: mode === "validate" };
     const [created] = await createTopics(client, [{ name, partitions, replicas, configs }], options);
     if (created.error === "TOPIC_ALREADY_EXISTS") return null;
-    if (hasFailed(created)) throw errorOf(`cannot create ${name}`, created, rightTo(client, "CreateTopics", name));
+    if (hasFailed(created))
+      throw errorOf(`cannot create ${name}`, created, permissionFor(client, "CreateTopics", name));
     if (created.configsError === "NONE") return created;
-    throw errorOf(name, { error: created.configsError }, rightTo(client, "DescribeTopicConfigs", name));
+    throw errorOf(name, { error: created.configsError }, permissionFor(client, "DescribeTopicConfigs", name));
   });
 }

@@ -13,7 +13,7 @@ import {
 } from "../disks/room.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { errorOf, grantAdvice, rightTo } from "../../client/cluster/refusals.js";
+import { errorOf, grantAdvice, permissionFor } from "../../client/cluster/refusals.js";
 import { describeLogDirs, isStray, mayDescribeLogDirs } from "../../client/admin/log-dirs.js";
 import { configValues } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
@@ -75,7 +75,7 @@ async function disksAt(client: KafkaClient, broker: number, bytes: number): Prom
   const unreported = { unknown: `broker ${broker} does not report its free disk space` };
   if (!(await client.may("describe")))
     return {
-      unknown: `this user is not authorized to describe the cluster${grantAdvice(rightTo(client, "DescribeLogDirs"))}`,
+      unknown: `this user is not authorized to describe the cluster${grantAdvice(permissionFor(client, "DescribeLogDirs"))}`,
     };
   if (!(await mayDescribeLogDirs(client))) return unreported;
   const described = await describeLogDirs(client);

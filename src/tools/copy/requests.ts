@@ -10,7 +10,7 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { type ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
-import { errorOf, refusalOf, rightOn, rightTo } from "../../client/cluster/refusals.js";
+import { errorOf, refusalOf, permissionOn, permissionFor } from "../../client/cluster/refusals.js";
 
 /** A response may be larger by one batch. */
 const RESPONSE_MAX_BYTES = 8 * 1024 * 1024;
@@ -86,7 +86,7 @@ export function fetchError(
   { errorCode }: Fetched,
 ): UserError | null {
   if (errorCode === 0) return null;
-  const error = errorOf(partitionKey(where), { errorCode }, rightTo(client, "Fetch", where.topic));
+  const error = errorOf(partitionKey(where), { errorCode }, permissionFor(client, "Fetch", where.topic));
   return errorName(errorCode) === "OFFSET_OUT_OF_RANGE" ? new Retriable(error.message, error.fault) : error;
 }
 
@@ -143,7 +143,7 @@ async function appendOnce(client: KafkaClient, sent: readonly Sent[]): Promise<r
     if (one === undefined) return new UserError(`the response lacks ${partitionKey(where)}`).inCluster("target");
     if (one.errorCode === 0) return { start: Number(one.logStartOffset), end: Number(one.logEndOffset) };
     const name = errorName(one.errorCode);
-    const error = errorOf(partitionKey(where), one, rightOn(client, where, "write", "alter")).append(
+    const error = errorOf(partitionKey(where), one, permissionOn(client, where, "write", "alter")).append(
       sizeAdvice(client, name, where),
     );
     // A failed disk has no message.

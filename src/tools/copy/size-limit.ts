@@ -4,7 +4,7 @@
  */
 import { commandOn } from "../common/advice.js";
 import { answered, isDenied, Retriable, type UserError } from "../../client/cluster/errors.js";
-import { errorOf, grantAdvice, rightOn } from "../../client/cluster/refusals.js";
+import { errorOf, grantAdvice, permissionOn } from "../../client/cluster/refusals.js";
 import { incrementalAlterConfigs } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
@@ -62,7 +62,7 @@ export class SizeLimits {
     } catch (error) {
       if (!isDenied(error)) throw error;
       if (before === undefined) this.#raised.delete(topic);
-      const advice = grantAdvice(rightOn(target, { topic }, "alter-configs"));
+      const advice = grantAdvice(permissionOn(target, { topic }, "alter-configs"));
       return refusal.append(
         `. The copy raises the limit automatically if the user is authorized to change topic settings${advice}`,
       );

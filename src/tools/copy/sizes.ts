@@ -7,7 +7,7 @@ import { partitionKey, type TopicPartition } from "../../client/cluster/topic-pa
 import { checkRoom } from "./disk-survey.js";
 import type { Extent } from "./requests.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { grantAdvice, rightTo } from "../../client/cluster/refusals.js";
+import { grantAdvice, permissionFor } from "../../client/cluster/refusals.js";
 import { describeLogDirs, mayDescribeLogDirs, partitionSizes } from "../../client/admin/log-dirs.js";
 import type { TopicPlan } from "./topics.js";
 
@@ -76,7 +76,7 @@ export async function roomForCopy({ source, target }: Both, { incoming, behind, 
   if (fault !== undefined)
     return { is: "unknown", text: `${fault}; the target's disk space is not checked in advance` };
   if ([...behind.values()].every((offsets) => offsets === 0)) return { is: "enough" };
-  const advice = grantAdvice(rightTo(source, "DescribeLogDirs"));
+  const advice = grantAdvice(permissionFor(source, "DescribeLogDirs"));
   return {
     is: "unknown",
     text: `source: topic sizes are not available, so the target's disk space is not checked in advance${advice}`,

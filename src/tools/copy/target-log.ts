@@ -7,7 +7,7 @@ import { isCopied, skip, SPAN_MAX } from "./batches.js";
 import { appendCopied, fetchCommitted, fetchError, type Extent, NoRoom, type Place } from "./requests.js";
 import type { RoomGate } from "./room-gate.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { errorOf, grantAdvice, rightOn } from "../../client/cluster/refusals.js";
+import { errorOf, grantAdvice, permissionOn } from "../../client/cluster/refusals.js";
 import { deleteRecords } from "../../client/admin/topics.js";
 
 /** Each batch of so many offsets costs the target a segment. */
@@ -95,7 +95,7 @@ export class TargetLog {
       const [{ error }] = await deleteRecords(leader, [{ ...this.place, offset: to }], { timeoutMs: DELETE_MS });
       if (error === "NONE" || error === "POLICY_VIOLATION") return; // a topic that is only compacted
       if (error !== "TOPIC_AUTHORIZATION_FAILED") throw errorOf(`the log start offset of ${this.key}`, { error });
-      const advice = grantAdvice(rightOn(leader, { topic: this.place.topic }, "delete"));
+      const advice = grantAdvice(permissionOn(leader, { topic: this.place.topic }, "delete"));
       warn(`${this.key}: the target's earliest offset cannot be raised to ${to}${advice}`);
     });
   }

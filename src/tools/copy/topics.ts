@@ -16,7 +16,7 @@ import { appendCopied, AppendUnanswered } from "./requests.js";
 import type { TopicSelection } from "./selection.js";
 import { differences, type Retention, retentionOf, shorterRetention, type SourceSetting } from "./settings.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { errorOf, rightTo } from "../../client/cluster/refusals.js";
+import { errorOf, permissionFor } from "../../client/cluster/refusals.js";
 import { describeConfigs } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
 
@@ -162,7 +162,7 @@ async function chooseTopics(
       throw new UserError(
         `topic ${name} does not exist${await source.anyBroker((one) => didYouMeanTopic(one, name))}`,
       ).inCluster("source");
-    if (topic.errorCode !== 0) throw errorOf(name, topic, rightTo(source, "Metadata", name)).inCluster("source");
+    if (topic.errorCode !== 0) throw errorOf(name, topic, permissionFor(source, "Metadata", name)).inCluster("source");
     chosen.push(chosenOf(topic));
   }
   if (chosen.length > 0) return chosen.sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -203,7 +203,8 @@ export async function checkTarget(target: ClusterClient): Promise<void> {
 export function settingsOf(side: ClusterClient, name: string): Promise<readonly SourceSetting[]> {
   return side.anyBroker(async (client) => {
     const [topic] = await describeConfigs(client, "topic", [name]);
-    if (hasFailed(topic)) throw errorOf(`settings of ${name}`, topic, rightTo(client, "DescribeTopicConfigs", name));
+    if (hasFailed(topic))
+      throw errorOf(`settings of ${name}`, topic, permissionFor(client, "DescribeTopicConfigs", name));
     return topic.configs.map(({ name, value, source }) => ({ name, value, isOwn: source === "topic" }));
   });
 }

@@ -5,7 +5,7 @@ import { hasFailed } from "../../client/admin/results.js";
 import { describeUserScramCredentials, type StoredCredential } from "../../client/admin/users.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { errorOf, rightOn } from "../../client/cluster/refusals.js";
+import { errorOf, permissionOn } from "../../client/cluster/refusals.js";
 import {
   checkedCredentials,
   type StoredUsers,
@@ -41,7 +41,7 @@ export async function planUsers({ source, target, warn }: Sides, stored: StoredU
     if (login !== undefined && "user" in login) present.add(login.user);
     const lacking = credentials.filter(({ user }) => !present.has(user));
     if (lacking.length > 0 && !(await client.may("alter")))
-      throw errorOf("cannot add the users", DENIED, rightOn(client, "cluster", "alter"));
+      throw errorOf("cannot add the users", DENIED, permissionOn(client, "cluster", "alter"));
     const kept = credentials.filter(({ user }) => present.has(user));
     const differing = kept.length === 0 ? [] : ((await usersWithOtherHashes(client, kept)) ?? usersOf(kept));
     if (differing.length > 0)
@@ -55,7 +55,7 @@ export async function planUsers({ source, target, warn }: Sides, stored: StoredU
 export function addUsers({ target }: Pick<Sides, "target">, { lacking }: UsersPlan): Promise<void> {
   return target.anyBroker(async (client) => {
     const result = await storeHashes(client, lacking);
-    if (hasFailed(result)) throw errorOf("cannot add the users", result, rightOn(client, "cluster", "alter"));
+    if (hasFailed(result)) throw errorOf("cannot add the users", result, permissionOn(client, "cluster", "alter"));
   });
 }
 

@@ -8,7 +8,7 @@ import { initProducerId, type ProducerId } from "../../client/admin/producers.js
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { errorOf, rightTo } from "../../client/cluster/refusals.js";
+import { errorOf, permissionFor } from "../../client/cluster/refusals.js";
 import { LONG } from "../../client/cluster/retry.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { type Outcome, Producer } from "../../client/producer/producer.js";
@@ -62,7 +62,7 @@ export class Logs {
         const start = await offsetAt(leader, where, "earliest");
         return { from, next: from < start ? start : Infinity, records: [] };
       }
-      if (errorCode !== 0) throw errorOf(partitionKey(where), fetched, rightTo(leader, "Fetch", where.topic));
+      if (errorCode !== 0) throw errorOf(partitionKey(where), fetched, permissionFor(leader, "Fetch", where.topic));
       const stretch = stretchOf(where, from, fetched.records ?? new Uint8Array(0));
       if (stretch.next > from) return stretch;
       // A new leader serves less than what is committed at first, and then does not tell its end.

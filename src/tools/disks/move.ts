@@ -10,7 +10,7 @@ import { type ClusterClient, withClusterClient } from "../../client/cluster/clus
 import { UserError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, rightTo } from "../../client/cluster/refusals.js";
+import { refusalOf, permissionFor } from "../../client/cluster/refusals.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { existingTopic } from "../cluster/topics.js";
 import type { ProgressLine } from "../common/operator.js";
@@ -157,7 +157,7 @@ async function submit(client: KafkaClient, move: BrokerMove, bytesPerSecond: num
   const failure = results.find(({ error }) => !IGNORED.includes(error));
   if (failure === undefined) return;
   const what = `cannot move ${partitionKey(failure)} on broker ${move.broker}`;
-  throw refusalOf(what, failure, rightTo(client, "AlterReplicaLogDirs"));
+  throw refusalOf(what, failure, permissionFor(client, "AlterReplicaLogDirs"));
 }
 
 /** A broker that restarts resumes its moves, but has forgotten their throttle. @throws UserError when all have ended, and one has failed */

@@ -8,7 +8,7 @@ import {
 import { hasFailed } from "../../client/admin/results.js";
 import type { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, rightOn } from "../../client/cluster/refusals.js";
+import { refusalOf, permissionOn } from "../../client/cluster/refusals.js";
 
 export type GroupSettings = ReadonlyMap<string, string>;
 
@@ -22,7 +22,7 @@ export async function ownSettings(client: KafkaClient, groups: readonly string[]
   for (const result of await describeConfigs(client, "group", groups)) {
     const { name: group } = result;
     const own = result.configs.filter(({ source }) => source === "group");
-    const right = rightOn(client, { group }, "describe-configs");
+    const right = permissionOn(client, { group }, "describe-configs");
     if (hasFailed(result)) refused.set(group, refusalOf(`cannot read the settings of group ${group}`, result, right));
     else settings.set(group, new Map(own.map(({ name, value }) => [name, value ?? ""])));
   }
@@ -40,6 +40,6 @@ export async function addSettings(client: KafkaClient, group: string, wanted: Gr
 export async function changeSettings(client: KafkaClient, group: string, configs: ConfigChange["configs"]) {
   if (configs.length === 0) return null;
   const [result] = await incrementalAlterConfigs(client, [{ type: "group", name: group, configs }]);
-  const right = rightOn(client, { group }, "alter-configs");
+  const right = permissionOn(client, { group }, "alter-configs");
   return hasFailed(result) ? refusalOf(`cannot change the settings of group ${group}`, result, right) : null;
 }

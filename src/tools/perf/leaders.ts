@@ -4,7 +4,7 @@ import type { Uuid } from "../../platform/base/ids.js";
 import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
-import { errorOf, rightTo } from "../../client/cluster/refusals.js";
+import { errorOf, permissionFor } from "../../client/cluster/refusals.js";
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { listTopicOffsets } from "../../client/admin/offsets.js";
 
@@ -103,7 +103,7 @@ export class Leaders {
 
   async #refresh(): Promise<void> {
     const [topic = { errorCode: -1 }] = await this.cluster.lookUp([this.topic], 0);
-    if (topic.errorCode !== 0) throw errorOf(this.topic, topic, rightTo(this.cluster, "Metadata", this.topic));
+    if (topic.errorCode !== 0) throw errorOf(this.topic, topic, permissionFor(this.cluster, "Metadata", this.topic));
     const topicId = this.cluster.topicId(this.topic);
     if ((this.#id ??= topicId) !== topicId) throw new UserError(`topic ${this.topic} was deleted and created again`);
     const partitions = this.cluster.metadata.topic(this.topic)?.partitions ?? [];

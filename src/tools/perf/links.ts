@@ -1,7 +1,7 @@
 /** The connections of a producer or a consumer: some to each leader, opened in the background and again after a loss. */
 import { isRetriable } from "../../client/connection/retriable.js";
 import { errorName } from "../../protocol/wire/errors.js";
-import { errorOf, type Refusal, rightTo } from "../../client/cluster/refusals.js";
+import { errorOf, type Refusal, permissionFor } from "../../client/cluster/refusals.js";
 import { KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
 import type { Leaders } from "./leaders.js";
@@ -112,7 +112,7 @@ export class Links {
     const advice = /^(MESSAGE|RECORD_LIST)_TOO_LARGE$/.test(name)
       ? "; lower --batch-size or --size, or raise the topic's max.message.bytes (--config)"
       : "";
-    const right = rightTo(this.leaders.cluster, api, topic);
+    const right = permissionFor(this.leaders.cluster, api, topic);
     const { message, fault } = errorOf(`partition ${partition} of ${topic}`, refusal, right).append(advice);
     tally.noteError(name, message);
     if (!isRetriable(name)) throw new UserError(message, fault);

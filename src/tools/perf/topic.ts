@@ -9,7 +9,7 @@ import { ClusterClient, withClusterClient } from "../../client/cluster/cluster-c
 import { deleteShown } from "../common/delete-shown.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { describeLogDirs, mayDescribeLogDirs } from "../../client/admin/log-dirs.js";
-import { errorOf, rightTo } from "../../client/cluster/refusals.js";
+import { errorOf, permissionFor } from "../../client/cluster/refusals.js";
 import type { Leaders } from "./leaders.js";
 import type { PerfOptions } from "./options.js";
 import { spareBytes } from "./plan.js";
@@ -78,7 +78,7 @@ export async function remove(leaders: Leaders, id?: Uuid): Promise<string | null
     const [result] = await deleteShown(broker, [{ name: topic, id }]);
     if (result === undefined || result.error === "UNKNOWN_TOPIC_ID") return; // the name belongs to another topic now
     if (!hasFailed(result) || result.error === "UNKNOWN_TOPIC_OR_PARTITION") return; // an earlier attempt has worked
-    throw errorOf(`cannot delete topic ${topic}`, result, rightTo(broker, "DeleteTopics", topic));
+    throw errorOf(`cannot delete topic ${topic}`, result, permissionFor(broker, "DeleteTopics", topic));
   };
   const bootstrap = { reach: leaders.reach, addresses: [leaders.first.address], timeoutMs: REMOVE_MS };
   const cluster = new ClusterClient(bootstrap, { known: [...leaders.cluster.metadata.brokers.values()] });

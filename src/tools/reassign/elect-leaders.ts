@@ -8,7 +8,7 @@ import { describeMetadata, type PartitionDescription } from "../../client/admin/
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UnknownTopic } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { errorOf, refusalOf, rightOn, rightTo } from "../../client/cluster/refusals.js";
+import { errorOf, refusalOf, permissionOn, permissionFor } from "../../client/cluster/refusals.js";
 import { retryFor, SHORT } from "../../client/cluster/retry.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import type { CommandResult } from "../common/result.js";
@@ -70,7 +70,8 @@ async function partitionsOf(cluster: ClusterClient, names: readonly string[] | n
   const { topics } = await cluster.anyBroker((client) => describeMetadata(client, names), SHORT.forMs);
   return topics.flatMap((topic) => {
     if (topic.error === "UNKNOWN_TOPIC_OR_PARTITION") throw new UnknownTopic(`topic ${topic.name} does not exist`);
-    if (topic.error !== "NONE") throw refusalOf(`topic ${topic.name}`, topic, rightTo(cluster, "Metadata", topic.name));
+    if (topic.error !== "NONE")
+      throw refusalOf(`topic ${topic.name}`, topic, permissionFor(cluster, "Metadata", topic.name));
     return topic.partitions;
   });
 }
@@ -84,7 +85,8 @@ async function elect(cluster: ClusterClient, moves: readonly Move[]): Promise<Re
         await cluster.controller(),
         moves.slice(i, i + PARTITIONS_PER_REQUEST),
       );
-      if (result.error !== "NONE") throw errorOf("cannot elect leaders", result, rightOn(cluster, "cluster", "alter"));
+      if (result.error !== "NONE")
+        throw errorOf("cannot elect leaders", result, permissionOn(cluster, "cluster", "alter"));
       return result.partitions;
     });
     for (const one of results)

@@ -1,7 +1,7 @@
 /** One Fetch request to a leader, and the records in its response. */
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { errorOf, rightTo } from "../../client/cluster/refusals.js";
+import { errorOf, permissionFor } from "../../client/cluster/refusals.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Uuid } from "../../platform/base/ids.js";
@@ -118,7 +118,7 @@ async function request(
 function errorIn(leader: KafkaClient, { topic, partition }: TopicPartition, response: Response): Fetched["error"] {
   if (response.errorCode === 0) return null;
   if (errorName(response.errorCode) === "OFFSET_OUT_OF_RANGE") return "out-of-range";
-  return errorOf(`partition ${partition} of ${topic}`, response, rightTo(leader, "Fetch", topic));
+  return errorOf(`partition ${partition} of ${topic}`, response, permissionFor(leader, "Fetch", topic));
 }
 
 /** The first batch may begin before the range, and the last may be truncated. */

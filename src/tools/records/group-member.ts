@@ -4,7 +4,7 @@ import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { answered, isRefusedWith, Retriable, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { coordinatorOf } from "../../client/cluster/lookups.js";
-import { errorOf, type Refusal, rightTo } from "../../client/cluster/refusals.js";
+import { errorOf, type Refusal, permissionFor } from "../../client/cluster/refusals.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { quoted } from "../../platform/format/shell.js";
@@ -154,7 +154,7 @@ export class GroupMember {
     const name = errorName(response.errorCode);
     if (name === "NONE") return;
     if (name === "UNKNOWN_MEMBER_ID") this.#memberId = "";
-    const error = errorOf(`group ${this.group}`, response, rightTo(this.cluster, "OffsetCommit", this.group));
+    const error = errorOf(`group ${this.group}`, response, permissionFor(this.cluster, "OffsetCommit", this.group));
     if (name !== "INCONSISTENT_GROUP_PROTOCOL") throw error;
     const command = this.cluster.aim(`kontiki groups describe ${quoted(this.group)}`);
     throw error.append(

@@ -7,7 +7,7 @@ import { UserError } from "../../client/cluster/errors.js";
 import { SEE_CHECK } from "../../client/cluster/fault-text.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { grantAdvice, refusalOf, rightOn } from "../../client/cluster/refusals.js";
+import { grantAdvice, refusalOf, permissionOn } from "../../client/cluster/refusals.js";
 import { noteDuring, type ProgressLine } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
 import { type NodeTrace, traceReport } from "./report.js";
@@ -57,7 +57,7 @@ function traceAll(clients: ReadonlyMap<number, KafkaClient>, options: TraceOptio
 async function ask(node: number, client: KafkaClient, options: TraceOptions): Promise<Trace | null> {
   const trace = await traceBroker(client, options);
   if (trace === null || !hasFailed(trace)) return trace;
-  const right = rightOn(client, "cluster", "alter");
+  const right = permissionOn(client, "cluster", "alter");
   const advice = trace.error === "CLUSTER_AUTHORIZATION_FAILED" ? grantAdvice(right) : "";
   throw new UserError(
     `cannot trace node ${node}: ${trace.message ?? trace.error}${advice}`,

@@ -120,6 +120,3 @@ export class JournalFile {
     this.#position = end;
   }
 }
-
-/** @deprecated Use `JournalServices`. */
-export type JournalPlace = JournalServices;

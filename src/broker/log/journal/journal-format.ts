@@ -238,12 +238,3 @@ function* entriesOf(frame: Buffer): Iterable<{ readonly redo: Redo; readonly end
     yield { redo, end: at };
   }
 }
-
-/** @deprecated Use `GENERATION_ID_BYTES`. */
-export const LAP_ID_BYTES = GENERATION_ID_BYTES;
-
-/** @deprecated Use `generationId`. */
-export const lapId = generationId;
-
-/** @deprecated Use `isAnyCorrupt`. */
-export const isAnyDamaged = isAnyCorrupt;

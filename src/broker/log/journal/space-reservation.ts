@@ -57,6 +57,3 @@ export class SpaceReservation {
 }
 
 const diskBytesFor = (bytes: number): number => (bytes === 0 ? 0 : bytes + BLOCK_BYTES);
-
-/** @deprecated Use `SpaceReservation`. */
-export { SpaceReservation as HeldRoom };

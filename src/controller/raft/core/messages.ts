@@ -165,6 +165,3 @@ export function timingOf({
 }: Partial<Timing>): Timing {
   return { ...TIMING, electionMs, heartbeatMs, replaceAfterMs };
 }
-
-/** @deprecated Use `minLeaderTimeoutMs`. */
-export const leastPatienceMs = minLeaderTimeoutMs;

@@ -83,9 +83,3 @@ export function onProcessPause(raft: Raft, forMs: number, nowMs: number): void {
   raft.trustUntilMs += extensionMs;
   raft.electionAtMs += extensionMs;
 }
-
-/** @deprecated Use `checkQuorum`. */
-export const keepsMajority = checkQuorum;
-
-/** @deprecated Use `onProcessPause`. */
-export const onHeldUp = onProcessPause;

@@ -13,7 +13,7 @@ import { someNames } from "../../../platform/format/lists.js";
 import { SCHEMAS_TOPIC } from "../../../protocol/schemas/topic.js";
 import type { Header } from "../manifest.js";
 import type { Store } from "../store/store.js";
-import { errorOf, grantAdvice, rightOn } from "../../../client/cluster/refusals.js";
+import { errorOf, grantAdvice, permissionOn } from "../../../client/cluster/refusals.js";
 import { beside, restoreAgain } from "./advice.js";
 import { isOtherRegistry, WAYS_PAST_REGISTRY } from "./schemas.js";
 import type { Placed, TopicPlan } from "./types.js";
@@ -108,7 +108,7 @@ export async function checkRights(side: ClusterClient, topics: readonly TopicPla
     const needed = replaced.has(name) ? (["delete", ...RIGHTS] as const) : RIGHTS;
     const lacking = needed.filter((right) => !isAuthorized(one.topicAuthorizedOperations, right));
     if (lacking.length === 0) continue;
-    const advice = grantAdvice(rightOn(side, { topic: name }, ...lacking));
+    const advice = grantAdvice(permissionOn(side, { topic: name }, ...lacking));
     throw new UserError(`nothing was deleted: this user is not authorized to restore ${name}${advice}`);
   }
 }

@@ -12,7 +12,7 @@ import { alterUserScramCredentials, importCredentials } from "../../../client/ad
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { Retriable } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { errorOf, rightOn } from "../../../client/cluster/refusals.js";
+import { errorOf, permissionOn } from "../../../client/cluster/refusals.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { readCatalog, readClusterLine } from "../catalog.js";
 import { readCluster } from "../cluster-state.js";
@@ -135,5 +135,5 @@ const change = (name: string, ask: (client: KafkaClient) => Promise<Result | nul
     const result = await ask(client);
     if (result === null) throw new Retriable("a broker has closed the connection");
     if (hasFailed(result))
-      throw errorOf(`cannot change ${name}`, result, rightOn(client, "cluster", "alter", "alter-configs"));
+      throw errorOf(`cannot change ${name}`, result, permissionOn(client, "cluster", "alter", "alter-configs"));
   });

@@ -2,7 +2,7 @@
 import { toHex } from "../../../platform/base/bytes.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
-import { errorOf, rightTo } from "../../../client/cluster/refusals.js";
+import { errorOf, permissionFor } from "../../../client/cluster/refusals.js";
 import { createPartitions, createTopics, deleteTopics } from "../../../client/admin/topics.js";
 import { incrementalAlterConfigs } from "../../../client/admin/configs.js";
 import { hasFailed } from "../../../client/admin/results.js";
@@ -20,7 +20,8 @@ function create(side: ClusterClient, { name, partitions, replicas, settings }: N
   return side.anyBroker(async (client) => {
     const [created] = await createTopics(client, [{ name, partitions, replicas, configs: settings }], { validateOnly });
     if (created.error === "TOPIC_ALREADY_EXISTS") return null;
-    if (hasFailed(created)) throw errorOf(`cannot create ${name}`, created, rightTo(client, "CreateTopics", name));
+    if (hasFailed(created))
+      throw errorOf(`cannot create ${name}`, created, permissionFor(client, "CreateTopics", name));
     return created;
   });
 }
@@ -37,7 +38,7 @@ export async function defaultsOf(side: ClusterClient, name: string): Promise<Val
   const topic = { name, partitions: 1, replicas: 1, settings: new Map() };
   const result = (await create(side, topic, true)) ?? (await create(side, { ...topic, name: like(side, name) }, true));
   const error = result?.configsError ?? "NONE";
-  if (error !== "NONE") throw errorOf(name, { error }, rightTo(side, "DescribeTopicConfigs", name));
+  if (error !== "NONE") throw errorOf(name, { error }, permissionFor(side, "DescribeTopicConfigs", name));
   return new Map(result?.configs);
 }
 
@@ -53,7 +54,7 @@ export function addPartitions(side: ClusterClient, topic: NewTopic, options: { r
     const [result] = await createPartitions(client, [{ name, partitions }], options);
     // An attempt whose response was lost has added them; the restore counts them afterwards.
     if (hasFailed(result) && result.error !== "INVALID_PARTITIONS")
-      throw errorOf(`cannot add partitions to ${name}`, result, rightTo(client, "CreatePartitions", name));
+      throw errorOf(`cannot add partitions to ${name}`, result, permissionFor(client, "CreatePartitions", name));
   });
 }
 
@@ -62,7 +63,7 @@ export function configure(side: ClusterClient, topic: string | null, values: Val
   const change = { type: topic === null ? "broker" : "topic", name: topic ?? "", configs: [...values] } as const;
   return side.anyBroker(async (client) => {
     const [result] = await incrementalAlterConfigs(client, [change]);
-    const right = rightTo(client, "IncrementalAlterConfigs", change.name);
+    const right = permissionFor(client, "IncrementalAlterConfigs", change.name);
     if (hasFailed(result)) throw errorOf(`cannot change the settings of ${topic ?? "the cluster"}`, result, right);
   });
 }
@@ -72,6 +73,6 @@ export function deleteTopic(side: ClusterClient, name: string, topicId: Uuid): P
   return side.anyBroker(async (client) => {
     const [result] = await deleteTopics(client, [{ id: topicId }]);
     if (hasFailed(result) && result.error !== "UNKNOWN_TOPIC_ID")
-      throw errorOf(`cannot delete ${name}`, result, rightTo(client, "DeleteTopics", name));
+      throw errorOf(`cannot delete ${name}`, result, permissionFor(client, "DeleteTopics", name));
   });
 }

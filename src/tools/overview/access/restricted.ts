@@ -3,7 +3,7 @@ import { addressText } from "../../../platform/world/address.js";
 import type { Restricted } from "../../../protocol/reports/access.js";
 import type { ListQuery } from "../../../protocol/reports/live.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { rightOn } from "../../../client/cluster/refusals.js";
+import { permissionOn } from "../../../client/cluster/refusals.js";
 import { aimedAt } from "../../common/advice.js";
 import { denial } from "../forms.js";
 import { pageOf } from "../paging.js";
@@ -34,7 +34,7 @@ export async function restricted<Row>(
 ): Promise<Restricted<Row>> {
   const missing = (operation: ClusterRight) => ({
     operation,
-    command: aimedAt(addressText(client.address), rightOn(client, "cluster", operation).command),
+    command: aimedAt(addressText(client.address), permissionOn(client, "cluster", operation).command),
   });
   if (!(await client.may(see))) return { nextMs: POLL_MS, list: null, lacks: missing(see) };
   const rows = await read();
@@ -48,5 +48,5 @@ export async function restricted<Row>(
 /** @param subject such as `users`. @throws UserError */
 export async function checkMayChange(client: KafkaClient, { change }: Rights, subject: string): Promise<void> {
   if (!(await client.may(change)))
-    throw denial(`you are not authorized to change ${subject}`, rightOn(client, "cluster", change));
+    throw denial(`you are not authorized to change ${subject}`, permissionOn(client, "cluster", change));
 }

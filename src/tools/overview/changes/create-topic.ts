@@ -6,7 +6,7 @@ import { hasFailed } from "../../../client/admin/results.js";
 import { createTopics } from "../../../client/admin/topics.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { refusalOf, rightTo } from "../../../client/cluster/refusals.js";
+import { refusalOf, permissionFor } from "../../../client/cluster/refusals.js";
 import { createTopic } from "../../cluster/topics.js";
 import { INT16_MOST, INT32_MOST, wholeNumber } from "../../common/input-values.js";
 import { typed } from "../forms.js";
@@ -54,7 +54,7 @@ async function planOf(client: KafkaClient, form: CreateTopic) {
   if (checked.error.startsWith("INVALID_") && checked.message)
     throw new UserError(`cannot create topic ${name}: ${checked.message}`);
   if (hasFailed(checked))
-    throw refusalOf(`cannot create topic ${name}`, checked, rightTo(client, "CreateTopics", name));
+    throw refusalOf(`cannot create topic ${name}`, checked, permissionFor(client, "CreateTopics", name));
   // The answer has the counts only for users who may describe the topic's settings.
   return {
     ...{ name, configs },

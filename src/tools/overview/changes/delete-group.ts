@@ -6,7 +6,7 @@ import { isAuthorized } from "../../../client/cluster/authorized-operations.js";
 import { withCoordinator } from "../../../client/cluster/cluster-client.js";
 import { UsageError } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { rightOn } from "../../../client/cluster/refusals.js";
+import { permissionOn } from "../../../client/cluster/refusals.js";
 import { byPartition, partitionOf } from "../../../client/cluster/topic-partition.js";
 import { lookUpGroup } from "../../groups/coordinator.js";
 import { deleteGroups } from "../../groups/delete.js";
@@ -98,5 +98,5 @@ async function offsetsPlan(client: KafkaClient, { group, topic }: DeleteOffsets)
 async function requireDeletePermission(client: KafkaClient, group: string, action: string): Promise<void> {
   const rights = await withCoordinator(client, group, (coordinator) => describeGroupRights(coordinator, group));
   if (!isAuthorized(rights, "delete"))
-    throw denial(`you are not authorized to ${action}`, rightOn(client, { group }, "delete"));
+    throw denial(`you are not authorized to ${action}`, permissionOn(client, { group }, "delete"));
 }

@@ -5,7 +5,7 @@ import type { Applied, MoveReplicas, MoveTarget, Preview } from "../../../protoc
 import { type ClusterClient, withClusterClient } from "../../../client/cluster/cluster-client.js";
 import { UsageError } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { rightOn } from "../../../client/cluster/refusals.js";
+import { permissionOn } from "../../../client/cluster/refusals.js";
 import { accepted } from "../../cluster/topics.js";
 import { byteCount, INT16_MOST, INT32_MOST, nodeIds, wholeNumber } from "../../common/input-values.js";
 import { minIsrWarning, plannedMoves } from "../../reassign/move-topic.js";
@@ -78,7 +78,7 @@ async function planOf(cluster: ClusterClient, form: MoveReplicas) {
   const throttle = typed("throttle", form.throttle, byteCount);
   await accepted(client, topic, `cannot move topic ${topic}`, (await client.metadata([topic])).topics[0], "Metadata");
   if (!(await client.may("alter")))
-    throw denial("you are not authorized to move replicas", rightOn(client, "cluster", "alter"));
+    throw denial("you are not authorized to move replicas", permissionOn(client, "cluster", "alter"));
   const moves = await plannedMoves(cluster, topic, {
     to,
     replicas,

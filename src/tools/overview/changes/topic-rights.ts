@@ -3,7 +3,7 @@ import type { Operation } from "../../../protocol/security/acl/operation.js";
 import type { TopicDescription } from "../../../client/admin/topics.js";
 import { isAuthorized } from "../../../client/cluster/authorized-operations.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { rightOn } from "../../../client/cluster/refusals.js";
+import { permissionOn } from "../../../client/cluster/refusals.js";
 import { existingTopic } from "../../cluster/topics.js";
 import { denial } from "../forms.js";
 
@@ -16,5 +16,5 @@ export async function permittedTopic(
 ): Promise<TopicDescription> {
   const topic = await existingTopic(client, name, `cannot ${verb} topic ${name}`, "with-rights");
   if (isAuthorized(topic.rights, operation)) return topic;
-  throw denial(`you are not authorized to ${verb} topic ${name}`, rightOn(client, { topic: name }, operation));
+  throw denial(`you are not authorized to ${verb} topic ${name}`, permissionOn(client, { topic: name }, operation));
 }

@@ -7,7 +7,7 @@ import { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-
 import { type ListedOffset, listOffsets, type OffsetSpec } from "../../../client/admin/offsets.js";
 import { Retriable, UserError } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { rightTo } from "../../../client/cluster/refusals.js";
+import { permissionFor } from "../../../client/cluster/refusals.js";
 import type { TopicLeaders } from "../../../client/cluster/topic-leaders.js";
 import { denial } from "../forms.js";
 import type { Answer } from "./partition-scan.js";
@@ -115,7 +115,7 @@ export class TopicReader {
     if (error === "TOPIC_AUTHORIZATION_FAILED")
       throw denial(
         `you are authorized to describe topic ${topic}, but not to read its records`,
-        rightTo(first, "Fetch", topic),
+        permissionFor(first, "Fetch", topic),
       );
     const isDeleted = error === "OFFSET_OUT_OF_RANGE";
     this.failed.set(partition, isDeleted ? "records were deleted during the read" : `the leader returned ${error}`);

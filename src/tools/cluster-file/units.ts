@@ -1,1 +1,0 @@
-export { amountOf, amountText, expectedAmount, wholeNumber } from "../../platform/format/amounts.js";
