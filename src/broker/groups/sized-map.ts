@@ -21,7 +21,7 @@ export function heapBytes(value: unknown): number {
   return bytes;
 }
 
-export function entryBytes(value: unknown, key: unknown): number {
+function entryBytes(value: unknown, key: unknown): number {
   return heapBytes(key) + heapBytes(value);
 }
 

@@ -13,7 +13,7 @@ import { type LeaderView, maximalIsr } from "./leader/leader-view.js";
 import type { Replica } from "./replica.js";
 
 /** Longer than a failover, or a commit with several slow fsyncs; shorter than a producer's request timeout. */
-export const STALLED_MS = 10_000;
+const STALLED_MS = 10_000;
 const SAMPLE_MS = 1_000;
 /** Beyond 10,000 replicas the interval grows, so that the share of CPU time stays constant. */
 const SAMPLE_MS_PER_REPLICA = 0.1;

@@ -9,7 +9,7 @@ import { SCHEMAS_TOPIC } from "./registry.js";
 export const OWN_HEADER = { key: "kontiki", value: null } as const;
 
 /** How long writes are blocked after a record from another writer. */
-export const QUIET_MS = 10_000;
+const QUIET_MS = 10_000;
 /**
  * How long the group list is cached. Confluent's registry writes a record at startup, so the longer `QUIET_MS` blocks
  * writes until its group is detected.

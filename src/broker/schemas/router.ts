@@ -214,7 +214,7 @@ export class RegistryRouter implements SchemaRegistry {
   }
 }
 
-export function notRun(why: string): Miss {
+function notRun(why: string): Miss {
   return { why, mayHaveRun: false };
 }
 

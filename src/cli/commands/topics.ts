@@ -200,7 +200,7 @@ export interface CautionGiven {
   readonly deleteSchemas?: boolean;
 }
 
-export const cautionOf = ({ dryRun = false, yes, deleteSchemas }: CautionGiven) => ({
+const cautionOf = ({ dryRun = false, yes, deleteSchemas }: CautionGiven) => ({
   dryRun,
   deleteSchemas,
   ask: confirmationOnTerminal(yes),

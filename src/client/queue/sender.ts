@@ -20,7 +20,7 @@ import { missingText, NEWS_MS } from "./start.js";
 import type { Sent } from "./types.js";
 
 /** The maximum total size of unacknowledged jobs, which is below a broker's request size limit. */
-export const UNSENT_MAX_BYTES = 64 * 1024 * 1024;
+const UNSENT_MAX_BYTES = 64 * 1024 * 1024;
 /** The memory overhead per job, so that the limit also bounds the number of empty jobs. */
 const JOB_BYTES = 200;
 /** The metadata age after which a send triggers a refresh, to discover added partitions. */

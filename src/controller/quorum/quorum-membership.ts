@@ -325,7 +325,7 @@ export class QuorumMembership implements Membership {
 const RETRY_MS = 20;
 
 /** Describes and changes the voters by sending requests to the active controller over the broker's session. */
-export class QuorumAdministrator implements QuorumAdministration {
+class QuorumAdministrator implements QuorumAdministration {
   constructor(
     readonly world: Pick<World, "clock">,
     readonly session: () => Pick<BrokerSession, "ask" | "admin" | "awaits" | "isClosed">,

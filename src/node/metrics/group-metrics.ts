@@ -36,7 +36,7 @@ const METRICS = {
 const NAMES = Object.keys(METRICS) as (keyof typeof METRICS)[]; // its own keys
 
 /** Offsets that get series of their own: 26 MB of text. Groups beyond that have their sums by topic only. */
-export const DETAILED_OFFSETS_MAX = 100_000;
+const DETAILED_OFFSETS_MAX = 100_000;
 
 interface Offset {
   readonly topic: string;

@@ -267,7 +267,7 @@ function chainFrom(leaf: X509Certificate, all: readonly X509Certificate[]): read
   }
 }
 
-export interface PemBlock {
+interface PemBlock {
   /** For instance CERTIFICATE, or EC PRIVATE KEY. */
   readonly label: string;
   /** The block in canonical form. */

@@ -309,7 +309,7 @@ function reject(error: ErrorName, message: string, recordErrors: readonly Record
   return { ok: false, error, message, recordErrors };
 }
 
-export interface Rebuild {
+interface Rebuild {
   readonly codec: CodecName;
   /** Whether the offsets are 0, 1, 2 … already. */
   readonly gapless: boolean;

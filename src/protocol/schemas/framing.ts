@@ -43,7 +43,7 @@ export function schemaIdAt(bytes: Uint8Array, at: number, length: number): Schem
 }
 
 /** The value of the header that deserializers read, which is the last of its name; null if there is none. */
-export function schemaIdHeader(part: RecordPart, headers: readonly Header[]): Uint8Array | null {
+function schemaIdHeader(part: RecordPart, headers: readonly Header[]): Uint8Array | null {
   return headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part])?.value ?? null;
 }
 

@@ -38,7 +38,7 @@ export function operations(text: string): readonly AclOperation[] {
 }
 
 /** `User:` is the default type of a principal. */
-export function principalOf(name: string): string {
+function principalOf(name: string): string {
   return name.startsWith("User:") ? name : `User:${name}`;
 }
 

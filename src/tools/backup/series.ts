@@ -12,7 +12,7 @@ export interface Keep {
 }
 
 /** Whether the cluster has refused that part, or some of it. */
-export const wasRefused = ({ refused = [] }: Header, part: Part): boolean => refused.some((one) => one.part === part);
+const wasRefused = ({ refused = [] }: Header, part: Part): boolean => refused.some((one) => one.part === part);
 
 /** The parts that --without has named. */
 export const unwantedIn = (header: Header): readonly Part[] =>

@@ -10,7 +10,7 @@ import { partitionKey, type TopicPartition } from "../../client/cluster/topic-pa
 import { type Adviser, commandOn } from "../common/advice.js";
 
 /** Several fetch timeouts and reconnects fit into this time. */
-export const NO_PROGRESS_MS = 30_000;
+const NO_PROGRESS_MS = 30_000;
 
 export type Stall = ReplicationReport["stalled"][number] & { readonly leader: number };
 

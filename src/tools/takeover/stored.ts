@@ -14,7 +14,7 @@ import { refuse } from "./steps/refusals.js";
 import type { NodeBuilt } from "./types.js";
 
 export const PLAN_FILE = "takeover-plan";
-export const ENDS_FILE = "takeover-ends.json";
+const ENDS_FILE = "takeover-ends.json";
 
 export interface StoredPlan {
   readonly kind: "stored-plan";

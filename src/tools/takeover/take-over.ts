@@ -22,7 +22,7 @@ import { lookAtSource, surveyNode } from "./steps/survey-node.js";
 import { removePlan } from "./stored.js";
 import type { TakeoverReport, TakeoverSetup } from "./types.js";
 
-export type { TakeoverOptions, TakeoverOutcome };
+export type { TakeoverOutcome };
 
 /** A voter that does not answer holds the survey up for no longer. The look goes on beside it. */
 const FIRST_LOOK_MS = 1_000;

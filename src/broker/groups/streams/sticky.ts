@@ -177,7 +177,7 @@ function leastActive({ threads }: Process): Thread {
 }
 
 /** Items sorted by a load that changes by one at a time. A change costs a binary search and a swap. */
-export class ByLoad<Item> {
+class ByLoad<Item> {
   readonly #sorted: { readonly item: Item; load: number }[];
   readonly #positions = new Map<Item, number>();
 

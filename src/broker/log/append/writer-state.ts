@@ -138,7 +138,7 @@ function startFileSync(state: WriterState): WriterState {
 export const mayStartSync = ({ phase }: WriterState): boolean => phase === "idle" || phase === "queued";
 export const isSyncing = ({ phase }: WriterState): boolean => phase === "journal-sync" || phase === "segment-sync";
 export const isFileBusy = (state: WriterState): boolean => state.phase === "segment-sync" || state.isFlushing;
-export const needsDirectorySync = (state: WriterState): boolean => state.isNewSegment || state.hasLostMarker;
+const needsDirectorySync = (state: WriterState): boolean => state.isNewSegment || state.hasLostMarker;
 /** A flush starts early, so that it normally finishes before the log has to stop for a segment sync. */
 export const isFlushDue = (state: WriterState): boolean => state.unsyncedBytes >= UNSYNCED_MAX_BYTES / 2;
 

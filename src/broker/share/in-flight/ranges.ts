@@ -89,7 +89,7 @@ export interface Limits {
 
 export const sizeOf = ({ first, last }: Span): number => last - first + 1;
 export const isDone = ({ state }: Range): boolean => state === "acknowledged" || state === "archived";
-export const isDelayed = ({ delay }: Range): boolean => delay !== null && delay !== "over";
+const isDelayed = ({ delay }: Range): boolean => delay !== null && delay !== "over";
 export const isAvailable = (range: Range): boolean => range.state === "available" && !isDelayed(range);
 
 export function countOf(ranges: readonly Range[], counts: (range: Range) => boolean): number {

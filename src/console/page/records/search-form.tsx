@@ -5,7 +5,7 @@ import { Field } from "../kit/parts.js";
 
 export type Search = Omit<RecordsQuery, "topic">;
 
-export const NO_SEARCH: Search = { key: "", text: "", partition: "", from: "", uncommitted: false };
+const NO_SEARCH: Search = { key: "", text: "", partition: "", from: "", uncommitted: false };
 
 export function SearchForm(props: { search: Search; partitions: number; onSearch: (search: Search) => void }) {
   const { search, partitions, onSearch } = props;

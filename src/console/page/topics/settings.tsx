@@ -9,7 +9,7 @@ import { useSession } from "../kit/session.js";
 import { type Column, Table } from "../kit/table.js";
 import { Advice, None } from "../kit/words.js";
 
-export const SOURCES = {
+const SOURCES = {
   topic: "this topic",
   broker: "one broker",
   cluster: "the cluster",

@@ -240,7 +240,7 @@ function silence(ms: number | undefined): { readonly silentMs?: number } {
 }
 
 /** One serial task queue per broker. */
-export class Lanes {
+class Lanes {
   readonly #last = new Map<NodeId, Promise<unknown>>();
 
   /** Runs `work` after all earlier tasks for this broker have finished. A failed task halts the node. */

@@ -12,7 +12,7 @@ import { flawOf, isConfluentDecimal, misleadingDecimal } from "./well-known-valu
 import { bufferOf, utf8 } from "./wire.js";
 
 /** Two bytes of a record can stand for a long name, so the names in one record's JSON have a limit. */
-export const MAX_NAME_CHARACTERS = 64 * 1024 * 1024;
+const MAX_NAME_CHARACTERS = 64 * 1024 * 1024;
 
 export function toJson(root: MessageValue, symbols: Symbols, { warn, onIncomplete }: DecodeOptions = {}): Json {
   let nameCharacters = 0;

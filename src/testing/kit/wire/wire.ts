@@ -103,7 +103,7 @@ export class Wire {
 }
 
 /** The requests of one connection: tells them from SASL tokens, and sends each on its way. */
-export class Conversation implements Inspector {
+class Conversation implements Inspector {
   /** After version 0 of SaslHandshake, so many frames are tokens without a header. */
   #tokensDue = 0;
 

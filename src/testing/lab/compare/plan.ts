@@ -84,7 +84,7 @@ export function timeLeftMs(plannedMs: readonly number[], done: number, elapsedMs
 // takes about seven rounds, and leaves a median within 8 % of the true one.
 
 /** The share by which a median may still have moved over the last rounds. */
-export const STEADY = { share: 0.1, rounds: 2 };
+const STEADY = { share: 0.1, rounds: 2 };
 
 /**
  * The experiments of a turn that have to be repeated. Earlier rounds decide, so that all arms have the same ones, and

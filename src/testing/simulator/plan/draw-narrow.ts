@@ -192,7 +192,7 @@ export function drawNarrowPlan(seed: string, profile: NarrowProfile = profileOf(
   };
 }
 
-export function profileOf(seed: string): NarrowProfile {
+function profileOf(seed: string): NarrowProfile {
   const number = Number(/\d{1,9}$/.exec(seed)?.[0]);
   return NARROW_PROFILES[number % NARROW_PROFILES.length] ?? SeededRandom.from(seed).pick(NARROW_PROFILES);
 }

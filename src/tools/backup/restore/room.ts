@@ -15,7 +15,7 @@ import { replacedIn } from "./in-the-way.js";
 import type { Shaped } from "./shape.js";
 
 /** Of a file that is needed in part, the share of its offsets. */
-export function bytesToRestore({ log, from, end }: Pick<PlannedCut, "log" | "from" | "end">): number {
+function bytesToRestore({ log, from, end }: Pick<PlannedCut, "log" | "from" | "end">): number {
   return sum(log.chunks, (chunk) => {
     const offsets = Math.max(0, Math.min(end, chunk.end) - Math.max(from, chunk.base));
     return Math.ceil((chunk.bytes * offsets) / (chunk.end - chunk.base));

@@ -11,7 +11,7 @@ interface Context {
 }
 
 /** The offsets [from, to) of the older backup that this one no longer has. */
-export const expiredIn = ({ hasExpired, tail, log }: PlannedCut) =>
+const expiredIn = ({ hasExpired, tail, log }: PlannedCut) =>
   hasExpired && tail !== null ? { from: tail.start, to: Math.min(log.start, tail.end) } : null;
 
 export function topUpNotes(topics: readonly TopicPlan[], { options, backup, there }: Context): readonly string[] {

@@ -41,7 +41,7 @@ export interface TakenNode {
 }
 
 /** @returns null if no folder has a record. @throws TakeoverRefused if the settings leave out one of its folders */
-export async function findNode(disk: Disk, source: Source): Promise<TakenNode | null> {
+async function findNode(disk: Disk, source: Source): Promise<TakenNode | null> {
   const { data, metadata } = foldersIn(source.read().values, source.environment);
   const paths = [...new Set(metadata === null ? data : [...data, metadata])];
   const present = new Set<string>();
@@ -67,7 +67,7 @@ export async function findNode(disk: Disk, source: Source): Promise<TakenNode | 
 }
 
 /** A running node does not take it. It keeps an undo and a finish apart, which together would leave no copy. */
-export const ENDING_LOCK = ".lock.takeover";
+const ENDING_LOCK = ".lock.takeover";
 
 /** Runs with the record as it is once the lock is held. @param work gets null if there is no record */
 export async function withNode<T>(

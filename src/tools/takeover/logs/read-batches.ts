@@ -13,7 +13,7 @@ import {
   type BatchHeader,
 } from "../../../protocol/records/batch.js";
 
-export const PIECE_BYTES = 1024 * 1024;
+const PIECE_BYTES = 1024 * 1024;
 /** A sparse read takes this much after a smaller batch, and only the header after a larger one. */
 const SPARSE_BYTES = 4096;
 /** Offset, length, checksum, format, attributes, and the lengths of key and value. */

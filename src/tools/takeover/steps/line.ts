@@ -18,7 +18,7 @@ import type { Agreement } from "./agreement.js";
 export const METHOD = "kontiki.takeover.v1.Takeover/Gather";
 export const PART_BYTES = 1 << 20;
 /** A survey takes about 50 bytes for a segment, 150 for a log and 100 for a partition of the cluster. */
-export const MESSAGE_MAX_BYTES = 256 << 20;
+const MESSAGE_MAX_BYTES = 256 << 20;
 /** How long a node that has refused stays to tell the others. */
 export const TELL_MS = 5_000;
 
