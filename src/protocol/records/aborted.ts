@@ -1,4 +1,7 @@
-/** Aborted records, which read_committed consumers leave out. As in every Kafka client, the broker lists the aborted transactions, and markers in the log end them. */
+/**
+ * Filters out aborted records for read_committed consumers. As in every Kafka client, the Fetch response lists the
+ * aborted transactions, and an abort marker in the log ends each of them.
+ */
 import type { BatchHeader } from "./batch.js";
 import { readControlRecord } from "./control.js";
 import type { RecordView } from "./record.js";
@@ -8,7 +11,7 @@ export interface AbortedTransaction {
   readonly firstOffset: bigint;
 }
 
-/** For the response of one partition, whose batches it gets in order. */
+/** Tracks aborted transactions in one partition of a Fetch response. Batches must be passed in offset order. */
 export class AbortedRecords {
   readonly #coming: AbortedTransaction[];
   readonly #open = new Set<bigint>();
@@ -17,15 +20,15 @@ export class AbortedRecords {
     this.#coming = [...aborted].sort((a, b) => Number(a.firstOffset - b.firstOffset));
   }
 
-  /** True for a batch that was aborted. */
+  /** Whether the batch belongs to an aborted transaction. */
   hides(batch: BatchHeader): boolean {
     this.#reach(batch);
     return batch.transactional && this.#open.has(batch.producerId);
   }
 
-  /** After an abort marker the next records of the producer are another transaction. */
+  /** After an abort marker, the producer's next records belong to a new transaction. */
   onMarker(batch: BatchHeader, marker: Pick<RecordView, "key" | "value">): void {
-    this.#reach(batch); // also where compaction has removed all records of the transaction
+    this.#reach(batch); // needed if compaction has removed all records of the transaction
     if (readControlRecord(marker).type === "abort") this.#open.delete(batch.producerId);
   }
 

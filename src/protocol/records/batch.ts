@@ -1,19 +1,23 @@
 /**
- * Record batches of format 2, and the way into `records/`. A batch is checked once and passed on as bytes. Its header is read and stamped in place; the
- * records after it are one section, compressed as a whole or plain.
+ * Record batches in message format v2. A batch is validated once and then passed around as bytes. Its header is read
+ * and updated in place. The records after the header form one section, which may be compressed as a whole.
  *
- *   0         8        12      16    17    21           23          27             35            43          51     53        57      61
- *   | base    | length | epoch | mag | crc | attributes | last      | base         | max         | producer  | its  | base    | record | records …
- *   | offset  |        |       | ic  |     |            | delta     | timestamp    | timestamp   | id        | epoch| sequence| count  |
- *   └─ the leader stamps these ──┘         └─ what the checksum covers ───────────────────────────────────────────────────────────────────▶
+ *    0  base offset (set by the leader)     27  base timestamp
+ *    8  length                              35  max timestamp
+ *   12  leader epoch (set by the leader)    43  producer id
+ *   16  magic                               51  producer epoch
+ *   17  CRC of bytes 21 to the end          53  base sequence
+ *   21  attributes                          57  record count
+ *   23  last offset delta                   61  records
  *
- * record.ts reads the section, builder.ts builds batches, validate.ts has the leader's checks of produced batches, codecs.ts compresses.
+ * record.ts reads the records, builder.ts builds batches, validate.ts validates produced batches on the leader, and
+ * codecs.ts handles compression.
  */
 import { assert } from "../../platform/base/assert.js";
 import { crc32c } from "../../platform/base/crc32c.js";
 
 export const HEADER_BYTES = 61;
-/** Base offset and length field. */
+/** The size of the base offset and length fields. */
 export const LOG_OVERHEAD_BYTES = 12;
 export const MAGIC = 2;
 
@@ -31,13 +35,13 @@ const PRODUCER_ID = 43;
 const PRODUCER_EPOCH = 51;
 const BASE_SEQUENCE = 53;
 const COUNT = 57;
-/** For code that reads or writes single fields of many headers. */
+/** Byte positions of header fields, for code that accesses single fields of many headers. */
 export const FIELD_AT = { length: LENGTH, epoch: EPOCH, magic: MAGIC_AT, crc: CRC, lastDelta: LAST_DELTA } as const;
 
 export const CODECS = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
 export type CodecName = (typeof CODECS)[number];
 
-/** What a batch is assembled from, beside its records. */
+/** The header fields needed to assemble a batch. */
 export interface HeaderFields {
   readonly baseOffset: number;
   readonly leaderEpoch: number;
@@ -53,36 +57,37 @@ export interface HeaderFields {
 
 export interface BatchHeader extends HeaderFields {
   readonly lastOffset: number;
-  /** Of the whole batch, with base offset and length field. */
+  /** The size of the whole batch, including the base offset and length fields. */
   readonly bytes: number;
   readonly magic: number;
   readonly crc: number;
-  /** Bits 0-2: an index of CODECS; 5-7 are undefined. */
+  /** Attribute bits 0-2, an index into `CODECS`. The values 5-7 are undefined. */
   readonly codec: number;
   readonly logAppendTime: boolean;
   readonly transactional: boolean;
   readonly control: boolean;
-  /** The base timestamp field has a delete horizon; record timestamps are still relative to it. KIP-534. */
+  /** Whether the base timestamp holds a delete horizon (KIP-534). Record timestamps are still relative to it. */
   readonly deleteHorizon: boolean;
 }
 
-/** The same memory. Free if it is a Buffer already, unlike the one in base/. */
+/** Returns a Buffer view of the bytes. Unlike `asBuffer` in platform/base, it allocates nothing for a Buffer. */
 export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
 /**
- * A big-endian int64 as a number: exact within ±2^53. Larger values are rounded but stay outside, so a check for a safe integer finds them:
- * no valid offset is that large, and validate.ts refuses such timestamps.
+ * Reads a big-endian int64 as a number, which is exact within ±2^53. Larger values are rounded but remain outside that
+ * range, so `Number.isSafeInteger` detects them. No valid offset is that large, and validate.ts rejects such
+ * timestamps.
  */
 function int64(buffer: Buffer, at: number): number {
   return buffer.readInt32BE(at) * 2 ** 32 + buffer.readUInt32BE(at + 4);
 }
 
-/** The header at `position`; its 61 bytes must be there. */
+/** Reads the header at `position`. The buffer must contain all 61 bytes. */
 export function readBatchHeader(bytes: Uint8Array, position = 0): BatchHeader {
   const b = asBuffer(bytes);
-  const recordCount = b.readInt32BE(position + COUNT); // the last field: the others need no check of bounds
+  const recordCount = b.readInt32BE(position + COUNT); // reading the last field first checks the bounds for all fields
   const attributes = int32(b, position + ATTRIBUTES) >> 16;
   const baseOffset = uncheckedInt64(b, position);
   const lastOffsetDelta = int32(b, position + LAST_DELTA);
@@ -110,7 +115,7 @@ export function readBatchHeader(bytes: Uint8Array, position = 0): BatchHeader {
   };
 }
 
-/** Without the checks of `readInt32BE`, which cost more than the reading. */
+/** Reads an int32 without the argument checks of `readInt32BE`, which cost more than the read itself. */
 function int32(b: Buffer, at: number): number {
   return (
     ((b[at] as number) << 24) | ((b[at + 1] as number) << 16) | ((b[at + 2] as number) << 8) | (b[at + 3] as number)
@@ -145,7 +150,7 @@ export function stampBase(
   b.writeInt32BE(stamp.epoch, position + EPOCH);
 }
 
-/** Sets both fields and the new checksum. `batch` is exactly one batch. */
+/** Sets the attributes and max timestamp, and recomputes the checksum. `batch` must be exactly one batch. */
 export function stampAttributes(
   batch: Uint8Array,
   stamp: { readonly attributes: number; readonly maxTimestamp: number },
@@ -163,7 +168,7 @@ export function isIntact(bytes: Uint8Array, position: number, size: number): boo
   return crc32c(b.subarray(position + ATTRIBUTES, position + size)) === b.readUInt32BE(position + CRC);
 }
 
-/** Position of a batch among several. */
+/** The location of a batch in a buffer of batches. */
 export interface BatchSpan {
   readonly position: number;
   readonly bytes: number;
@@ -171,9 +176,7 @@ export interface BatchSpan {
 
 export type SplitEnd = { readonly at: number; readonly reason: "end" | "incomplete" | "bad-length" | "bad-magic" };
 
-/**
- * Complete batches in order, without checking checksums. Stops before an incomplete tail and before an invalid batch.
- */
+/** Locates the complete batches without verifying checksums. Stops at the first incomplete or invalid batch. */
 export function splitBatches(bytes: Uint8Array): { readonly spans: readonly BatchSpan[]; readonly end: SplitEnd } {
   const b = asBuffer(bytes);
   const spans: BatchSpan[] = [];

@@ -21,15 +21,18 @@ export interface BatchOptions {
   readonly codec?: CodecName;
   readonly transactional?: boolean;
   readonly control?: boolean;
-  /** The broker's clock, as the timestamp of every record. */
+  /** The broker's append time, which overrides the timestamp of every record. */
   readonly logAppendTime?: number;
-  /** Larger than the last record's if compaction removed records after it. */
+  /** Exceeds the last record's offset delta if compaction removed later records. */
   readonly lastOffsetDelta?: number;
-  /** When tombstones and markers in it expire, KIP-534. Stored as the base timestamp. */
+  /** When the batch's tombstones and markers expire (KIP-534). Stored as the base timestamp. */
   readonly deleteHorizonMs?: number;
 }
 
-/** One batch with its checksum. A batch without records, as left by compaction, needs `lastOffsetDelta`, and its largest timestamp is -1. */
+/**
+ * Builds a batch, including its checksum. An empty batch, as left by compaction, requires `lastOffsetDelta` and has a
+ * max timestamp of -1.
+ */
 export function buildBatch(records: readonly NewRecord[], options: BatchOptions = {}): Uint8Array {
   const last = records.at(-1);
   const lastOffsetDelta =
@@ -69,7 +72,7 @@ function attributesOf(codec: CodecName, options: BatchOptions): number {
   );
 }
 
-/** Prepends a header to a records section that is compressed already. */
+/** Prepends a batch header to an already compressed records section. */
 export function assembleBatch(section: Uint8Array, fields: HeaderFields): Uint8Array {
   const batch = Buffer.allocUnsafe(HEADER_BYTES + section.length);
   batch.writeBigInt64BE(BigInt(fields.baseOffset), 0);
@@ -130,7 +133,7 @@ export class Section {
     this.#buffer[at] = n;
   }
 
-  /** Zigzag; also for longs. */
+  /** Writes a zigzag-encoded varint or varlong. */
   varint(n: number): void {
     if (isWide(n)) return this.raw(wideVarint(n));
     let rest = zigzag(n);
@@ -146,7 +149,7 @@ export class Section {
     this.#buffer.set(bytes, at);
   }
 
-  /** Valid until the next write. */
+  /** Returns the bytes written so far. The view is valid until the next write. */
   view(): Buffer {
     return this.#buffer.subarray(0, this.#at);
   }
@@ -156,7 +159,7 @@ export class Section {
     if (bytes !== null) this.raw(bytes);
   }
 
-  /** Makes room for `count` bytes and returns their position. It may replace the buffer, so call it before you use that. */
+  /** Reserves `count` bytes and returns their position. This may replace `#buffer`, so read that field afterwards. */
   #room(count: number): number {
     const at = this.#at;
     if (at + count > this.#buffer.length) {
@@ -169,7 +172,10 @@ export class Section {
   }
 }
 
-/** A client's timestamp can be this far from a tombstone's deadline, and then its zigzag code is no safe integer. */
+/**
+ * Whether the zigzag encoding of `n` may exceed the safe integer range. A client's timestamp can be that far from the
+ * batch's delete horizon.
+ */
 const isWide = (n: number): boolean => Math.abs(n) >= 2 ** 52;
 
 /** Wraps at 64 bits, as the sum of base timestamp and delta does in clients. */
@@ -182,7 +188,7 @@ function wideVarint(n: number): Uint8Array {
 }
 
 function zigzag(n: number): number {
-  const coded = n >= 0 ? n * 2 : -n * 2 - 1; // without 32-bit wrap
+  const coded = n >= 0 ? n * 2 : -n * 2 - 1; // avoids bit operators, which wrap at 32 bits
   assert(Number.isSafeInteger(coded), `${n} does not fit into a varint`);
   return coded;
 }

@@ -1,4 +1,4 @@
-/** The error of the compression codecs. */
+/** Thrown by the compression codecs. */
 
 export class CodecError extends Error {
   override readonly name = "CodecError";

@@ -39,7 +39,8 @@ export function decompress(codec: CodecName, bytes: Uint8Array, limits: { readon
 }
 
 /**
- * Like `decompress`, without leaving garbage. `read` must keep no view of its argument, and not call this function.
+ * Like `decompress`, but uses scratch memory to avoid garbage. `read` must not retain a view of its argument or call
+ * this function.
  * @throws CodecError
  */
 export function withDecompressed<Result>(
@@ -60,13 +61,13 @@ export function compress(codec: CodecName, bytes: Uint8Array): Uint8Array {
   return BY_NAME[codec].compress(bytes);
 }
 
-// Node's zlib does gzip. Concatenated members are one stream, as in RFC 1952.
+// Concatenated gzip members are decoded as one stream, as RFC 1952 specifies.
 
 function gunzip(bytes: Uint8Array, maxBytes: number, scratch?: Scratch): Uint8Array {
   const maxOutputLength = Math.max(1, maxBytes);
   try {
     if (scratch === undefined) return gunzipSync(bytes, { maxOutputLength });
-    // The trailer has the size of the last member. One chunk with a spare byte saves zlib from joining several.
+    // The gzip trailer holds the last member's size. With a chunk one byte larger, zlib need not concatenate chunks.
     const claimed = bytes.length < 4 ? 0 : asBuffer(bytes).readUInt32LE(bytes.length - 4);
     const chunkSize = Math.max(unpooledBytes(), Math.min(claimed, maxBytes) + 1);
     scratch.adopt(gunzipSync(bytes, { maxOutputLength, chunkSize }));

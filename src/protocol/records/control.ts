@@ -1,10 +1,10 @@
-/** The single record of a control batch: for brokers and client libraries, never for applications. */
+/** Control records, such as transaction markers. A control batch holds one, and applications never see it. */
 import { ControlRecordTypeSchema, EndTxnMarker } from "../wire/internal/control-records.js";
 import { decodeVersioned, encodeVersioned } from "../wire/internal/prefix.js";
 import { buildBatch } from "./builder.js";
 import type { RecordView } from "./record.js";
 
-/** By their number in the key. */
+/** Indexed by the type number in the record's key. */
 export const CONTROL_TYPES = [
   "abort",
   "commit",
@@ -19,11 +19,11 @@ export type ControlType = (typeof CONTROL_TYPES)[number];
 export interface ControlRecord {
   /** "unknown" for newer types, which readers skip. */
   readonly type: ControlType | "unknown";
-  /** Of the coordinator that wrote a transaction marker; null in other types and if the value is incomplete. */
+  /** The epoch of the coordinator that wrote a transaction marker. Null for other types or a truncated value. */
   readonly coordinatorEpoch: number | null;
 }
 
-/** A batch with the marker that ends a transaction. */
+/** Builds a control batch with a commit or abort marker. */
 export function buildMarker(
   end: {
     readonly producerId: bigint;

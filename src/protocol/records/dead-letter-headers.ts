@@ -1,4 +1,7 @@
-/** The headers of a dead letter. All values are text. The first six are Kafka's (KIP-1191); the others are ours, and only there when they apply. */
+/**
+ * The headers of a dead-letter record. All values are text. Kafka defines the first six (KIP-1191). The others are
+ * Kontiki extensions and are present only when applicable.
+ */
 export const LETTER_HEADERS = {
   topic: "__dlq.errors.topic",
   partition: "__dlq.errors.partition",
@@ -6,9 +9,9 @@ export const LETTER_HEADERS = {
   group: "__dlq.errors.group",
   deliveryCount: "__dlq.errors.delivery.count",
   message: "__dlq.errors.message",
-  /** What the consumer gave with its rejection. */
+  /** The reason that the consumer gave when it rejected the record. */
   reason: "__dlq.errors.reason",
-  /** Why the letter lacks the key and value that its group asks for. */
+  /** Why the original key and value are missing, although the group is configured to copy them. */
   notCopied: "__dlq.errors.not.copied",
 } as const;
 

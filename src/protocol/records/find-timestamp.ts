@@ -10,7 +10,7 @@ export const FIND_TIMESTAMP_JOB = "find-timestamp";
 
 type RecordTime = { readonly timestamp: number; readonly offset: number };
 
-/** The first record whose create time and offset are both at least those of `from`. */
+/** Finds the first record with create time >= `from.timestamp` and offset >= `from.offset`. */
 export async function findTimestamp(
   world: Pick<World, "offload">,
   batch: Uint8Array,

@@ -1,4 +1,4 @@
-/** How much of one batch the event loop decompresses. Anything more is left to a worker thread. */
+/** Limits on decompressing a batch on the event loop. Batches that exceed them go to a worker thread. */
 import { errorCode } from "../../platform/base/realm.js";
 import { isWorkerFailure } from "../../platform/world/worker-failure.js";
 import { attributesAt, CODECS, HEADER_BYTES, sizeAt } from "./batch.js";

@@ -1,4 +1,7 @@
-/** Output of a worker's job: facts and bytes in one buffer, as `uint32 length | facts as JSON | bytes`. Both ends are the same build. */
+/**
+ * Packs a worker job's result into one buffer: `uint32 length | facts as JSON | bytes`. The format has no version,
+ * because both threads run the same build.
+ */
 import { asBuffer } from "./batch.js";
 
 export function packOutput(facts: object, parts: readonly Uint8Array[]): Uint8Array {
@@ -8,7 +11,7 @@ export function packOutput(facts: object, parts: readonly Uint8Array[]): Uint8Ar
   return Buffer.concat([size, text, ...parts]);
 }
 
-/** `bytes` is a view, empty without parts. */
+/** Reverses `packOutput`. `bytes` is a view of `output`, and is empty if no parts were packed. */
 export function unpackOutput<Facts>(output: Uint8Array): { readonly facts: Facts; readonly bytes: Uint8Array } {
   const all = asBuffer(output);
   const end = 4 + all.readUInt32BE(0);

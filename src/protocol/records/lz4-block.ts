@@ -1,4 +1,7 @@
-/** LZ4 blocks in JavaScript: literals, and matches up to 64 KiB back. The fallback without a native package, which also distinguishes a corrupt block from one that is too large. */
+/**
+ * The LZ4 block format in JavaScript: literals, and matches up to 64 KiB back. It is the fallback for the native
+ * package, and also distinguishes a corrupt block from an oversized block.
+ */
 import { asBuffer } from "./batch.js";
 import { CodecError } from "./codec-support.js";
 
@@ -6,11 +9,11 @@ import { CodecError } from "./codec-support.js";
 const COPY_FROM_BYTES = 48;
 
 /**
- * A match that is closer than its length repeats the bytes that it writes.
+ * Decodes one block. A match whose distance is less than its length overlaps and repeats its own output.
  *
- * @param limit bytes that the block may decompress to
- * @param over  the error for more
- * @param into  space for `limit` bytes, instead of a new buffer
+ * @param limit the maximum decompressed size
+ * @param over creates the error to throw if `limit` is exceeded
+ * @param into an output buffer of `limit` bytes, used instead of allocating
  * @throws CodecError "corrupt"
  */
 export function decodeBlock(input: Buffer, limit: number, over: () => CodecError, into?: Buffer): Uint8Array {
@@ -62,11 +65,14 @@ export function decodeBlock(input: Buffer, limit: number, over: () => CodecError
   throw damaged(); // a block ends with literals
 }
 
-/** Greedy, with a table of the last position of each four bytes. Null if it would not be smaller. */
+/**
+ * Compresses greedily, using a hash table of the last position of each four-byte sequence. Returns null if the output
+ * would not be smaller than the input.
+ */
 export function encodeBlock(plain: Uint8Array): Uint8Array | null {
   const source = asBuffer(plain);
   const end = source.length;
-  const lastMatch = end - 12; // the format keeps the last bytes literal
+  const lastMatch = end - 12; // the format requires the last bytes to be literals
   const out = Buffer.allocUnsafe(end);
   const table = new Int32Array(1 << 12).fill(-1);
   let to = 0;

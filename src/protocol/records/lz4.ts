@@ -1,6 +1,6 @@
 /**
- * The LZ4 frame format as Kafka's clients write it. The reader accepts independent blocks of 64 KiB to 4 MiB; like the
- * Java client, it refuses dependent blocks and ignores the content checksum.
+ * The LZ4 frame format as Kafka's clients write it. The reader accepts independent blocks of 64 KiB to 4 MiB. Like the
+ * Java client, it rejects dependent blocks and ignores the content checksum.
  */
 import { lazy } from "../../platform/base/lazy.js";
 import { asBuffer } from "./batch.js";
@@ -12,22 +12,25 @@ import { wasmLz4Block } from "./wasm-blocks.js";
 const MAGIC = 0x184d2204;
 const BLOCK_BYTES = 64 * 1024;
 const SIZE_BYTES = 4;
-/** A byte of a match's length stands for at most this many. */
+/** The maximum compression ratio: each byte of a match length adds at most 255 output bytes. */
 const EXPANSION_MOST = 255;
 
 export interface Lz4Blocks {
   /** Returns null if the result would not be smaller. */
   compress(plain: Uint8Array): Uint8Array | null;
-  /** @param limit bytes that the block may decompress to, @param over the error for more */
+  /**
+   * @param limit the maximum decompressed size
+   * @param over creates the error to throw if `limit` is exceeded
+   */
   decompress(block: Buffer, limit: number, over: () => CodecError): Uint8Array;
 }
 
 export const plainLz4: Lz4Blocks = { compress: encodeBlock, decompress: decodeBlock };
 
 /**
- * Null if the package is not installed for this platform. It needs the size of the output in front of a block, and
- * accepts any that is large enough. Blocks that it refuses are decoded again in JavaScript, to find out whether they
- * are corrupt or too large.
+ * The native codec, or null if its package is not installed for this platform. The package expects the output size
+ * before each block, and accepts any upper bound. Blocks that it rejects are decoded again in JavaScript to determine
+ * whether they are corrupt or too large.
  */
 export const nativeLz4 = lazy((): Lz4Blocks | null => {
   try {
@@ -55,7 +58,7 @@ export const nativeLz4 = lazy((): Lz4Blocks | null => {
 
 const best = lazy((): Lz4Blocks => nativeLz4() ?? plainLz4);
 
-/** @param blocks a decoder, or the memory to decode into, which the native package cannot do */
+/** @param blocks a block decoder, or scratch memory to decode into (which bypasses the native package) */
 export function lz4Decompress(bytes: Uint8Array, maxBytes: number, blocks: Lz4Blocks | Scratch = best()): Uint8Array {
   const decode: Lz4Blocks["decompress"] = (block, limit, over) =>
     blocks instanceof Scratch ? decodeInto(block, blocks.reserve(limit), over) : blocks.decompress(block, limit, over);

@@ -1,8 +1,10 @@
 /**
- * Reads the records in a batch's decompressed section. The cursor keeps the positions of the current record's parts, so that iterating
- * allocates nothing; views are created on request.
+ * Reads the records in a batch's decompressed section. The cursor stores the positions of the current record's fields,
+ * so iteration allocates nothing. Views are created on demand.
  *
- *   length | attributes | timestamp delta | offset delta | key length | key | value length | value | header count | { key length | key | value length | value } …
+ *   record: length | attributes | timestamp delta | offset delta | key length | key | value length | value
+ *           | header count | header …
+ *   header: key length | key | value length | value
  */
 import { asBuffer, HEADER_BYTES, readBatchHeader, type BatchHeader } from "./batch.js";
 import { codecName, decompress, withDecompressed } from "./codecs.js";
@@ -38,26 +40,27 @@ const NO_HEADERS: readonly RecordHeader[] = [];
 export const DECOMPRESSED_MAX_BYTES = 256 * 1024 * 1024;
 
 /**
- * Parses strictly: each record's parts fill exactly its declared length, lengths are -1 or more, header keys are not null, and no bytes follow the
- * last record. A record's attributes are unused and may have any value. Varints may be longer than necessary, up to 5 (10) bytes.
+ * Parses strictly: each record's parts fill exactly its declared length, lengths are -1 or more, header keys are not
+ * null, and no bytes follow the last record. A record's attributes are unused and may have any value. Varints may be
+ * longer than necessary, up to 5 (10) bytes.
  *
  *     while (cursor.next()) use(cursor.keyAt, cursor.keyBytes);
  */
 export class RecordCursor {
-  /** Of the current record; -1 before the first. */
+  /** The index of the current record, or -1 before the first. */
   index = -1;
-  /** Its start, including the length field, and its end. */
+  /** The start and end positions of the current record, including its length field. */
   recordAt = 0;
   recordEnd = 0;
-  /** Position after its length field. */
+  /** The position after the record's length field. */
   bodyAt = 0;
   /** Exact within ±2^53. */
   timestampDelta = 0;
   offsetDelta = 0;
-  /** Position after its offset delta. */
+  /** The position after the record's offset delta. */
   restAt = 0;
   keyAt = 0;
-  /** -1 for null, as in `valueBytes`. */
+  /** The key's length, or -1 for a null key. `valueBytes` uses the same convention. */
   keyBytes = -1;
   valueAt = 0;
   valueBytes = -1;
@@ -111,7 +114,7 @@ export class RecordCursor {
     return this.valueBytes < 0 ? null : this.section.subarray(this.valueAt, this.valueAt + this.valueBytes);
   }
 
-  /** @param most only the first so many */
+  /** @param most the maximum number of headers to return */
   headers(most = Infinity): readonly RecordHeader[] {
     if (this.headerCount === 0) return NO_HEADERS;
     const headers: RecordHeader[] = [];
@@ -160,10 +163,10 @@ export class RecordCursor {
     else if (bytes < least) this.#fail(least === 0 ? "a header without a key" : "a length below -1");
   }
 
-  /** Zigzag, 32 bits; surplus bits of a fifth byte are ignored, as in Java. */
+  /** Reads a 32-bit zigzag varint. Excess bits in the fifth byte are ignored, as in Java. */
   #varint(): number {
     const section = this.section;
-    // An index past the end reads undefined, which counts as zero bits, and the length checks of next() refuse the record.
+    // Reading past the end yields undefined, which counts as zero bits. The record is then rejected as incomplete.
     let byte = section[this.#at++] as number;
     if (byte < 0x80) return (byte >>> 1) ^ -(byte & 1);
     let n = byte & 0x7f;
@@ -207,7 +210,7 @@ export function recordsSection(batch: Uint8Array, header: BatchHeader, maxBytes 
   return header.codec === 0 ? section : decompress(codecName(header.codec), section, { maxBytes });
 }
 
-/** Lends the decompressed records section to `read`, which must keep no view of it. @throws CodecError */
+/** Passes the decompressed records section to `read`, which must not retain a view of it. @throws CodecError */
 export function withRecordsSection<Result>(
   batch: Uint8Array,
   header: BatchHeader,

@@ -1,4 +1,6 @@
-/** Finds the schemas that a batch names, for a topic that demands them. Whether they are registered is asked elsewhere. */
+/**
+ * Extracts the schema ids from a batch, for topics with schema validation. The caller checks that they are registered.
+ */
 import { NO_SCHEMA_ID } from "../../platform/base/wire-phrases.js";
 import { schemaIdAt, SCHEMA_ID_HEADERS, type RecordPart, type SchemaId } from "../schemas/framing.js";
 import { RecordCursor, RecordFault } from "./record.js";
@@ -6,11 +8,11 @@ import { RecordCursor, RecordFault } from "./record.js";
 export interface SchemaUse {
   readonly part: RecordPart;
   readonly id: SchemaId;
-  /** Of the first record in the batch that names it. */
+  /** The index of the first record in the batch that uses the schema. */
   readonly index: number;
 }
 
-/** Of one batch: each may cost a call to the registry. */
+/** The maximum number of schemas per batch, because each may require a registry lookup. */
 export const SCHEMA_USES_MAX = 1_000;
 
 const HEADER_KEYS = { key: Buffer.from(SCHEMA_ID_HEADERS.key), value: Buffer.from(SCHEMA_ID_HEADERS.value) };
@@ -18,9 +20,9 @@ const HEADER_KEYS = { key: Buffer.from(SCHEMA_ID_HEADERS.key), value: Buffer.fro
 export const validationSetting = (part: RecordPart) => `confluent.${part}.schema.validation`;
 
 /**
- * Each schema once for keys and once for values, in the order of the records. A null key or value needs none.
+ * Lists the distinct key schemas and value schemas in record order. A null key or value needs no schema.
  * @param section decompressed, well-formed records
- * @throws RecordFault for the first record that names no schema
+ * @throws RecordFault for the first record without a schema id
  */
 export function schemaUses(section: Uint8Array, count: number, parts: readonly RecordPart[]): SchemaUse[] {
   const cursor = new RecordCursor(section, count);

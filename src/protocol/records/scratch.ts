@@ -10,10 +10,10 @@ const GROWTH = 4;
 
 const reused = lazy(() => Buffer.allocUnsafeSlow(REUSED_BYTES));
 
-/** Up to `bytes` of the memory in which every `Scratch` begins. */
+/** Returns up to `bytes` of the shared buffer that every `Scratch` uses initially. */
 export const reusedMemory = (bytes: number): Buffer => reused().subarray(0, bytes);
 
-/** A buffer of this size is certainly not part of Node's shared pool. */
+/** A buffer of this size is never allocated from Node's shared pool. */
 export const unpooledBytes = (): number => 2 * Buffer.poolSize;
 
 /** Frees a buffer that nothing else refers to. Node 20 cannot, and leaves it to the garbage collector. */
@@ -22,7 +22,7 @@ function free({ buffer }: Uint8Array): void {
   (buffer as { transfer?(bytes: number): unknown }).transfer?.(0);
 }
 
-/** One contiguous output. All instances begin in the same memory, so a thread can use only one at a time. */
+/** A growable output buffer. All instances share their initial memory, so a thread can use only one at a time. */
 export class Scratch {
   #memory: Buffer = reused();
   #length = 0;
@@ -56,7 +56,7 @@ export class Scratch {
     this.advance(bytes.length);
   }
 
-  /** Appends a buffer that a decoder has allocated, and takes over the duty to free it. */
+  /** Appends a buffer that a decoder has allocated, and takes ownership of it. */
   adopt(bytes: Buffer): void {
     if (this.#length > 0) {
       this.append(bytes);

@@ -1,6 +1,7 @@
 /**
- * Snappy: a raw block, or blocks in snappy-java's framing ("xerial"): 16 bytes of header, then for each block its int32 length and bytes.
- * Writes the framing, as the Java client does, and reads both. Uses a native package for blocks if installed, else JavaScript.
+ * Snappy compression. The input is a raw block, or uses snappy-java's "xerial" framing: a 16-byte header, then an int32
+ * length and the bytes of each block. The output is always framed, as in the Java client. Blocks are processed by a
+ * native package if it is installed, and otherwise in JavaScript.
  */
 import { lazy } from "../../platform/base/lazy.js";
 import { asBuffer } from "./batch.js";
@@ -12,7 +13,7 @@ const MAGIC = Buffer.from([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00]);
 const HEADER_BYTES = 16;
 const CHUNK_BYTES = 32 * 1024;
 
-/** Raw blocks. Both throw for corrupt ones. */
+/** A codec for raw blocks. Both implementations throw if a block is corrupt. */
 export interface SnappyBlocks {
   compress(bytes: Buffer): Uint8Array;
   decompress(bytes: Buffer): Uint8Array;
@@ -32,15 +33,15 @@ export const nativeSnappy = lazy((): SnappyBlocks | null => {
 });
 
 /**
- * Compresses with the package, and decodes here: the package silently drops a match that runs past the end of its output, and accepts a block that ends
- * early.
+ * The JavaScript fallback. It uses snappyjs only to compress, because that package's decoder silently drops a match
+ * that overruns the output, and accepts a truncated block.
  */
 export const plainSnappy = lazy((): SnappyBlocks => {
   const plain = require("snappyjs") as { compress(b: Buffer): Buffer };
   return { compress: (b) => plain.compress(b), decompress: decodeBlock };
 });
 
-/** @param blocks a decoder, or the memory to decode into, which the native package cannot do */
+/** @param blocks a block decoder, or scratch memory to decode into (which bypasses the native package) */
 export function snappyDecompress(
   bytes: Uint8Array,
   maxBytes: number,
@@ -72,7 +73,8 @@ function block(input: Buffer, maxBytes: number, blocks: SnappyBlocks | Scratch):
   const { claimed, at } = readLength(input);
   if (claimed > maxBytes)
     throw new CodecError("too-large", `more than the ${maxBytes} bytes that are allowed when decompressed`);
-  if (claimed > input.length * 64) throw new CodecError("corrupt", "snappy block claims an impossible length"); // 64 bytes take at least 2
+  // 64 output bytes require at least 2 input bytes.
+  if (claimed > input.length * 64) throw new CodecError("corrupt", "snappy block claims an impossible length");
   try {
     if (!(blocks instanceof Scratch)) return blocks.decompress(input);
     const plain = blocks.reserve(claimed);
@@ -95,7 +97,7 @@ function readLength(input: Buffer): { readonly claimed: number; readonly at: num
   throw new CodecError("corrupt", "snappy block without a length");
 }
 
-/** Literals and copies, each with bounds checks. The caller has checked the claimed length. */
+/** Decodes literals and copies with bounds checks. The caller has validated the block's declared length. */
 function decodeBlock(input: Buffer, into?: Buffer): Uint8Array {
   const damaged = () => new CodecError("corrupt", "corrupt snappy block");
   const { claimed, at: start } = readLength(input);

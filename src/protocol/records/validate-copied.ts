@@ -1,6 +1,7 @@
 /**
- * The leader's checks of batches that are copied from another cluster. They are stored as they come, so they may have what compaction leaves: fewer records than offsets, or
- * none. They have no producer, whose id could be one of ours, and no gaps between them, which followers can only hold below the high watermark.
+ * Leader-side validation of batches that are copied from another cluster. They are stored unchanged, so a compacted
+ * batch may have fewer records than offsets, or no records. They must have no producer id, which could collide with a
+ * local id. Their offsets must be contiguous, because followers accept gaps only below the high watermark.
  */
 import type { ErrorName } from "../wire/errors.js";
 import type { OffloadParameters, World } from "../../platform/world/world.js";
@@ -11,7 +12,7 @@ import { packOutput, unpackOutput } from "./job-output.js";
 import { RecordCursor, RecordFault, withRecordsSection } from "./record.js";
 import { decompressedMaxBytes, decompressionMemoryBytes, needsCodec, OFFLOAD_FROM_BYTES } from "./validate.js";
 
-/** The name under which app/ registers `validateCopiedJob`. */
+/** The name under which `validateCopiedJob` is registered as a worker job. */
 export const VALIDATE_COPIED_JOB = "validate-copied";
 
 const INLINE_BATCHES = 16;
@@ -21,7 +22,10 @@ export interface CopyRefusal {
   readonly message: string;
 }
 
-/** Checks few bytes here, and those that are or expand to many in a worker thread. @returns null if all batches may be appended */
+/**
+ * Validates on the event loop, or in a worker thread if the input or its decompressed form is large.
+ * @returns null if all batches may be appended
+ */
 export async function validateCopied(
   world: Pick<World, "offload" | "memoryBudget">,
   bytes: Uint8Array,
@@ -75,7 +79,7 @@ export function checkCopied(bytes: Uint8Array, maxMessageBytes: number, memoryBy
   return null;
 }
 
-/** Bits above the delete horizon. */
+/** The attribute bits above the delete horizon flag. */
 const UNDEFINED_ATTRIBUTES = ~0x7f;
 
 function headerFault(header: BatchHeader): string | null {
@@ -113,7 +117,7 @@ function recordsFault(batch: Uint8Array, header: BatchHeader, maxBytes: number):
 const MARKER_KEY = [0, 0, 0, 1] as const;
 const MARKER_VALUE_BYTES = 6;
 
-/** In version 0, which every client reads. */
+/** Whether the record is a commit marker of version 0, which every client can read. */
 function isCommit(cursor: RecordCursor): boolean {
   const key = cursor.key();
   const isKey = key?.length === MARKER_KEY.length && MARKER_KEY.every((byte, i) => key[i] === byte);

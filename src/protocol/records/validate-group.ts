@@ -7,7 +7,10 @@ import { type Accepted, checkProduce, type ProduceRules } from "./validate.js";
 
 export const VALIDATE_GROUP_JOB = "validate-group";
 
-/** A batch that expands more is left to `validateBatch`. This limits a thread's memory, and the wait of the others. */
+/**
+ * A batch with a higher compression ratio is left to `validateBatch`. This bounds the thread's memory, and the delay
+ * for the other batches in the job.
+ */
 const EXPANSION_MAX = 16;
 
 export interface GroupMember {
@@ -15,7 +18,7 @@ export interface GroupMember {
   readonly rules: ProduceRules;
 }
 
-/** Null unless the batch is accepted as it was sent: the caller then validates it on its own. */
+/** Null if the batch cannot be accepted unchanged. The caller then validates that batch individually. */
 export type GroupVerdict = Accepted | null;
 
 interface Layout {

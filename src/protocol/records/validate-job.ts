@@ -1,5 +1,6 @@
 /**
- * The leader's checks as a job for a worker thread: the batch goes in, a small verdict comes out, with the re-encoded batch if there is one.
+ * Produce validation as a worker thread job. The input is a batch. The output is the validation result, plus the
+ * re-encoded batch if there is one.
  */
 import type { Clock } from "../../platform/world/clock.js";
 import { SLICE_STEPS } from "../../platform/world/slices.js";
@@ -23,13 +24,13 @@ import {
 } from "./validate.js";
 import type { ValidationPool } from "./validation-pool.js";
 
-/** The name under which app/ registers `validateJob`. */
+/** The name under which `validateJob` is registered as a worker job. */
 export const VALIDATE_JOB = "validate-produce";
 
 /** Compressing is several times slower than decompressing. */
 const INLINE_RECOMPRESSED_BYTES = INLINE_BYTES / 4;
 const BATCH_STEPS = 50;
-/** What a request validates as it begins. The count applies in a simulation, where work takes no time. */
+/** A request's budget for synchronous validation. The batch limit is for simulations, where work takes no time. */
 const IMMEDIATE = { ms: 5, batches: SLICE_STEPS / BATCH_STEPS };
 /** Re-encoded batches are held until the whole request is validated. The producer retries those that did not fit. */
 const GROWN_TOO_MUCH: Refused = {
@@ -41,8 +42,8 @@ const GROWN_TOO_MUCH: Refused = {
 };
 
 /**
- * Checks cheap batches here, and expensive ones in a worker thread.
- * @param bytes must not change until the promise settles; stamped in place
+ * Validates cheap batches on the event loop, and expensive batches in a worker thread.
+ * @param bytes must not change until the promise settles; the header is updated in place
  */
 export async function validateBatch(
   world: Pick<World, "offload" | "zstdDecoder">,
@@ -78,9 +79,9 @@ const mayRecompress = (bytes: Uint8Array, { compression }: ProduceRules) =>
   compression !== "producer" && compression !== CODECS[attributesAt(bytes) & 7];
 
 /**
- * Returns `validateBatch` for the batches of one request. The first small batches are validated synchronously, so they
- * count as the request's own time and never wait for background work. The others follow one at a time, in slices: a
- * request can have thousands, which would block the event loop, or overflow the queue of the worker threads.
+ * Returns a validator for the batches of one request. The first small batches are validated synchronously, so they
+ * count as request time and never wait for background work. The rest are validated one at a time, yielding
+ * periodically: a request can contain thousands, which would block the event loop or overflow the worker queue.
  */
 export function requestValidator(
   world: Pick<World, "offload" | "slices" | "memoryBudget" | "zstdDecoder"> & { readonly clock: Pick<Clock, "nowMs"> },
@@ -123,7 +124,7 @@ export function requestValidator(
 export function validateJobWith(zstd?: ZstdDecoder) {
   return async (input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array> => {
     await initCodecs();
-    const rules = parameters as unknown as ProduceRules; // from validateBatch, of the same build
+    const rules = parameters as unknown as ProduceRules; // the cast is safe: `validateBatch` sent these rules
     return writeVerdict(checkProduce(input, rules, zstd));
   };
 }

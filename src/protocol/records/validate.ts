@@ -37,11 +37,11 @@ export interface ProduceRules {
   readonly timestampBeforeMaxMs: number;
   readonly timestampAfterMaxMs: number;
   readonly nowMs: number;
-  /** compression.type: keep the producer's, or force one. */
+  /** compression.type: keep the producer's codec, or recompress with the given codec. */
   readonly compression: "producer" | CodecName;
-  /** zstd is allowed: from Produce version 7 on, since older consumers cannot read it (KIP-110). */
+  /** Whether zstd is allowed. It requires Produce v7 or later, because older consumers cannot read it (KIP-110). */
   readonly zstd: boolean;
-  /** The request names a transactional id. */
+  /** Whether the request has a transactional id. */
   readonly transactional: boolean;
   /** confluent.key.schema.validation and confluent.value.schema.validation: non-null data must reference a schema. */
   readonly keyNeedsSchema?: boolean;
@@ -71,7 +71,7 @@ export type Validated =
 
 export interface Accepted {
   readonly ok: true;
-  /** Size of the batch in the sent bytes; a few bytes of garbage after it are dropped. */
+  /** The size of the batch. Trailing bytes that do not form another batch are dropped. */
   readonly bytes: number;
   /** Header fields to set, or null if they are correct. */
   readonly stamp: { readonly attributes: number; readonly maxTimestamp: number } | null;
@@ -114,7 +114,7 @@ export function validateProduce(bytes: Uint8Array, rules: ProduceRules, zstd?: Z
   return applyVerdict(bytes, checkProduce(bytes, rules, zstd));
 }
 
-/** Applies a verdict to the checked bytes. */
+/** Applies the result of `checkProduce` to the bytes that it validated. */
 export function applyVerdict(bytes: Uint8Array, verdict: ProduceCheck): Validated {
   if (!verdict.ok) return verdict;
   const batch = verdict.rebuilt ?? asBuffer(bytes).subarray(0, verdict.bytes);
@@ -122,7 +122,7 @@ export function applyVerdict(bytes: Uint8Array, verdict: ProduceCheck): Validate
   return { ok: true, batch, header: readBatchHeader(batch), schemas: verdict.schemas };
 }
 
-/** Checks one partition's records of a Produce request. Changes nothing. */
+/** Validates one partition's records in a Produce request, without modifying them. */
 export function checkProduce(bytes: Uint8Array, rules: ProduceRules, zstd?: ZstdDecoder): ProduceCheck {
   const b = asBuffer(bytes);
   const first = nextSize(b, 0);
@@ -157,8 +157,8 @@ export function checkProduce(bytes: Uint8Array, rules: ProduceRules, zstd?: Zstd
 }
 
 /**
- * Size of the batch or message at `at`; null if nothing complete is left. The checks have Kafka's order, which decides
- * the error code.
+ * Returns the size of the batch or message at `at`, or null if it is incomplete. The checks run in the same order as in
+ * Kafka, because the order determines the error code.
  */
 function nextSize(b: Buffer, at: number): number | null | Refused {
   const left = b.length - at;
@@ -247,7 +247,7 @@ export function decompressedMaxBytes(rules: Pick<ProduceRules, "maxMessageBytes"
   return Math.min(allowed, DECOMPRESSED_MAX_BYTES, rules.memoryBytes ?? Infinity);
 }
 
-/** The `memoryBytes` of a node. It only matters where max.message.bytes was raised. */
+/** Computes `ProduceRules.memoryBytes` for a node. The limit only takes effect if max.message.bytes was raised. */
 export function decompressionMemoryBytes({ processBytes }: MemoryLimits): number {
   return Math.floor(processBytes / 4);
 }
@@ -255,7 +255,7 @@ export function decompressionMemoryBytes({ processBytes }: MemoryLimits): number
 interface Walk {
   readonly rejection: Refused | null;
   readonly maxTimestamp: number;
-  /** Offsets within the batch are 0, 1, 2 … */
+  /** Whether the offset deltas are 0, 1, 2 … */
   readonly gapless: boolean;
 }
 

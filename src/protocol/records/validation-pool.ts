@@ -1,11 +1,12 @@
 /**
  * Moves the validation of compressed batches to spare cores while the event loop is busy.
  *
- * The first small batches of a turn stay on the event loop, so a lightly loaded broker never waits for a thread. The
- * others are divided among the idle threads at the end of the turn. The pool never rejects a batch: if it is full, a
- * thread fails or a batch is invalid, the caller validates as it would without a pool.
+ * The first small batches of each event loop iteration are validated inline, so a lightly loaded broker never waits for
+ * a thread. The rest are distributed to idle threads at the end of the iteration. The pool never rejects a batch: if it
+ * is full, a thread fails or a batch is invalid, the caller validates as it would without a pool.
  *
- * Verdicts arrive in any order. A request appends once it has all of them, and its connection's next request waits.
+ * Results arrive in any order. A request appends once it has all its results, and the next request on its connection
+ * waits until then.
  */
 import { errorMessage } from "../../platform/base/realm.js";
 import type { OwnWorker, World } from "../../platform/world/world.js";
@@ -14,11 +15,11 @@ import { isExpensive, type ProduceRules } from "./validate.js";
 
 /** Validating this many compressed bytes takes about half a millisecond. */
 export const TURN_INLINE_BYTES = 96 * 1024;
-/** Handing a smaller batch over saves the event loop too little. */
+/** Offloading a smaller batch saves too little event loop time. */
 export const BATCH_MIN_BYTES = 2 * 1024;
-/** Less than this is not worth waking a further thread. */
+/** The minimum amount of work that justifies waking another thread. */
 const GROUP_MIN_BYTES = 64 * 1024;
-/** Each thread works on at most this much, and as much again may wait for it. */
+/** The maximum size of one job. The queue holds at most the same amount per thread. */
 export const GROUP_MAX_BYTES = 1024 * 1024;
 export const RESTART_DELAY_MS = 60_000;
 const HEAP_MAX_MB = 64;
@@ -40,10 +41,10 @@ interface Thread {
 
 export class ValidationPool {
   #threads: Thread[] = [];
-  /** These are views of requests, which the memory budget counts already. */
+  /** The queued batches. They are views of request buffers, which already count against the memory budget. */
   readonly #waiting: Waiting[] = [];
   #waitingBytes = 0;
-  /** The size of the small batches that were offered in this turn. */
+  /** The total size of the small batches offered in this event loop iteration. */
   #turnBytes = 0;
   /** No thread starts before this time; Infinity once the pool is closed. */
   #nextStartMs = -Infinity;
@@ -58,7 +59,7 @@ export class ValidationPool {
 
   /**
    * @param bytes a compressed batch, which must not change until the promise settles
-   * @returns null, now or later, if the caller has to validate it
+   * @returns null, or a promise of null, if the caller must validate the batch itself
    */
   offer(bytes: Uint8Array, rules: ProduceRules): Promise<GroupVerdict> | null {
     if ((this.world.spareThreads ?? 0) === 0 || bytes.length < BATCH_MIN_BYTES || bytes.length > GROUP_MAX_BYTES)
@@ -72,7 +73,7 @@ export class ValidationPool {
     return new Promise((resolve) => this.#waiting.push({ bytes, rules, resolve }));
   }
 
-  /** Threads that have a job end after it. */
+  /** Stops idle threads immediately, and busy threads after their current job. */
   close(): void {
     this.#nextStartMs = Infinity;
     for (const { worker, state } of this.#threads.splice(0)) if (state === "idle") worker.end();
@@ -83,7 +84,7 @@ export class ValidationPool {
     return this.#threads.reduce((sum, thread) => sum + Number(thread.state === state), 0);
   }
 
-  /** A new thread gets an empty group first, so that no batch waits while it loads its modules. */
+  /** Starts another thread. Its first job is empty, so that no batch waits while the thread loads its modules. */
   #grow(): void {
     const { spareThreads = 0, clock } = this.world;
     if (this.#threads.length >= spareThreads || this.#count("starting") > 0 || clock.nowMs() < this.#nextStartMs)

@@ -1,10 +1,10 @@
 /**
  * Decodes valid LZ4 and Snappy blocks in WebAssembly, which can copy 16 bytes at a time. JavaScript is several times
- * slower, and the native packages allocate every output. Blocks that are declined here go to the decoders in JavaScript.
+ * slower, and the native packages allocate every output. Other blocks fall back to the JavaScript decoders.
  *
  *   memory: | output: 0 … $to … $limit | padding | input: $at … $end | padding |
  *
- * Reads and copies may run a few bytes past an end, into data of an earlier block. None of it reaches the result: a
+ * Reads and copies may overrun by a few bytes, into data of an earlier block. That data never reaches the result: a
  * block fails once $at is past $end, matches begin below $to, and only the bytes below $to are returned.
  */
 import { lazy } from "../../platform/base/lazy.js";
@@ -17,7 +17,7 @@ const INPUT_AT = WASM_BLOCK_MAX_BYTES + PAGE_BYTES;
 
 const add = (local: string, amount: string | number) => `(local.set ${local} (i32.add ${local} ${amount}))`;
 
-/** Copies $bytes from $from to $to, in at least one step. */
+/** Copies $bytes from $from to $to in units of `step` bytes. Always copies at least one unit. */
 const copy = (step: number, load: string, store: string) => `
   (local.set $i 0)
   (loop $copy
@@ -69,7 +69,7 @@ const LZ4_SEQUENCE = `
   ${add("$bytes", 4)}
   ${MATCH}`;
 
-/** Lengths and distances of four bytes are declined: compressors work in pieces of 64 KiB. */
+/** Four-byte lengths and distances fall back to JavaScript. They are rare, since compressors use 64 KiB chunks. */
 const SNAPPY_ELEMENT = `
   (if (i32.eq $at $end) (then (return $to)))
   (local.set $tag (i32.load8_u $at))
@@ -132,5 +132,5 @@ function decoder(step: string): BlockDecoder {
 }
 
 export const wasmLz4Block = decoder(LZ4_SEQUENCE);
-/** Takes the part of a block after its length. */
+/** The input is a Snappy block without its length prefix. */
 export const wasmSnappyBlock = decoder(SNAPPY_ELEMENT);

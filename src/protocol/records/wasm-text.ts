@@ -67,7 +67,7 @@ function parse(tokens: string[]): Expression[] {
   return list;
 }
 
-/** @param labels those of the enclosing blocks, innermost first */
+/** @param labels the labels of the enclosing blocks, innermost first */
 function encode(expression: Expression, locals: readonly string[], labels: readonly string[]): number[] {
   if (typeof expression === "string")
     return encode([expression.startsWith("$") ? "local.get" : "i32.const", expression], locals, labels);
@@ -85,5 +85,5 @@ function encode(expression: Expression, locals: readonly string[], labels: reado
 
 const sized = (bytes: readonly number[]) => [...leb128(bytes.length), ...bytes];
 
-/** The signed encoding is also a valid unsigned one. */
+/** Signed LEB128. For non-negative numbers, the result is also valid as unsigned LEB128. */
 const leb128 = (n: number): number[] => (n >= -64 && n < 64 ? [n & 0x7f] : [(n & 0x7f) | 0x80, ...leb128(n >> 7)]);

@@ -1,28 +1,34 @@
-/** Reads Zstandard's frame and block headers without decoding, to bound the size of the output in advance. RFC 8878 §3.1.1. */
+/**
+ * Reads Zstandard's frame and block headers without decoding, to bound the size of the output in advance. RFC 8878
+ * §3.1.1.
+ */
 import { asBuffer } from "./batch.js";
 import { CodecError } from "./codec-support.js";
 
 const MAGIC = 0xfd2fb528;
-const SKIPPABLE = 0x184d2a50; // and the fifteen after it
-/** No block decompresses to more. */
+const SKIPPABLE = 0x184d2a50; // the first of 16 magic numbers for skippable frames
+/** The maximum decompressed size of a block. */
 export const BLOCK_MAX_BYTES = 128 * 1024;
 
-/** Kafka's limit too. Decoders that work in one call have none of their own. */
+/** The same window limit as in Kafka. One-shot decoders do not enforce a limit themselves. */
 const WINDOW_MAX_BYTES = 128 * 1024 * 1024;
 
 export interface ZstdFrame {
-  /** Start and end. */
+  /** The frame's start and end positions. */
   readonly at: number;
   readonly end: number;
-  /** Content size by its header; null without, as a streaming compressor leaves it. */
+  /** The content size in the frame header, or null if it is absent, as with streaming compressors. */
   readonly claimed: number | null;
-  /** Upper bound by its blocks. */
+  /** An upper bound on the decompressed size, computed from the block headers. */
   readonly most: number;
   /** How far back a match may reach. */
   readonly window: number;
 }
 
-/** Frames in order, without skippable ones. @throws CodecError "corrupt" for an invalid header, or one that claims more than its blocks can contain */
+/**
+ * Lists the frames in order, omitting skippable frames.
+ * @throws CodecError "corrupt" if a header is invalid or declares more bytes than its blocks can contain
+ */
 export function zstdFrames(bytes: Uint8Array): readonly ZstdFrame[] {
   const b = asBuffer(bytes);
   const frames: ZstdFrame[] = [];
@@ -48,7 +54,7 @@ export function zstdFrames(bytes: Uint8Array): readonly ZstdFrame[] {
   return frames;
 }
 
-/** descriptor | window? | dictionary id | content size | blocks … | checksum? */
+/** Frame layout: descriptor | window? | dictionary id | content size | blocks … | checksum? */
 function readFrame(b: Buffer, start: number): ZstdFrame {
   const descriptor = b[start + 4] as number;
   const single = (descriptor & 0x20) !== 0;

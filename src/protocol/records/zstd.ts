@@ -1,8 +1,10 @@
 /**
- * Zstandard: by Node (from 22.15 on), else a native package, else WebAssembly, which needs `initZstd` once before its first use.
+ * Zstandard compression. Uses the first available of Node's zlib (since 22.15), a native package, and WebAssembly. The
+ * last requires a call to `initZstd` before first use.
  *
- * Only Node's decoder stops at a limit. For the others, each frame's size is bounded first (zstd-frames.ts), and a frame that may exceed the limit is
- * refused. Frames are decoded one by one, since not every decoder continues after the first.
+ * Only Node's decoder enforces an output limit. For the others, zstd-frames.ts computes an upper bound first, and a
+ * frame that may exceed the limit is rejected. Frames are decoded one at a time, because some decoders stop after the
+ * first frame.
  */
 import * as zlib from "node:zlib";
 import { isErrorNamed } from "../../platform/base/realm.js";
@@ -16,13 +18,13 @@ import { BLOCK_MAX_BYTES, zstdFrames, type ZstdFrame } from "./zstd-frames.js";
 export interface Zstd {
   compress(bytes: Buffer): Uint8Array;
   /**
-   * One frame.
-   * @param bound enough for the whole output; with `stops`, the limit
-   * @param chunkSize how much a decoder that `stops` allocates at a time
-   * @throws any error; a RangeError if it stopped at the bound
+   * Decompresses one frame.
+   * @param bound an upper bound on the output size or, if `stops` is set, the output limit
+   * @param chunkSize the allocation size of a decoder with `stops` set
+   * @throws any error; a RangeError if the output limit was reached
    */
   decompress(frame: Buffer, bound: number, chunkSize?: number): Uint8Array;
-  /** Stops at the bound by itself, even if a frame has no content size. */
+  /** Whether the decoder enforces the output limit itself, even if a frame declares no content size. */
   readonly stops: boolean;
 }
 
@@ -67,7 +69,10 @@ type Wasm = {
   decompress(b: Uint8Array, o: { defaultHeapSize: number }): Uint8Array;
 };
 
-/** Works anywhere, once `initZstd` or its own `init` has settled. Allocates a frame's content size, or `bound` without one. */
+/**
+ * The portable fallback, usable after `initZstd` or `init` has resolved. It allocates the frame's declared content
+ * size, or `bound` bytes if none is declared.
+ */
 export const wasmZstd = lazy((): Zstd & { init(): Promise<void> } => {
   const wasm = require("@bokuweb/zstd-wasm") as Wasm;
   return {
@@ -82,13 +87,17 @@ const best = lazy((): Zstd => nodeZstd() ?? nativeZstd() ?? wasmZstd());
 
 const initWasm = lazy(() => wasmZstd().init());
 
-/** Jest passes it to every module. */
+/** Defined only under Jest, which injects this variable into every module. */
 declare const jest: unknown;
 
-/** Prepares the codec: WebAssembly is compiled asynchronously, but compression is synchronous. Resolves at once if it is not needed. */
+/**
+ * Compiles the WebAssembly fallback if it is needed. This must happen in advance, because compilation is asynchronous
+ * and compression is synchronous.
+ */
 export async function initZstd(): Promise<void> {
   if (nodeZstd() !== null) return;
-  // Jest 29 reports the native package as an open handle. There it is loaded only for a batch that needs it, and the fallback is prepared in any case.
+  // Jest 29 reports the native package as an open handle. Under Jest, the package is therefore loaded only when a batch
+  // needs it, and the fallback is always initialized.
   if (typeof jest !== "undefined" || nativeZstd() === null) await initWasm();
 }
 
@@ -101,12 +110,13 @@ export function zstdDecompress(
   const frames = zstdFrames(bytes);
   const least = frames.reduce((sum, frame) => sum + (frame.claimed ?? 0), 0);
   const most = frames.reduce((sum, frame) => sum + (frame.claimed ?? frame.most), 0);
-  if (least > maxBytes || (most > maxBytes + BLOCK_MAX_BYTES && !zstd.stops)) throw tooLarge(maxBytes); // a last block need not be full
+  // The upper bound may be too high by one block, because the last block need not be full.
+  if (least > maxBytes || (most > maxBytes + BLOCK_MAX_BYTES && !zstd.stops)) throw tooLarge(maxBytes);
   const out: Uint8Array[] = [];
   let total = 0;
   for (const frame of frames) {
     const left = maxBytes - total;
-    // One chunk with a spare byte saves the decoder from joining several.
+    // With a chunk one byte larger than the output, the decoder need not concatenate chunks.
     const chunkSize = scratch && Math.max(unpooledBytes(), Math.min(left, frame.claimed ?? frame.most) + 1);
     const plain = decodeFrame(asBuffer(bytes).subarray(frame.at, frame.end), frame, { left, chunkSize }, zstd);
     total += plain.length;
@@ -119,8 +129,9 @@ export function zstdDecompress(
 }
 
 /**
- * Decodes what clients send, a single valid frame, into memory that the thread's next decompression overwrites.
- * @returns null if `zstdDecompress` has to decide
+ * The fast path for a single valid frame, which is what clients send. The thread's next decompression overwrites the
+ * result.
+ * @returns null if the caller must fall back to `zstdDecompress`
  * @throws CodecError for invalid headers, as `zstdDecompress` does
  */
 export function zstdDecodeReusing(bytes: Uint8Array, maxBytes: number, decoder: ZstdDecoder): Uint8Array | null {

@@ -1,19 +1,22 @@
-/** `GET api/users`, `api/acls`, `api/quotas` and `api/broker-settings`, and the forms of their changes. */
+/**
+ * The responses of `GET api/users`, `api/acls`, `api/quotas` and `api/broker-settings`, and the console forms that
+ * change these resources.
+ */
 import type { Paged } from "./live.js";
 
-/** A right on the cluster that this user lacks. */
+/** A cluster permission that the current user lacks. */
 export interface MissingRight {
   readonly operation: string;
-  /** Grants it. */
+  /** The CLI command that grants the permission. */
   readonly command: string;
 }
 
 /** A list that not every user may see or change. */
 export interface Restricted<Row> {
   readonly nextMs: number;
-  /** Null where this user may not see it. */
+  /** Null if the user may not view the list. */
   readonly list: Paged<Row> | null;
-  /** The right to see the list, or else the right to change it. Null: this user has both. */
+  /** The missing permission to view the list or, failing that, to change it. Null if the user has both. */
   readonly lacks: MissingRight | null;
 }
 
@@ -22,7 +25,7 @@ export interface UserRow {
   readonly mechanisms: readonly string[];
 }
 
-/** Rules that differ only in their operation. */
+/** A group of ACLs that differ only in their operation. */
 export interface AclRow {
   readonly principal: string;
   readonly permission: string;
@@ -31,42 +34,42 @@ export interface AclRow {
   readonly name: string;
   readonly host: string;
   readonly operations: readonly string[];
-  /** `all topics that begin with orders.` */
+  /** A description of the resource, such as `all topics that begin with orders.` */
   readonly resource: string;
-  /** False for what `kontiki acls` has no options for, such as a delegation token. */
+  /** False for resources that `kontiki acls` does not support, such as delegation tokens. */
   readonly isRemovable: boolean;
 }
 
 export interface AclsView extends Restricted<AclRow> {
   readonly hasAuthorizer: boolean;
-  /** Those that a rule can name, by the type of its resource. */
+  /** The valid ACL operations, by resource type. */
   readonly operations: { readonly [type: string]: readonly string[] | undefined };
 }
 
-/** A null name stands for all that have no quota of their own. */
+/** A quota entity. A null name denotes the default, which applies to entities without their own quota. */
 export type QuotaOwner = { readonly [type in "user" | "client-id" | "ip"]?: string | null };
 
 export type QuotaField = "produce" | "fetch" | "requestTime" | "changes" | "connections";
 
 export interface QuotaRow {
   readonly entity: QuotaOwner;
-  /** `user alice, client-id shop`. */
+  /** The entity's display name, such as `user alice, client-id shop`. */
   readonly text: string;
-  /** `shown` is rounded, and `typed` is exact. */
+  /** `shown` is rounded for display, and `typed` is the exact value in input syntax. */
   readonly limits: { readonly [field in QuotaField]?: { readonly shown: string; readonly typed: string } };
 }
 
 export interface BrokerSettingRow {
   readonly name: string;
-  /** Null for one that is secret or has no value. */
+  /** Null if the setting is secret or unset. */
   readonly value: string | null;
-  /** As `kontiki brokers config` has it. */
+  /** The value's source, as `kontiki brokers config` prints it. */
   readonly source: string;
-  /** It was set while the cluster ran, for one broker or for all, and can be reset. */
+  /** The scope of the dynamic override, which can be reset. Null if there is no override. */
   readonly setFor: "broker" | "cluster" | null;
   readonly isSecret: boolean;
   readonly needsRestart: boolean;
-  /** Those that have this value. Null: all that were asked. */
+  /** The brokers that have this value, or null if all queried brokers do. */
   readonly brokers: readonly number[] | null;
 }
 
@@ -76,7 +79,7 @@ export interface BrokerSettingsView extends Restricted<BrokerSettingRow> {
 
 export interface SetPassword {
   readonly name: string;
-  /** `new` or `known`. */
+  /** `new` to create a user, or `known` to update an existing user. */
   readonly user: string;
   readonly password: string;
   readonly repeated: string;
@@ -97,9 +100,9 @@ export interface RemoveAcls {
 }
 
 export interface AddAcls extends RemoveAcls {
-  /** `producer` or `consumer`, in place of operations. */
+  /** `producer` or `consumer`, as an alternative to listing operations. */
   readonly role: string;
-  /** Of a consumer. */
+  /** The consumer group, for the `consumer` role. */
   readonly group: string;
 }
 
@@ -107,14 +110,14 @@ export interface AddAcls extends RemoveAcls {
 export type SetQuotas = { readonly entity: QuotaOwner } & { readonly [field in QuotaField]: string };
 
 export interface ConfigureBrokers {
-  /** Empty: all. */
+  /** The broker id, or empty for all brokers. */
   readonly broker: string;
   readonly name: string;
-  /** Null resets it. */
+  /** Null resets the setting. */
   readonly value: string | null;
 }
 
-/** By the names of their routes. */
+/** The request bodies, by route name. */
 export interface AccessChanges {
   readonly "set-password": SetPassword;
   readonly "delete-user": { readonly name: string };

@@ -1,4 +1,7 @@
-/** Changes that the console makes. Each is previewed first, and applied with the preview's `plan`. Values are as people type them; empty: not given. */
+/**
+ * The console's forms for changing a cluster. Each change is previewed first, and then applied with the preview's
+ * `plan`. Values are raw user input, and an empty string means unspecified.
+ */
 
 export interface CreateTopic {
   readonly name: string;
@@ -10,9 +13,9 @@ export interface CreateTopic {
 
 export interface MoveReplicas {
   readonly topic: string;
-  /** Empty: all. */
+  /** Empty for all partitions. */
   readonly partition: string;
-  /** Ids of brokers: `1,2,3`. */
+  /** The target broker ids, such as `1,2,3`. */
   readonly to: string;
   readonly replicas: string;
   readonly throttle: string;
@@ -20,32 +23,32 @@ export interface MoveReplicas {
 
 export interface ResetOffsets {
   readonly group: string;
-  /** `orders` or `orders:0,2-5`. Empty: all that the group has committed. */
+  /** `orders` or `orders:0,2-5`. Empty for all partitions in which the group has committed offsets. */
   readonly topic: string;
-  /** As `kontiki groups reset --to` takes it; or else `shiftBy`. */
+  /** The target, in the syntax of `kontiki groups reset --to`. An alternative to `shiftBy`. */
   readonly to: string;
   readonly shiftBy: string;
 }
 
 export interface ConfigureTopic {
   readonly topic: string;
-  /** Of the setting. */
+  /** The setting's name. */
   readonly name: string;
-  /** Null: the topic follows the default again. */
+  /** Null resets the setting to its default. */
   readonly value: string | null;
 }
 
 export interface AddPartitions {
   readonly topic: string;
-  /** How many it has afterwards. */
+  /** The new total number of partitions. */
   readonly partitions: string;
 }
 
 export interface EmptyTopic {
   readonly topic: string;
-  /** `0,3-5`. Empty: all. */
+  /** A list such as `0,3-5`, or empty for all partitions. */
   readonly partitions: string;
-  /** As `kontiki topics empty --before` takes it. Empty: the end. */
+  /** Uses the syntax of `kontiki topics empty --before`. An empty string deletes all records. */
   readonly before: string;
 }
 
@@ -74,35 +77,41 @@ export interface AddSchema {
 
 export interface RedriveLetters {
   readonly group: string;
-  /** The topic that gets all records. Empty: each goes where it came from. */
+  /** The destination topic. If empty, each record returns to its source topic. */
   readonly to: string;
   readonly max: string;
 }
 
-/** A key, a value, or the value of a header. `same`: as in the form's `source`. A key of empty text is null. */
+/**
+ * User input for a key, value or header value. `same` copies the bytes from the form's `source` record. An empty text
+ * key becomes null.
+ */
 export interface TypedBytes {
   /** `schema`: the text is JSON to encode. A header cannot have a schema. */
   readonly as: "text" | "hex" | "null" | "same" | "schema";
   readonly text: string;
-  /** `SUBJECT` or `SUBJECT:VERSION`. Empty: the schema of `source`, or else the latest of TOPIC-key or TOPIC-value. */
+  /**
+   * `SUBJECT` or `SUBJECT:VERSION`. Defaults to the schema of the `source` record, and otherwise to the latest version
+   * of TOPIC-key or TOPIC-value.
+   */
   readonly subject?: string;
-  /** The Protobuf message. Empty: the first. */
+  /** The Protobuf message type. Defaults to the first in the schema. */
   readonly message?: string;
 }
 
 export interface ProduceRecord {
   readonly topic: string;
-  /** Empty: by the key, or any one. */
+  /** If empty, the key determines the partition. Without a key, any partition is used. */
   readonly partition: string;
   readonly key: TypedBytes;
   readonly value: TypedBytes;
-  /** Null: those of `source`. */
+  /** Null copies the headers of the `source` record. */
   readonly headers: readonly { readonly name: string; readonly value: TypedBytes }[] | null;
   /** The record that the form was filled from. */
   readonly source: { readonly topic: string; readonly partition: number; readonly offset: number } | null;
 }
 
-/** By the names of their routes. */
+/** The request bodies, by route name. */
 export interface Changes {
   readonly "create-topic": CreateTopic;
   readonly "move-replicas": MoveReplicas;
@@ -119,28 +128,31 @@ export interface Changes {
 }
 
 export interface Preview {
-  /** What is going to happen, in a sentence. */
+  /** A one-sentence description of the change. */
   readonly summary: string;
   readonly columns: readonly string[];
   readonly rows: readonly (readonly string[])[];
-  /** Rows that are left out. */
+  /** The number of omitted rows. */
   readonly moreRows: number;
   readonly notes: readonly string[];
-  /** The command that does the same. */
+  /** The equivalent CLI command. */
   readonly command: string;
-  /** Applies exactly this, or nothing if the cluster has changed meanwhile. Null: there is nothing to change. */
+  /**
+   * A token that applies exactly the previewed change, or nothing if the cluster has changed since. Null if there is
+   * nothing to change.
+   */
   readonly plan: string | null;
-  /** The change cannot be undone: the page asks its user to type this name first. */
+  /** For an irreversible change, the name that the user must type to confirm it. */
   readonly confirm?: string;
 }
 
 export interface Applied {
   readonly summary: string;
-  /** A file that undoes the change, and the command that takes it. */
+  /** A rollback file, and the command that applies it. */
   readonly undo?: { readonly file: string; readonly content: string; readonly command: string };
 }
 
-/** A broker that is up. */
+/** A live broker to which replicas can be moved. */
 export interface MoveTarget {
   readonly id: number;
   readonly rack: string | null;

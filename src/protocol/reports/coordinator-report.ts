@@ -1,4 +1,7 @@
-/** What a broker can find out about its coordinator, also while that has no leader. It leaves the broker as JSON: fields may be added, and none may change its meaning. */
+/**
+ * A broker's view of the Raft quorum or ZooKeeper ensemble, which is available even without a leader. It is sent as
+ * JSON, so fields may be added but must not change their meaning.
+ */
 import type { Lane, RaftNode, Span, Znodes, ZooKeeperBrokerState, ZooKeeperServer } from "./quorum.js";
 
 export type CoordinatorReport = QuorumReport | ZooKeeperReport;
@@ -11,19 +14,19 @@ export interface QuorumReport {
 
 export interface ZooKeeperReport {
   readonly kind: "zookeeper";
-  /** Its `server` is an index in these `servers`. */
+  /** `state.server` is an index into this report's `servers`. */
   readonly state: ZooKeeperBrokerState;
   readonly roles: readonly Span[];
   readonly servers: readonly ZooKeeperServer[];
   readonly znodes: Znodes | null;
 }
 
-/** What one broker reports. */
+/** One broker's view of the cluster's brokers and controllers. */
 export interface BrokerReport {
   readonly id: number;
-  /** Of the metadata that it has applied. */
+  /** The metadata log position that the broker has applied. */
   readonly position: number;
-  /** All that are registered, by that metadata. */
+  /** All registered brokers, as of that position. */
   readonly brokers: readonly { readonly id: number; readonly isFenced: boolean }[];
   readonly coordinator: CoordinatorReport;
 }

@@ -1,18 +1,18 @@
-/** `GET api/dead-letters?group=`: the letters of a share group that are not put back yet. */
+/** `GET api/dead-letters?group=`: a share group's dead letters that have not been redriven. */
 export interface DeadLettersView {
-  /** Null: the group has no topic for them. */
+  /** The dead-letter topic, or null if the group has none. */
   readonly topic: string | null;
   readonly total: number;
-  /** The oldest ones, oldest first. */
+  /** The oldest dead letters, oldest first. */
   readonly letters: readonly LetterRow[];
 }
 
 export interface LetterRow {
-  /** These three are the letter's own, in the topic of dead letters. */
+  /** The partition, offset and timestamp of the record in the dead-letter topic. */
   readonly partition: number;
   readonly offset: number;
   readonly timestamp: number;
-  /** The record that was given up. */
+  /** The location of the original record, whose delivery failed. */
   readonly source: { readonly topic: string; readonly partition: number; readonly offset: number };
   readonly deliveryCount: number | null;
   readonly reason: string | null;

@@ -1,9 +1,9 @@
-/** Why a partition or a group is as it is: what `kontiki explain` prints, and the console shows. All texts are plain text. */
+/** The diagnosis of a partition or group, as shown by `kontiki explain` and the console. All strings are plain text. */
 
-/** These codes are released: scripts may rely on them. The sentences may change. */
+/** These codes are a stable interface for scripts. The accompanying messages may change. */
 export type Cause =
   | "healthy"
-  // Of the cluster, and of a broker that has a replica.
+  // Problems of the cluster, or of a broker that hosts a replica
   | "no-quorum"
   | "broker-killed"
   | "broker-stopped"
@@ -16,7 +16,7 @@ export type Cause =
   | "disk-slow"
   | "disk-failed"
   | "memory-full"
-  // Of a partition.
+  // Partition problems
   | "no-leader"
   | "too-few-replicas"
   | "partition-stalled"
@@ -24,7 +24,7 @@ export type Cause =
   | "catch-up-stalled"
   | "damaged-record"
   | "open-transaction"
-  // Of a group.
+  // Group problems
   | "no-coordinator"
   | "no-members"
   | "rebalance-waits"
@@ -41,18 +41,21 @@ export type Cause =
   | "producers-faster"
   | "catching-up"
   | "lagging"
-  // Of a share group.
+  // Share group problems
   | "dead-letters-blocked"
   | "records-given-up"
   | "records-failing"
   | "records-held";
 
-/** error: clients cannot read or write, or records are lost. warning: they can, with delay or with fewer copies. */
+/**
+ * "error": clients cannot read or write, or records are lost. "warning": clients are served, but with delays or fewer
+ * replicas.
+ */
 export type Severity = "ok" | "warning" | "error";
 
 export interface Remedy {
   readonly text: string;
-  /** As it is typed, with --bootstrap where the default would not do. Null where no one command does it. */
+  /** A ready-to-run command, including --bootstrap if needed. Null if no single command fixes the problem. */
   readonly command: string | null;
 }
 
@@ -61,9 +64,9 @@ export interface Finding {
   readonly severity: Severity;
   /** One sentence without a full stop, which begins with the name of the partition or group. */
   readonly summary: string;
-  /** The same in a few words, without that name: for a list. */
+  /** A short form of `summary` without the name, for lists. */
   readonly brief: string;
-  /** The facts that it rests on, one a line. */
+  /** The facts that support the finding, one per line. */
   readonly evidence: readonly string[];
   readonly remedies: readonly Remedy[];
 }
@@ -79,17 +82,17 @@ export type Subject =
   | { readonly kind: "partition"; readonly topic: string; readonly partition: number }
   | { readonly kind: "group"; readonly group: string };
 
-/** Its own fields are the finding that matters most. */
+/** The inherited fields describe the most important finding. */
 export interface Explanation extends Finding {
   readonly subject: Subject;
   readonly atMs: number;
-  /** What else is wrong, the gravest first. */
+  /** Additional findings, most severe first. */
   readonly also: readonly Finding[];
-  /** The oldest first. */
+  /** Related events, oldest first. */
   readonly timeline: readonly TimelineEntry[];
-  /** What could not be found out, and why. */
+  /** The facts that could not be determined, each with the reason. */
   readonly unknown: readonly string[];
 }
 
-/** For a list of groups. */
+/** The reason for a group's lag, as shown in group lists. */
 export type LagReason = Pick<Finding, "cause" | "severity" | "summary" | "brief">;

@@ -1,4 +1,4 @@
-/** The list of groups, and one group. */
+/** The console's API responses for the group list and for group details. */
 import type { ListQuery, Live, Paged, Series, Span } from "./live.js";
 
 export type GroupType = "classic" | "consumer" | "share" | "streams";
@@ -14,23 +14,25 @@ export interface GroupsView extends Live {
 export interface GroupRow {
   readonly name: string;
   readonly type: GroupType;
-  /** Kafka's: Stable, Empty, PreparingRebalance, … */
+  /** Kafka's group state: Stable, Empty, PreparingRebalance, … */
   readonly state: string;
   readonly coordinator: number;
   readonly members: number;
-  /** The first three of those that it is assigned or has offsets in. */
+  /** The first three topics in which the group has assignments or committed offsets. */
   readonly topics: readonly string[];
   readonly topicCount: number;
-  /** Over the partitions whose leader answers; null if there is none. */
+  /** The total lag of the partitions whose leader responds, or null if no leader responds. */
   readonly lag: number | null;
-  /** Of a share group, if there are any: records that it has given up on, and that were neither put back nor dismissed. */
+  /**
+   * For a share group, the number of undeliverable records that were neither redriven nor dismissed. Absent if zero.
+   */
   readonly givenUp?: number;
 }
 
 /** The default is `lag`. */
 export type GroupPartitionSort = "lag" | "partition" | "member";
 
-/** The list is that of its partitions; `search` is for their topic or member. */
+/** The list options apply to the group's partitions. `search` matches the topic or member. */
 export interface GroupQuery extends ListQuery<GroupPartitionSort> {
   readonly span?: Span;
 }
@@ -38,12 +40,12 @@ export interface GroupQuery extends ListQuery<GroupPartitionSort> {
 /** `GET api/group?name=&search=&sort=&reverse=&offset=&limit=&span=`. */
 export interface GroupView extends Live {
   readonly group: GroupRow;
-  /** At the end of each step; the last value is the lag now. */
+  /** The lag at the end of each interval. The last value is the current lag. */
   readonly lagHistory: Series;
-  /** Those that lag most come first; 200 at most. */
+  /** At most 200 members, highest lag first. */
   readonly members: readonly MemberRow[];
   readonly partitions: Paged<GroupPartitionRow>;
-  /** Of a share group. */
+  /** Null unless this is a share group. */
   readonly share: ShareDeliveries | null;
 }
 
@@ -52,33 +54,33 @@ export interface MemberRow {
   /** Client id and address. */
   readonly name: string;
   readonly partitionCount: number;
-  /** Its first 100 partitions. */
+  /** The first 100 partitions assigned to the member. */
   readonly holds: readonly { readonly topic: string; readonly partitions: readonly number[] }[];
   readonly lag: number | null;
-  /** In a streams group. */
+  /** Null unless the member belongs to a streams group. */
   readonly tasks: { readonly active: readonly string[]; readonly standby: readonly string[] } | null;
 }
 
 export interface GroupPartitionRow {
   readonly topic: string;
   readonly partition: number;
-  /** Of a share group, its start offset. */
+  /** The committed offset or, for a share group, the start offset. */
   readonly committed: number | null;
   readonly start: number | null;
   readonly end: number | null;
   readonly lag: number | null;
-  /** The log no longer has the committed offset. */
+  /** Whether the committed offset is outside the log's offset range. */
   readonly outOfRange: boolean;
-  /** Their names, five at most. Only in a share group can there be several. */
+  /** The names of up to five assigned members. Only a share group can assign a partition to several. */
   readonly members: readonly string[];
 }
 
 export interface ShareDeliveries {
-  /** Records that members hold now. */
+  /** The number of records that members have currently acquired. */
   readonly held: number;
-  /** Records that have failed, and wait for another delivery or for their dead letter. */
+  /** The number of failed records that are waiting to be redelivered or dead-lettered. */
   readonly failed: number;
-  /** What has failed most, then what is held longest; 50 at most. */
+  /** At most 50 offset ranges, ordered by failure count and then by time held, both descending. */
   readonly ranges: readonly DeliveryRange[];
 }
 

@@ -1,10 +1,10 @@
-/** One moment from the reports of several brokers, for the console and for comparisons. */
+/** Merges the reports of several brokers into one cluster snapshot, for the console and Raft/ZooKeeper comparisons. */
 import type { BrokerReport, ZooKeeperReport } from "./coordinator-report.js";
 import type { Broker, Lane, Moment } from "./quorum.js";
 
 /**
- * @param first   the broker that has asked the coordinator
- * @param others  by id; null for one that was asked and did not respond
+ * @param first the report of the broker that queried the quorum or ZooKeeper
+ * @param others the other reports by broker id; null if the broker did not respond
  */
 export function joinBrokers(
   first: BrokerReport,
@@ -38,7 +38,7 @@ export function joinBrokers(
   };
 }
 
-/** Each with the zxid of the first broker that is connected to it. */
+/** Merges the ZooKeeper server lists. Each server's zxid comes from the first broker that is connected to it. */
 function joinServers(reports: readonly ZooKeeperReport[]): ZooKeeperReport["servers"] {
   const all = reports.flatMap(({ servers }) => servers);
   return [...new Set(all.map(({ name }) => name))].flatMap(

@@ -1,17 +1,20 @@
-/** What the views of a running cluster share. Times are wall times in ms; null is unknown, or not allowed for this user. */
+/**
+ * Types shared by the console's views of a running cluster. Times are wall-clock milliseconds. Null means that a value
+ * is unknown or that the user may not see it.
+ */
 
 export interface Live {
   readonly atMs: number;
-  /** Ask again so much later, not sooner: more in a large cluster. */
+  /** The minimum delay before the next poll. It is longer in large clusters. */
   readonly nextMs: number;
-  /** What is missing or old in this answer, in sentences. */
+  /** Messages that describe missing or stale data in this response. */
   readonly gaps: readonly string[];
 }
 
-/** The last hour by minutes, or the last five minutes by 10 s. */
+/** The last hour in 1-minute intervals, or the last five minutes in 10-second intervals. */
 export type Span = "1h" | "5m";
 
-/** `values[i]` is for the step that begins at `startMs + i * stepMs`. The last step is the one that runs now. */
+/** `values[i]` covers the interval that starts at `startMs + i * stepMs`. The last interval is still in progress. */
 export interface Series {
   readonly startMs: number;
   readonly stepMs: number;
@@ -25,29 +28,29 @@ export interface Flows<T> {
   readonly recordsOut: T;
 }
 
-/** Of clients, per second, in the topics that this user may describe. */
+/** Client traffic per second, in the topics that the user may describe. */
 export interface Traffic {
-  /** Over the last 10 to 20 s. */
+  /** The average rates over the last 10 to 20 s. */
   readonly now: Flows<number>;
   readonly history: Flows<Series>;
 }
 
 export interface Paged<Row> {
   readonly rows: readonly Row[];
-  /** Of the first row. Less than was asked for, if the list has become shorter. */
+  /** The index of the first row. It may be lower than requested if the list has shrunk. */
   readonly offset: number;
   readonly limit: number;
-  /** Rows that match, on all pages. */
+  /** The number of matching rows across all pages. */
   readonly total: number;
 }
 
 export interface ListQuery<Sort extends string> {
-  /** Part of the name, in any case. */
+  /** A case-insensitive substring of the name. */
   readonly search?: string;
-  /** Names and numbers of partitions ascend; amounts and trouble descend. */
+  /** Names and partition numbers sort in ascending order, quantities and severity in descending order. */
   readonly sort?: Sort;
   readonly reverse?: boolean;
   readonly offset?: number;
-  /** 50 unless given, 500 at most. */
+  /** The page size: 50 by default, at most 500. */
   readonly limit?: number;
 }

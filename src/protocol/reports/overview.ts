@@ -5,7 +5,7 @@ import type { PartitionHealth } from "./topics.js";
 
 export interface OverviewQuery {
   readonly span?: Span;
-  /** Does not wait for the reasons why groups lag. */
+  /** Respond without waiting for the diagnosis of lagging groups. */
   readonly quick?: boolean;
 }
 
@@ -16,23 +16,23 @@ export interface Overview extends Live {
   readonly coordination: Coordination;
   readonly topics: number;
   readonly partitions: { readonly total: number } & { readonly [health in PartitionHealth]: number };
-  /** Why partitions are not healthy, the worst first; ten reasons at most. */
+  /** Up to ten reasons why partitions are unhealthy, most severe first. */
   readonly troubles: readonly Trouble[];
-  /** Null where brokers do not report it. */
+  /** Null if the brokers do not report traffic. */
   readonly traffic: Traffic | null;
   readonly groups: number;
-  /** Of all groups. */
+  /** The total lag of all groups. */
   readonly lag: number;
-  /** The five that lag most; records that a share group has given up on count like lag. */
+  /** The five groups with the highest lag. A share group's undeliverable records count as lag. */
   readonly lagging: readonly LaggingGroup[];
 }
 
-/** As `kontiki status` has it. */
+/** The cluster's health summary, as `kontiki status` prints it. */
 export interface Verdict {
   readonly healthy: boolean;
   /** `12 partitions of 3 topics, all healthy`, or `not healthy: broker 2 is down; …`. */
   readonly sentence: string;
-  /** What to do. Commands stand in double quotes, and begin with `kontiki`. */
+  /** Suggested actions. Commands are enclosed in double quotes and begin with `kontiki`. */
   readonly notes: readonly string[];
 }
 
@@ -42,13 +42,13 @@ export interface NodeRow {
   readonly state: "up" | "down" | "not answering" | "unregistered" | null;
   readonly address: string | null;
   readonly rack: string | null;
-  /** In the quorum; with ZooKeeper the active controller is the `leader`. */
+  /** The node's quorum role. In ZooKeeper mode, the active controller is the `leader`. */
   readonly role: "leader" | "voter" | "learner" | null;
-  /** How a member of the quorum does: `votes`, `gone for 12 seconds`. */
+  /** A quorum member's status text, such as `votes` or `gone for 12 seconds`. */
   readonly activity: string | null;
   readonly leaders: number;
   readonly replicas: number;
-  /** Of all its disks together. */
+  /** The totals across the node's disks. */
   readonly disk: { readonly totalBytes: number; readonly freeBytes: number } | null;
   /** Per second. */
   readonly bytesIn: number | null;
@@ -56,11 +56,11 @@ export interface NodeRow {
 }
 
 export interface Coordination {
-  /** `unknown`: this user may not describe the cluster, or it does not say. */
+  /** `unknown` if the user may not describe the cluster, or the cluster does not report its mode. */
   readonly kind: "quorum" | "zookeeper" | "unknown";
   readonly leader: number | null;
   readonly term: number | null;
-  /** `node 1 leads the quorum in term 4`, `the quorum has no leader`. */
+  /** Display text, such as `node 1 leads the quorum in term 4` or `the quorum has no leader`. */
   readonly text: string;
 }
 
@@ -93,11 +93,11 @@ export interface Reason {
 export interface Trouble extends Reason {
   readonly health: Exclude<PartitionHealth, "healthy">;
   readonly count: number;
-  /** Five to explain, those of internal topics last. */
+  /** Up to five of the affected partitions, with internal topics last. */
   readonly partitions: readonly { readonly topic: string; readonly partition: number }[];
 }
 
 export interface LaggingGroup extends GroupRow {
-  /** In a few words; null until it is known. */
+  /** A short explanation of the lag, or null if it has not been diagnosed yet. */
   readonly reason: string | null;
 }

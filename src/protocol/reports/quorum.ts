@@ -1,19 +1,25 @@
-/** The coordinator of a cluster at one moment, and over time: of a live cluster, a simulation or a comparison. Null always means unknown, unless a field says otherwise. */
+/**
+ * Snapshots and role histories of a Raft quorum or ZooKeeper ensemble, from a live cluster, a simulation or a
+ * comparison. Null means unknown, unless a field's comment says otherwise.
+ */
 
 export type Moment = RaftMoment | ZooKeeperMoment;
 
-/** `down`: its process has ended, or its port refuses. `frozen`: only a simulation knows that. `silent`: it did not respond. */
+/**
+ * Why a node is unavailable. `down`: its process has exited, or the connection was refused. `frozen`: it is paused,
+ * which only a simulation can detect. `silent`: it did not respond.
+ */
 export type Absence = "down" | "frozen" | "silent";
 
 export interface Part<State> {
   readonly id: number;
   readonly absence: Absence | null;
-  /** What it says of itself. */
+  /** The state that the node itself reports. */
   readonly state: State | null;
 }
 
 export interface Broker<State> extends Part<State> {
-  /** By the metadata; true also if it has never registered. */
+  /** Whether the metadata lists the broker as fenced. Also true if the broker has never registered. */
   readonly isFenced: boolean | null;
 }
 
@@ -22,9 +28,9 @@ export interface Broker<State> extends Part<State> {
 export interface RaftMoment {
   readonly kind: "raft";
   readonly nodes: readonly RaftNode[];
-  /** `position`: the index of the last change of metadata that it has applied. */
+  /** `position` is the index of the last metadata change that the broker has applied. */
   readonly brokers: readonly Broker<{ readonly position: number }>[];
-  /** Pairs of nodes whose link is cut in at least one direction. Only a simulation knows them. */
+  /** Pairs of nodes that are partitioned in at least one direction. Known only in simulations. */
   readonly cuts: readonly (readonly number[])[];
 }
 
@@ -32,21 +38,21 @@ export interface RaftNode extends Part<RaftState> {
   readonly isVoter: boolean;
 }
 
-/** `founding`: it belongs to no cluster yet. `pre-candidate`: it asks whether it could win an election. */
+/** A `founding` node is bootstrapping and has no cluster yet. A `pre-candidate` is running a pre-vote. */
 export type RaftRole = "founding" | "follower" | "pre-candidate" | "candidate" | "leader";
 
 export interface RaftState {
   readonly role: RaftRole;
   readonly term: number;
-  /** In this term; null: for nobody. */
+  /** The node's vote in this term, or null if it has not voted. */
   readonly votedFor: number | null;
-  /** Null: it knows of none. */
+  /** Null if the node knows no leader. */
   readonly leader: number | null;
-  /** Index of the last entry of its log. */
+  /** The index of the node's last log entry. */
   readonly last: number;
   /** The terms of the newest entries, up to `last`. */
   readonly terms: readonly number[];
-  /** Indexes of those among them that Raft has written for itself: the first of a term, and changes of voters. */
+  /** The indexes of the Raft-internal entries in `terms`: the first entry of a term, and voter changes. */
   readonly internal: readonly number[];
   readonly commit: number;
   readonly applied: number;
@@ -61,28 +67,28 @@ export interface ZooKeeperMoment {
   readonly znodes: Znodes | null;
 }
 
-/** `loading`: it has won the election, and reads the metadata. */
+/** A `loading` broker has won the controller election and is reading the metadata. */
 export type ZooKeeperRole = "broker" | "loading" | "controller";
 
 export interface ZooKeeperBrokerState {
   readonly role: ZooKeeperRole;
-  /** The controller epoch that it holds, or else follows; 0 before any. */
+  /** The controller epoch that the broker holds or follows, or 0 if it has seen none. */
   readonly epoch: number;
-  /** Index in `servers` of the one that it is connected to; null: to none. */
+  /** The index in `servers` of the server that the broker is connected to, or null if it is disconnected. */
   readonly server: number | null;
 }
 
 export interface ZooKeeperServer {
   readonly name: string;
   readonly absence: Absence | null;
-  /** `looking`: it serves no clients, since it has no leader. A client's connection does not show the mode. */
+  /** A `looking` server has no leader and serves no clients. A client connection does not reveal the mode. */
   readonly mode: "leader" | "follower" | "looking" | null;
-  /** The two halves of the id of its last transaction: the ensemble's epoch, and a counter. */
+  /** The id of the server's last transaction, split into the ensemble's epoch and a counter. */
   readonly zxid: { readonly epoch: number; readonly counter: number } | null;
 }
 
 export interface Znodes {
-  /** The broker in /controller; null: there is no such znode. */
+  /** The broker id in /controller, or null if that znode does not exist. */
   readonly controller: number | null;
   /** /controller_epoch; 0 before the first election. */
   readonly epoch: number;
@@ -90,29 +96,29 @@ export interface Znodes {
   readonly brokers: readonly number[];
 }
 
-// ------------------------------------------------------------------------------------------------ over time
+// ---- Role history
 
-/** It lasts until the next one of its lane. */
+/** A period in which a node had one role. It ends when the node's next span begins. */
 export interface Span {
   readonly fromMs: number;
   readonly role: RaftRole | ZooKeeperRole | Absence | "unknown";
-  /** Raft's term, or the controller epoch of a controller on ZooKeeper; 0: none. */
+  /** The Raft term or, for a ZooKeeper-mode controller, the controller epoch. 0 if there is none. */
   readonly term: number;
 }
 
-/** The roles of one node, in order. */
+/** One node's role history, oldest first. */
 export interface Lane {
   readonly id: number;
   readonly spans: readonly Span[];
 }
 
-/** GET api/quorum. Times are wall times, those of a lane by its node's clock. */
+/** `GET api/quorum`. Times are wall-clock times, and each role history uses its own node's clock. */
 export interface QuorumView {
   readonly atMs: number;
-  /** Null if the cluster does not report it: `notes` say why. */
+  /** The current snapshot. Null if the cluster does not report it, in which case `notes` gives the reason. */
   readonly moment: Moment | null;
-  /** Of the nodes that responded, since their start. */
+  /** The role history since startup of each node that responded. */
   readonly lanes: readonly Lane[];
-  /** Limits of what is shown, in sentences. */
+  /** Messages that describe limitations of the displayed data. */
   readonly notes: readonly string[];
 }

@@ -1,13 +1,16 @@
-/** What only the coordinator of a group knows. Times are milliseconds since 1970, by the coordinator's clock. */
+/**
+ * A group's rebalance history and member activity, as recorded by its coordinator. Times are milliseconds since 1970 on
+ * the coordinator's clock.
+ */
 
 export type RebalanceReason =
   | "joined"
   | "left"
   | "session-timeout"
-  /** It did not rejoin, or give up partitions, in time. */
+  /** A member did not rejoin or revoke its partitions in time. */
   | "rebalance-timeout"
   | "subscription-changed"
-  /** A member asks for it, with the same topics as before. */
+  /** A member requested a rebalance without changing its subscription. */
   | "rejoined"
   | "topic-changed"
   | "other";
@@ -15,62 +18,65 @@ export type RebalanceReason =
 export interface RebalanceCause {
   readonly atMs: number;
   readonly reason: RebalanceReason;
-  /** Both are null where no member caused it. `member` is client id and address. */
+  /** `member` is the client id and address. Both fields are null if no member caused the rebalance. */
   readonly memberId: string | null;
   readonly member: string | null;
-  /** All of this in words: "billing-2 10.0.0.7 left: consumer poll timeout has expired". */
+  /** Display text, such as "billing-2 10.0.0.7 left: consumer poll timeout has expired". */
   readonly text: string;
 }
 
-/** From the moment at which a group is no longer stable until it is again, or is empty. */
+/** A rebalance lasts from when a group leaves the Stable state until it is Stable again or Empty. */
 export interface Rebalance {
   readonly startedMs: number;
-  /** Null while it lasts. */
+  /** Null while the rebalance is in progress. */
   readonly tookMs: number | null;
-  /** The generation or group epoch, and the number of members, at its end or now. */
+  /** The generation or group epoch and the member count at the end of the rebalance, or now if it is in progress. */
   readonly generation: number;
   readonly members: number;
-  /** The first is what began it; the others are the last things that happened while it lasted. */
+  /** The event that triggered the rebalance, followed by the most recent events during it. */
   readonly causes: readonly RebalanceCause[];
   readonly causesLeftOut: number;
-  /** Client id and address of the member for which it waited longest; null if for none as long as a second. */
+  /** The client id and address of the slowest member. Null if no member delayed the rebalance by a second or more. */
   readonly waitedFor: string | null;
 }
 
-/** What a member has to do: rejoin, send the assignment as leader, give up partitions, fetch its new ones by a heartbeat, or come back as a static member. */
+/**
+ * The action that a rebalance needs from a member: rejoin, send the assignment as group leader, revoke partitions,
+ * heartbeat to receive new partitions, or reconnect as a static member.
+ */
 export type Awaited = "join" | "assign" | "revoke" | "heartbeat" | "return";
 
 export interface MemberActivity {
   readonly memberId: string;
   /** Client id and address. */
   readonly member: string;
-  /** Null unless a rebalance waits for it. */
+  /** Null unless a rebalance is waiting for this member. */
   readonly awaited: Awaited | null;
-  /** Until it is removed unless it sends a heartbeat; null while it waits for the coordinator. */
+  /** The time until the member's session expires. Null while the member is waiting for the coordinator. */
   readonly removedInMs: number | null;
-  /** Until it is removed unless it does what is awaited; null where there is no such limit. */
+  /** The time left for the `awaited` action before the member is removed. Null if there is no deadline. */
   readonly dueInMs: number | null;
-  /** When it joined, or this broker became its coordinator. */
+  /** When the member joined, or when this broker became its coordinator. */
   readonly sinceMs: number;
   readonly lastHeartbeatMs: number | null;
   readonly lastCommitMs: number | null;
-  /** Of the last commit that raised an offset. */
+  /** The time of the last commit that advanced an offset. */
   readonly lastProgressMs: number | null;
-  /** Between the last two of these. */
+  /** The interval between the last two commits that advanced an offset. */
   readonly commitIntervalMs: number | null;
-  /** By its commits of the last 30 to 60 s before `lastProgressMs`. */
+  /** The consumption rate, derived from the member's commits in the 30 to 60 s before `lastProgressMs`. */
   readonly recordsPerSecond: number | null;
 }
 
 export interface Rebalances {
   readonly nowMs: number;
-  /** Since when this broker is the coordinator: it knows nothing of the time before. */
+  /** When this broker became the coordinator. No earlier history is available. */
   readonly sinceMs: number;
-  /** By Kafka's names. */
+  /** The group state, using Kafka's names. */
   readonly state: string;
-  /** The newest commit of anybody, member or not. */
+  /** The time of the group's latest offset commit, including commits by non-members. */
   readonly lastCommitMs: number | null;
-  /** The last twenty, the newest first. */
+  /** The last 20 rebalances, newest first. */
   readonly rebalances: readonly Rebalance[];
   readonly members: readonly MemberActivity[];
 }

@@ -1,16 +1,19 @@
-/** A simulated run as `kontiki simulate --watch` plays it: GET api/simulation. Times are virtual, from the start of the run. */
+/**
+ * `GET api/simulation`: a recorded simulation for `kontiki simulate --watch`. Times are virtual and relative to the
+ * start of the run.
+ */
 import type { Moment } from "./quorum.js";
 
 export interface Recording {
   readonly title: string;
-  /** Repeats the run. */
+  /** The command that reproduces the run. */
   readonly command: string;
-  /** At least one, in order; each lasts until the next. */
+  /** One or more snapshots in time order. Each is valid until the next. */
   readonly frames: readonly Frame[];
   readonly faults: readonly RecordedFault[];
   readonly violation: { readonly rule: string; readonly atMs: number; readonly text: string } | null;
   readonly endMs: number;
-  /** What was left out of a long run, in a sentence. */
+  /** A sentence that describes which parts of a long run were omitted. */
   readonly omitted: string | null;
 }
 
@@ -20,11 +23,11 @@ export interface Frame {
 }
 
 export interface RecordedFault {
-  /** As in plans. */
+  /** The fault's name, as used in simulation plans. */
   readonly kind: string;
-  /** Whom it strikes, such as "nodes 1, 2". */
+  /** The affected nodes, such as "nodes 1, 2". */
   readonly targets: string;
   readonly fromMs: number;
-  /** Null: it lasted until the end. */
+  /** Null if the fault lasted until the end of the run. */
   readonly untilMs: number | null;
 }

@@ -1,23 +1,26 @@
 /** The records of a topic, as the console shows them. */
 import type { SchemaTypeName } from "./subjects.js";
 
-/** Which records, as people type it. Empty: not given. */
+/** The record filter as raw user input. An empty string means unspecified. */
 export interface RecordsQuery {
   readonly topic: string;
   readonly partition: string;
-  /** As `kontiki consume --from` takes it: oldest first from there. Empty: newest first. */
+  /** The position to read forward from, in the syntax of `kontiki consume --from`. If empty, the newest come first. */
   readonly from: string;
-  /** The whole key, as text or as `0x` and hex digits. */
+  /** An exact key to match, as text or as `0x` followed by hex digits. */
   readonly key: string;
-  /** Part of the key, the value or a header, in letters of any case. */
+  /** A case-insensitive substring of the key, the value or a header. */
   readonly text: string;
-  /** Also the records of open and aborted transactions. */
+  /** Whether to include the records of open and aborted transactions. */
   readonly uncommitted: boolean;
 }
 
 export type Direction = "older" | "newer";
 
-/** A key or a value through the schema that it names by its id or GUID. The JSON is text: longs keep their digits. */
+/**
+ * A key or value, decoded with the schema that its id or GUID references. The JSON is a string, so that 64-bit integers
+ * keep their precision.
+ */
 export type ShownSchema =
   | {
       readonly id: number | string;
@@ -26,63 +29,63 @@ export type ShownSchema =
       readonly isCut: boolean;
       /** The Protobuf message, if the schema has several. */
       readonly message?: string;
-      /** They say where the JSON may differ from the record. */
+      /** Warnings about where the JSON may differ from the record. */
       readonly warnings?: readonly string[];
     }
   | { readonly id: number | string; readonly problem: string };
 
 /** A key, a value, or the value of a header. */
 export interface ShownBytes {
-  /** As in `kontiki consume --json`. Only the beginning where it is cut. */
+  /** Encoded as in `kontiki consume --json`. Only a prefix if `isCut` is set. */
   readonly data: string | { readonly base64: string };
-  /** Of the whole. */
+  /** The size before truncation. */
   readonly bytes: number;
   readonly isCut: boolean;
-  /** Only where it names a schema of the cluster's registry. */
+  /** Present only if the data references a schema in the cluster's registry. */
   readonly schema?: ShownSchema;
 }
 
 export interface ShownRecord {
   readonly partition: number;
   readonly offset: number;
-  /** Milliseconds since 1970; -1: none. */
+  /** Milliseconds since 1970, or -1 if the record has no timestamp. */
   readonly timestamp: number;
-  /** The broker has set the timestamp, not the producer. */
+  /** Whether the timestamp type is LogAppendTime. */
   readonly isAppendTime: boolean;
   readonly codec: string;
   readonly isTransactional: boolean;
   readonly key: ShownBytes | null;
   readonly value: ShownBytes | null;
   readonly headers: readonly { readonly key: string; readonly value: ShownBytes | null }[];
-  /** More than `headers` has where they are cut. */
+  /** The total number of headers. It exceeds the length of `headers` if that list is truncated. */
   readonly headerCount: number;
-  /** Some part is cut or left out: the route `record` has the whole. */
+  /** Whether any part is truncated or omitted. The `record` route returns the complete record. */
   readonly isCut: boolean;
 }
 
-/** One bounded step through a topic. It may have fewer records than were asked for, or none, and still a `next`. */
+/** One page of a bounded topic scan. It may have fewer records than requested, or none, even if `next` is set. */
 export interface RecordsStep {
   readonly direction: Direction;
-  /** In that direction. */
+  /** Ordered according to `direction`. */
   readonly records: readonly ShownRecord[];
-  /** The cursor that goes on; null at the end. */
+  /** The cursor for the next page, or null at the end. */
   readonly next: string | null;
-  /** The cursor that goes the other way from where this step began. */
+  /** The cursor for scanning in the opposite direction from the start of this page. */
   readonly back: string;
-  /** Offsets that this step has passed, that lie ahead of it, and that lie the other way. */
+  /** The number of offsets scanned for this page, remaining in this direction, and in the opposite direction. */
   readonly searched: number;
   readonly left: number;
   readonly behind: number;
-  /** What is left out, and why. */
+  /** Messages that explain any omitted data. */
   readonly notes: readonly string[];
 }
 
-/** What has arrived since a cursor. */
+/** The records appended since a cursor. */
 export interface NewRecords {
   /** Newest first. */
   readonly records: readonly ShownRecord[];
   readonly next: string;
-  /** Offsets between the cursor and these records that were not read, since too much has arrived. */
+  /** The number of offsets skipped between the cursor and these records, because too many records arrived. */
   readonly skipped: number;
   readonly notes: readonly string[];
 }

@@ -1,27 +1,30 @@
 /**
- * Who uses the console, and what it allows. Each of these answers with a `SessionView`:
+ * The console's current user and permitted features. These routes respond with a `SessionView`:
  *
  *   GET api/session     POST api/login { user, password } or { token }     POST api/logout {}
  *
- * Any other route answers 401 while a login is needed.
+ * All other routes respond with 401 until a required login has succeeded.
  */
 
 export interface SessionView {
-  /** The cluster has logins, and this browser has no session. */
+  /** True if the cluster requires authentication and this browser has no session. */
   readonly needsLogin: boolean;
-  /** Null before a login, and in a cluster without logins. */
+  /** Null before login, or if the cluster has no authentication. */
   readonly user: string | null;
-  /** What a login may use; none in a cluster without logins. */
+  /** The available login methods. Empty if the cluster has no authentication. */
   readonly logins: readonly ("password" | "token")[];
-  /** Why no login is taken over this connection: to be shown in place of the form. */
+  /** Why login is not allowed over this connection. Shown instead of the login form. */
   readonly loginRefusal: string | null;
-  /** False: changes are switched off. The cluster's rules decide about each of them in any case. */
+  /** False if the console is read-only. If true, each change is still subject to the cluster's ACLs. */
   readonly allowsChanges: boolean;
-  /** The same for users, ACLs, quotas and brokers' settings. Without logins it needs a browser on the node's own machine. */
+  /**
+   * Like `allowsChanges`, but for users, ACLs, quotas and broker settings. Without authentication, this requires a
+   * browser on the node's own machine.
+   */
   readonly allowsAdministration: boolean;
-  /** False where the console only plays a recorded simulation. */
+  /** False if the console only plays a recorded simulation. */
   readonly hasCluster: boolean;
-  /** Kontiki's. */
+  /** The Kontiki version. */
   readonly version: string;
 }
 
@@ -29,6 +32,6 @@ export type LoginRequest = { readonly user: string; readonly password: string } 
 
 /** The body of each response with a status of 400 or more. */
 export interface ErrorView {
-  /** What is wrong, and what to do. */
+  /** A message that describes the problem and how to fix it. */
   readonly error: string;
 }

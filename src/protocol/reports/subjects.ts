@@ -11,39 +11,39 @@ export interface VersionSummary {
 
 export interface SubjectRow {
   readonly name: string;
-  /** Null if it was deleted meanwhile, or there was no time left to ask. */
+  /** Null if the subject was deleted concurrently, or the deadline passed before the lookup. */
   readonly latest: VersionSummary | null;
 }
 
 export interface SubjectsView {
-  /** Null where the registry is off. */
+  /** Null if the schema registry is disabled. */
   readonly subjects: Paged<SubjectRow> | null;
 }
 
 export interface SubjectVersion extends VersionSummary {
-  /** As the registry stores it. */
+  /** The schema text as stored in the registry. */
   readonly schema: string;
   readonly references: readonly { readonly name: string; readonly subject: string; readonly version: number }[];
 }
 
 export interface Subject {
-  /** Ascending, without the deleted ones. */
+  /** In ascending order, excluding deleted versions. */
   readonly versions: readonly number[];
-  /** The level of compatibility in force. */
+  /** The effective compatibility level. */
   readonly level: string;
-  /** Otherwise it is the registry's default. */
+  /** Whether the subject overrides the registry's default compatibility level. */
   readonly isOwnLevel: boolean;
   readonly shown: SubjectVersion;
-  /** What `shown` is compared with. */
+  /** The version that `shown` is compared with. */
   readonly against: SubjectVersion | null;
 }
 
 export interface SubjectView {
-  /** Null where the registry is off. */
+  /** Null if the schema registry is disabled. */
   readonly subject: Subject | null;
 }
 
-/** Where a schema's id is registered. */
+/** The subject and version under which a schema id is registered. */
 export interface IdView {
   readonly found: { readonly subject: string; readonly version: number } | null;
 }

@@ -1,16 +1,19 @@
-/** The list of topics, and one topic. */
+/** The console's API responses for the topic list and for topic details. */
 import type { GroupRow } from "./groups.js";
 import type { Flows, ListQuery, Live, Paged, Span, Traffic } from "./live.js";
 
-/** `degraded`: clients are served, but a replica is missing. `impaired`: writes fail or wait, or records are damaged. `offline`: no leader answers. */
+/**
+ * `degraded`: clients are served, but a replica is missing. `impaired`: writes fail or block, or records are corrupt.
+ * `offline`: no leader responds.
+ */
 export type PartitionHealth = "healthy" | "degraded" | "impaired" | "offline";
 
 export type TopicSort = "name" | "health" | "partitions" | "records" | "bytes" | "bytesIn" | "bytesOut";
 
 export interface TopicsQuery extends ListQuery<TopicSort> {
-  /** Only topics with a partition that is not healthy, internal ones too. */
+  /** List only topics with an unhealthy partition, including internal topics. */
   readonly unhealthy?: boolean;
-  /** Also `__consumer_offsets` and its kind. */
+  /** Include internal topics such as `__consumer_offsets`. */
   readonly internal?: boolean;
 }
 
@@ -24,13 +27,13 @@ export interface TopicRow {
   readonly isInternal: boolean;
   readonly partitions: number;
   readonly replicationFactor: number;
-  /** Of its worst partition. */
+  /** The health of the topic's worst partition. */
   readonly health: PartitionHealth;
-  /** Partitions that are not healthy. */
+  /** The number of unhealthy partitions. */
   readonly unhealthy: number;
-  /** Offsets from start to end: with compaction or transactions there are fewer records. */
+  /** End offsets minus start offsets. With compaction or transactions, the actual record count is lower. */
   readonly records: number | null;
-  /** On the leaders. */
+  /** The total size of the leader replicas. */
   readonly bytes: number | null;
   /** Per second. */
   readonly rates: Flows<number> | null;
@@ -47,15 +50,15 @@ export interface TopicQuery extends Omit<ListQuery<PartitionSort>, "search"> {
 /** `GET api/topic?name=&sort=&reverse=&offset=&limit=&unhealthy=&span=`. */
 export interface TopicView extends Live {
   readonly topic: TopicRow;
-  /** Sentences about records that were deleted before their time within the last day. */
+  /** Messages about records that were deleted in the last day before their retention had expired. */
   readonly notes: readonly string[];
   readonly partitions: Paged<PartitionRow>;
   readonly traffic: Traffic | null;
-  /** Those that are set anywhere come first. */
+  /** Explicitly configured settings come first. */
   readonly settings: readonly SettingRow[] | null;
-  /** The groups with offsets in it, by their lag in this topic; 50 at most. */
+  /** Up to 50 groups with committed offsets in this topic, ordered by their lag in it. */
   readonly groups: readonly GroupRow[];
-  /** What this user may do with it. */
+  /** The user's permissions on the topic. */
   readonly may: { readonly [operation in "read" | "write" | "alter" | "alterConfigs" | "delete"]: boolean };
 }
 
@@ -65,7 +68,7 @@ export interface PartitionRow {
   readonly replicas: readonly number[];
   readonly isr: readonly number[];
   readonly health: PartitionHealth;
-  /** As `kontiki status --all` has it; null if it is healthy. */
+  /** Why the partition is unhealthy, as `kontiki status --all` prints it. Null if it is healthy. */
   readonly reason: string | null;
   readonly start: number | null;
   readonly end: number | null;
@@ -75,8 +78,8 @@ export interface PartitionRow {
 export interface SettingRow {
   readonly name: string;
   readonly value: string | null;
-  /** `broker` and `cluster`: set while it runs, for one broker or all. `file`: the node's file or environment. */
+  /** `broker` and `cluster`: a dynamic setting for one or all brokers. `file`: the config file or environment. */
   readonly source: "topic" | "broker" | "cluster" | "file" | "default";
-  /** The broker's setting that gives the value, where it has another name. */
+  /** The broker setting that supplies the value, if its name differs from the topic setting's. */
   readonly from: string | null;
 }

@@ -1,4 +1,4 @@
-/** One request of Confluent's REST API, whether HTTP or Kafka's protocol carries it. */
+/** A request to Confluent's Schema Registry REST API, sent over HTTP or the Kafka protocol. */
 
 export interface RegistryCall {
   readonly method: string;
@@ -13,7 +13,7 @@ export interface RegistryResponse {
   readonly body: string;
 }
 
-/** @param code Confluent's, whose first three digits are the status */
+/** @param code Confluent's error code, whose first three digits are the HTTP status */
 export function registryError(code: number, message: string): RegistryResponse {
   return { status: Number(String(code).slice(0, 3)), body: JSON.stringify({ error_code: code, message }) };
 }

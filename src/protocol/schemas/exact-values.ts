@@ -79,7 +79,10 @@ function significantDigits(text: string): string {
   return /[1-9](?:\d*[1-9])?/.exec(text.replace(/e.*|\./gi, ""))?.[0] ?? "";
 }
 
-/** Says why a timestamp seems to be in another unit. @param digits the type's fractional digits: 0, 3, 6 or 9 */
+/**
+ * Returns a warning if a timestamp seems to use another unit.
+ * @param digits the type's fractional digits: 0, 3, 6 or 9
+ */
 export function wrongUnit(value: bigint, digits: number): string | undefined {
   const own = UNITS[digits / 3];
   const likely = UNITS.find((_, index) => {

@@ -1,20 +1,23 @@
-/** What the registry and the tools need of a schema language. All of it is pure, and none of it makes code of a schema. */
+/**
+ * The interface that each schema language implements for the registry and the tools. All operations are pure, and none
+ * generates code from a schema.
+ */
 
 export const SCHEMA_TYPES = ["AVRO", "PROTOBUF", "JSON"] as const;
 export type SchemaType = (typeof SCHEMA_TYPES)[number];
 
 export const SCHEMA_LIMITS = {
-  /** Of one schema's text. */
+  /** The maximum size of one schema's text. */
   textBytes: 4 * 1024 * 1024,
-  /** Of the nesting in a schema, and in a record. */
+  /** The maximum nesting depth of a schema or a record. */
   depth: 200,
-  /** Of the schemas that one refers to, directly or not. */
+  /** The maximum number of schemas that one schema references, directly or transitively. */
   imports: 1_000,
-  /** Of the differences that one comparison reports. */
+  /** The maximum number of differences that one comparison reports. */
   differences: 100,
 } as const;
 
-/** A schema, or a record, that cannot be taken. Its message is for the user, and names the place. */
+/** Thrown for an invalid schema or record. The message is shown to the user and includes the location. */
 export class SchemaError extends Error {
   override readonly name = "SchemaError";
 }
@@ -26,33 +29,34 @@ export interface SchemaImport {
 }
 
 export interface SchemaSource {
-  /** For Protobuf also a `FileDescriptorProto` in base64. */
+  /** The schema text. For Protobuf, it may also be a base64-encoded `FileDescriptorProto`. */
   readonly text: string;
-  /** All that it refers to, directly or not: each once, and after those that it needs itself. */
+  /** All directly or transitively referenced schemas. Each is listed once, after its own dependencies. */
   readonly imports: readonly SchemaImport[];
 }
 
 /**
- * "stored" is what a registry keeps and an id belongs to: two texts of one schema give the same. "normalized" also
- * sorts. "serialized" is Protobuf's descriptor in base64, and for the other types the same as "stored".
+ * "stored" is the canonical text that the registry stores and assigns an id to, and is independent of the input's
+ * formatting. "normalized" is also sorted. "serialized" is the base64 descriptor for Protobuf, and equals "stored" for
+ * the other types.
  */
 export type SchemaForm = "stored" | "normalized" | "serialized";
 
-/** A reason why a reader cannot take what a writer wrote. */
+/** A reason why the reader's schema cannot read data written with the writer's schema. */
 export interface Incompatibility {
-  /** As Confluent's registry names it, such as READER_FIELD_MISSING_DEFAULT_VALUE. */
+  /** The name used by Confluent's registry, such as READER_FIELD_MISSING_DEFAULT_VALUE. */
   readonly kind: string;
-  /** As Confluent's registry writes it, such as `/fields/1`. */
+  /** The location in the format of Confluent's registry, such as `/fields/1`. */
   readonly path: string;
-  /** A sentence that names the field. It speaks of "the reader's schema" and "the writer's schema". */
+  /** A sentence that identifies the field, using the phrases "the reader's schema" and "the writer's schema". */
   readonly message: string;
 }
 
-/** Whether the entry messages of Protobuf maps take an index in the path that names a record's message. */
+/** Whether synthetic Protobuf map entry messages are counted in a record's message index path. */
 export type MapEntries = "counted" | "skipped";
 
 export interface DecodeOptions {
-  /** How the producer counted. Without it, a record that fits two messages is rejected. */
+  /** How the producer counted map entries. If unset, a record that matches two message types is rejected. */
   readonly mapEntries?: MapEntries | undefined;
   /** Called for a value that is invalid or doubtful. */
   readonly warn?: (text: string) => void;
@@ -63,16 +67,19 @@ export interface DecodeOptions {
 }
 
 export interface EncodeOptions {
-  /** Values of logical and well-known types are taken unchecked as their underlying type, if they have its form. */
+  /** Accept raw values of the underlying type for logical and well-known types, without validating them. */
   readonly rawValues?: boolean | undefined;
   readonly warn?: (text: string) => void;
 }
 
-/** Turns what follows the schema's id in a record into JSON and back. JSON is text here, so that longs keep their digits. */
+/**
+ * Converts the payload after a record's schema id to and from JSON. The JSON is a string, so that 64-bit integers keep
+ * their precision.
+ */
 export interface RecordCodec {
-  /** @returns one line. @throws SchemaError */
+  /** @returns a single line of JSON @throws SchemaError */
   decode(payload: Uint8Array, options?: DecodeOptions): string;
-  /** Takes all that `decode` returns without a warning. @throws SchemaError */
+  /** Accepts any JSON that `decode` returned without a warning. @throws SchemaError */
   encode(json: string, options?: EncodeOptions): Uint8Array;
   /** The full names of the Protobuf message that `encode` writes, and of all that the schema declares. */
   readonly messages?: { readonly written: string; readonly all: ReadonlySet<string> };
@@ -80,8 +87,8 @@ export interface RecordCodec {
 
 export interface SchemaFormat<Schema = unknown> {
   /**
-   * @param how "lenient" is for what a registry has stored already, which may have invalid names and defaults
-   * @param earlier a strict Avro parser tolerates the invalid names and defaults that this version has too
+   * @param how "lenient" is for already registered schemas, which may have invalid names and defaults
+   * @param earlier a previous version; strict Avro parsing tolerates the invalid names and defaults that it also has
    * @throws SchemaError
    */
   parse(source: SchemaSource, how: "strict" | "lenient", earlier?: SchemaSource): Schema;
@@ -93,6 +100,6 @@ export interface SchemaFormat<Schema = unknown> {
   printFolded?(schema: Schema): string | undefined;
   /** Empty if `reader` can read all that `writer` can write. */
   incompatibilities(reader: Schema, writer: Schema): readonly Incompatibility[];
-  /** @param message the Protobuf message that `encode` writes; the first if it is left out. @throws SchemaError */
+  /** @param message the Protobuf message type that `encode` writes; defaults to the first @throws SchemaError */
   codec(schema: Schema, message?: string): RecordCodec;
 }

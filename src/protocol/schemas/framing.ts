@@ -1,10 +1,10 @@
 /**
- * How a record names its schema: before the key or value, or in a header, which then counts.
+ * The wire format of a record's schema id. It is a prefix of the key or value, or a header, which takes precedence.
  *
  *   0 | id as int32       | body
  *   1 | GUID of 16 bytes  | body
  *
- * For Protobuf the body starts with the message's index path, which a header carries too.
+ * For Protobuf, the body starts with the message index path. If the id is in a header, so is that path.
  */
 
 export type RecordPart = "key" | "value";
@@ -19,7 +19,7 @@ interface Header {
 
 export interface Framed {
   readonly id: SchemaId;
-  /** What a `RecordCodec` decodes: Protobuf's index path if there is one, then the data. */
+  /** The input for `RecordCodec.decode`: the Protobuf index path, if any, followed by the data. */
   readonly body: Uint8Array;
 }
 
@@ -30,7 +30,7 @@ const GUID_MAGIC = 1;
 const ID_PREFIX_BYTES = 5;
 const GUID_PREFIX_BYTES = 17;
 
-/** The id at the start of the `length` bytes from `at`; null if there is none. An int32 is read without allocation. */
+/** Reads the schema id from the `length` bytes at `at`, or returns null. Reading an int32 id allocates nothing. */
 export function schemaIdAt(bytes: Uint8Array, at: number, length: number): SchemaId | null {
   if (length >= ID_PREFIX_BYTES && bytes[at] === ID_MAGIC) {
     let id = 0;
@@ -42,12 +42,15 @@ export function schemaIdAt(bytes: Uint8Array, at: number, length: number): Schem
   return hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 }
 
-/** The value of the header that deserializers read, which is the last of its name; null if there is none. */
+/** Returns the schema id header's value, or null. As in deserializers, the last header with that name wins. */
 function schemaIdHeader(part: RecordPart, headers: readonly Header[]): Uint8Array | null {
   return headers.findLast(({ key }) => key === SCHEMA_ID_HEADERS[part])?.value ?? null;
 }
 
-/** @returns null if the key or value names no schema. Other data may look as if it did: only a registry can tell. */
+/**
+ * @returns null if the key or value has no schema id. Arbitrary data can resemble an id, so only a registry lookup is
+ *   conclusive.
+ */
 export function readFramed(part: RecordPart, data: Uint8Array, headers: readonly Header[]): Framed | null {
   const header = schemaIdHeader(part, headers);
   const source = header ?? data;
@@ -58,7 +61,7 @@ export function readFramed(part: RecordPart, data: Uint8Array, headers: readonly
   return { id, body: rest.length === 0 ? data : Buffer.concat([rest, data]) };
 }
 
-/** @param body for a key or value, what a `RecordCodec` has encoded; for a header, Protobuf's index path or nothing */
+/** @param body the output of a `RecordCodec` for a key or value; the Protobuf index path, if any, for a header */
 export function writeFramed(id: SchemaId, body: Uint8Array): Uint8Array {
   if (typeof id === "string")
     return Buffer.concat([Uint8Array.of(GUID_MAGIC), Buffer.from(id.replaceAll("-", ""), "hex"), body]);

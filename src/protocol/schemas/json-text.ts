@@ -1,6 +1,6 @@
 /**
- * JSON as it was written. `JSON.parse` rounds numbers beyond 2^53, moves keys such as "1" to the front and has no
- * limit of depth, so here a number is its text and an object is a Map.
+ * Lossless JSON parsing. `JSON.parse` rounds numbers beyond 2^53, moves keys such as "1" to the front and has no depth
+ * limit. This parser keeps numbers as text and represents objects as Maps.
  */
 
 import { SCHEMA_LIMITS, SchemaError } from "./format.js";
@@ -14,7 +14,7 @@ export class JsonNumber {
     return Number(this.text);
   }
 
-  /** Whether it is written without a fraction and an exponent, so that `BigInt(text)` takes it. */
+  /** Whether the number has neither a fraction nor an exponent, so that `BigInt(text)` accepts it. */
   get isIntegral(): boolean {
     return !/[.eE]/.test(this.text);
   }
@@ -28,15 +28,15 @@ export const isJsonObject = (json: Json | undefined): json is JsonObject =>
   typeof json === "object" && json !== null && !(json instanceof JsonNumber) && !isJsonArray(json);
 
 export interface JsonOptions {
-  /** Of arrays and objects inside each other. `SCHEMA_LIMITS.depth` if it is left out. */
+  /** The maximum nesting depth of arrays and objects. Defaults to `SCHEMA_LIMITS.depth`. */
   readonly maxDepth?: number;
-  /** Takes the comments of C and Java as white space. */
+  /** Treats C-style comments as whitespace. */
   readonly comments?: boolean;
   /** Rejects an object that has a key twice. */
   readonly uniqueKeys?: boolean;
 }
 
-/** A key that is repeated keeps its first place and its last value. @throws SchemaError with line and column */
+/** A duplicate key keeps its first position and its last value. @throws SchemaError with line and column */
 export function parseJson(text: string, options: JsonOptions = {}): Json {
   return new JsonReader(text, options).document();
 }
@@ -53,7 +53,7 @@ export function sortJsonKeys(json: Json): Json {
   return new Map([...json].sort(([a], [b]) => (a < b ? -1 : 1)).map(([key, value]) => [key, sortJsonKeys(value)]));
 }
 
-/** A value in a few words, for a message. */
+/** Describes a value briefly, for error messages. */
 export function describeJson(json: Json): string {
   if (isJsonArray(json)) return "an array";
   if (isJsonObject(json)) return "an object";

@@ -1,4 +1,4 @@
-/** The levels of compatibility, by the names that Confluent's API gives them. */
+/** The compatibility levels, as named in Confluent's API. */
 export const LEVELS = [
   "NONE",
   "BACKWARD",

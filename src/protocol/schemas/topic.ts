@@ -1,2 +1,2 @@
-/** Where a registry keeps its state, ours as well as Confluent's. */
+/** The topic in which both Kontiki's and Confluent's schema registries store their state. */
 export const SCHEMAS_TOPIC = "_schemas";

@@ -1,6 +1,7 @@
 /**
- * ACLs protect nothing while every client that reaches the controllers' port counts as a node, since nodes may change ACLs and users. Apache Kafka lets no broker register there
- * unless the anonymous user is authorized to. This checks whether a node's settings leave that port open, and says how to close it.
+ * Detects settings that enable ACLs but leave the controller listener unauthenticated, and explains how to secure it.
+ * Any client that reaches such a listener counts as a node, and can change ACLs and users. Apache Kafka lets brokers
+ * register on such a listener only if the anonymous user is authorized.
  */
 import { ANONYMOUS, readSuperUsers } from "./principal.js";
 
@@ -8,13 +9,16 @@ const ACCEPTS = "kontiki.controller.accepts";
 const MAP = "listener.security.protocol.map";
 
 export interface Exposure {
-  /** What is open, and the settings that close it. */
+  /** Describes the exposed listener and the settings that secure it. */
   readonly why: string;
-  /** Apache Kafka would refuse such brokers, too: a new cluster is not bootstrapped like this. */
+  /** Whether bootstrapping a new cluster must fail. Apache Kafka would also reject brokers with these settings. */
   readonly isRefused: boolean;
 }
 
-/** @param setting the effective value, or null. @returns null if the port is closed, or declared to be protected otherwise */
+/**
+ * @param setting returns a setting's effective value, or null
+ * @returns null if the listener is secured, or declared to be protected by other means
+ */
 export function exposureOf(setting: (name: string) => string | null): Exposure | null {
   const itemsOf = (name: string) =>
     (setting(name) ?? "")
@@ -27,7 +31,8 @@ export function exposureOf(setting: (name: string) => string | null): Exposure |
   if (!("wrong" in superUsers) && superUsers.has(`${ANONYMOUS.type}:${ANONYMOUS.name}`)) return null;
   const names = itemsOf("controller.listener.names");
   const own = itemsOf("listeners").map((one) => one.split(":")[0] ?? "");
-  const listener = own.find((one) => names.includes(one)) ?? names[0]; // a node without a controller connects to the first
+  // A node without the controller role connects to the first controller listener.
+  const listener = own.find((one) => names.includes(one)) ?? names[0];
   if (listener === undefined) return null; // there is no quorum
   const protocols = new Map(itemsOf(MAP).map((one) => one.split(":").map((part) => part.trim()) as [string, string]));
   const accepts = itemsOf(ACCEPTS);

@@ -7,24 +7,24 @@
  */
 
 export interface LoginModule {
-  /** Without its package: `PlainLoginModule`. */
+  /** The class name without its package, such as `PlainLoginModule`. */
   readonly name: string;
   readonly options: ReadonlyMap<string, string>;
 }
 
-/** By name: `KafkaServer`, `external.KafkaServer`. */
+/** The login modules by section name, such as `KafkaServer` or `external.KafkaServer`. */
 export type JaasSections = ReadonlyMap<string, readonly LoginModule[]>;
 
 const FLAGS: ReadonlySet<string> = new Set(["required", "requisite", "sufficient", "optional"]);
 /** Whitespace and comments; a quoted string; `=` or `;`; a word. */
 const TOKEN =
   /(?<blank>\s+|\/\/[^\n]*|\/\*[^]*?\*\/)|"(?<double>(?:\\[^]|[^"\\\n])*)"|'(?<single>(?:\\[^]|[^'\\\n])*)'|(?<sign>[=;])|(?<word>[^\s=;"']+)/y;
-/** The same with braces, which enclose the sections of a file. */
+/** Like `TOKEN`, but also matches the braces that enclose the sections of a JAAS file. */
 const FILE_TOKEN = new RegExp(TOKEN.source.replace("[=;]", "[=;{}]").replace("[^\\s=;", "[^\\s=;{}"), "y");
 
 type Token = { readonly kind: "text" | "sign"; readonly text: string; readonly isQuoted: boolean };
 
-/** @returns the modules, or what is wrong, without any value from the text */
+/** @returns the modules, or an error message that contains no option values */
 export function readJaas(text: string): readonly LoginModule[] | { readonly wrong: string } {
   const tokens = tokensOf(text, TOKEN);
   return tokens === null ? OPEN_QUOTE : modulesOf(tokens);
@@ -63,7 +63,7 @@ export function readJaasFile(
 
 const PROPERTY = /\$\{([^}]*)\}/;
 
-/** An unresolved `${name}` is refused: as a password, it could be read in any template. */
+/** Substitutes properties. The caller rejects an unresolved `${name}`, which as a password would be publicly known. */
 function filledIn(text: string, properties: ReadonlyMap<string, string>): string {
   return text.replace(new RegExp(PROPERTY, "g"), (whole, name: string) => properties.get(name) ?? whole);
 }

@@ -1,9 +1,9 @@
 /**
- * Java's regular expressions in linear time. Each step of the pattern is tried at most once at each position of the
- * text, since a step that has failed there fails again. So back references and lookaround are refused.
+ * Matches Java's regular expressions in linear time. Each step of the pattern is tried at most once at each text
+ * position, because it would fail there again. Backreferences and lookaround are therefore rejected.
  *
- * The package re2js (2.10) cannot replace this file. It refuses parts of Java's syntax, and where a repeated group can
- * match nothing it captures other text, which would give a certificate another principal.
+ * The package re2js (2.10) cannot replace this file. It rejects parts of Java's syntax, and captures different text if
+ * a repeated group can match the empty string, which would map a certificate to a different principal.
  */
 
 type Test = (character: string) => boolean;
@@ -15,10 +15,10 @@ type Step =
   | { readonly is: "edge"; readonly at: "begin" | "end" | "word" | "no-word" }
   | { readonly is: "found" };
 
-/** Begin and end of each group in characters, the whole match first; -1 for a group that did not take part. */
+/** The start and end character index of each group, with the whole match first. -1 for an unmatched group. */
 export type Groups = readonly number[];
 
-/** Bounded repetitions are unrolled. */
+/** The maximum size of a compiled pattern, in which bounded repetitions are unrolled. */
 const STEPS_MAX = 10_000;
 const DEPTH_MAX = 100;
 
@@ -56,7 +56,7 @@ export class LinearRegex {
     return this.#steps.length;
   }
 
-  /** The first match at or after `from`. @param whole it must match the whole text */
+  /** Finds the first match at or after `from`. @param whole whether the match must cover the whole text */
   find(text: readonly string[], from: number, whole = false): Groups | null {
     const width = text.length + 1;
     const tried = new Uint8Array(this.#steps.length * width);
@@ -69,7 +69,7 @@ export class LinearRegex {
 
   #try(text: readonly string[], start: number, tried: Uint8Array, whole: boolean): Groups | null {
     const groups = new Array<number>(2 * this.groupCount + 2).fill(-1);
-    // Alternatives still to try, the next one last; a negative step restores what a group had captured.
+    // The backtracking stack. An entry with a negative step restores a group's previous capture.
     const open: [step: number, at: number][] = [[0, start]];
     for (let next = open.pop(); next !== undefined; next = open.pop()) {
       let [number, at] = next;
@@ -235,7 +235,7 @@ export class LinearRegex {
     return `[${source}]`;
   }
 
-  /** The same escape for JavaScript, valid within a class. */
+  /** Translates a Java escape sequence into JavaScript syntax that is valid inside a character class. */
   #escape(letter: string): string {
     if (/^[dDwWsStnrf]$/.test(letter)) return `\\${letter}`;
     if (letter === "x" || letter === "u") {

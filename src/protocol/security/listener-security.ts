@@ -1,4 +1,4 @@
-/** How a listener authenticates its clients. Made from its settings in app/security. */
+/** A listener's TLS and authentication configuration, which src/node builds from the listener's settings. */
 import type { TlsClientOptions, TlsMaterial, TlsServerOptions } from "../../platform/world/tls.js";
 import type { World } from "../../platform/world/world.js";
 import { ANONYMOUS, type Principal } from "./principal.js";
@@ -9,21 +9,21 @@ export type SecurityProtocol = (typeof SECURITY_PROTOCOLS)[number];
 
 export interface ListenerSecurity {
   readonly protocol: SecurityProtocol;
-  /** Null: plaintext. */
+  /** Null for a plaintext listener. */
   readonly tls: ListenerTls | null;
   /** Maps a client's certificate to a principal, by `ssl.principal.mapping.rules`. */
   principalOf(subject: string): Principal;
-  /** Null: no login. */
+  /** Null if the listener does not use SASL. */
   readonly sasl: SaslServerOptions | null;
 }
 
-/** Used for clients, and between nodes, which present the same certificate and trust the same authorities. */
+/** Used both for clients and for inter-node connections, with the same certificate and trusted CAs. */
 export interface ListenerTls extends TlsServerOptions {
-  /** Nodes that connect to such a listener check that its certificate is for the host name. */
+  /** Whether nodes that connect to this listener verify the certificate's host name. */
   readonly checksNames: boolean;
-  /** The state of its certificate files. */
+  /** Returns the state of the listener's certificate files. */
   state(): CertificateState;
-  /** Switches to changed files if they pass the test. After the first call, nothing else reloads the files. */
+  /** Loads changed certificate files if they pass `test`. After the first call, only this method reloads the files. */
   renew(world: Pick<World, "worker">, test: MaterialTest): Promise<void>;
 }
 
@@ -31,15 +31,15 @@ export interface ListenerTls extends TlsServerOptions {
 export type MaterialTest = (material: TlsMaterial) => Promise<string | null>;
 
 export interface CertificateState {
-  /** In use. */
+  /** The certificates and key currently in use. */
   readonly material: TlsMaterial;
   /** When the certificate in use expires, by the wall clock; null if there is none. */
   readonly untilMs: number | null;
-  /** Why the current files could not be loaded; null: they are in use. */
+  /** Why the files on disk could not be loaded, or null if they are in use. */
   readonly wrong: string | null;
 }
 
-/** The default: plaintext, no login. */
+/** The default: plaintext without authentication. */
 export const OPEN_LISTENER: ListenerSecurity = {
   protocol: "PLAINTEXT",
   tls: null,
@@ -47,7 +47,7 @@ export const OPEN_LISTENER: ListenerSecurity = {
   sasl: null,
 };
 
-/** How a node connects to another node's listener with the same settings. @param host the host name that is connected to */
+/** Returns the TLS options for connecting to the same listener on another node. @param host that node's host name */
 export function tlsClientOptions(tls: ListenerTls, host: string): TlsClientOptions {
   return {
     current: () => tls.current(),

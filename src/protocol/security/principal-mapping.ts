@@ -1,26 +1,31 @@
 /**
- * `ssl.principal.mapping.rules`: maps the subject of a certificate to a principal's name, as Kafka does. The first rule whose pattern matches the whole
- * subject applies: `RULE:pattern/replacement/`, followed by `L` or `U` for lower or upper case, or `DEFAULT` for the subject as it is.
+ * `ssl.principal.mapping.rules`: maps the subject of a certificate to a principal's name, as Kafka does. The first rule
+ * whose pattern matches the whole subject applies: `RULE:pattern/replacement/`, followed by `L` or `U` for lower or
+ * upper case, or `DEFAULT` for the subject as it is.
  */
 import { isError } from "../../platform/base/realm.js";
 import { LinearRegex, type Groups } from "./linear-regex.js";
 import type { Principal } from "./principal.js";
 
 export interface PrincipalRules {
-  /** @param subject as RFC 2253 writes it, `CN=alice,O=Example`. Null: no rule matches, and the client is not authenticated. */
+  /**
+   * @param subject in RFC 2253 format, such as `CN=alice,O=Example`
+   * @returns null if no rule matches, in which case the client is not authenticated
+   */
   nameOf(subject: string): string | null;
 }
 
 /**
- * The name of a certificate's principal; null if no rule matches. Earlier builds wrote `=` in a value without Java's backslash, and ACLs that were stored then, such as one that denies,
- * use that form. The two forms of different subjects never collide, since only the former one has a bare `=` in a value.
+ * Maps a certificate subject to its principal name, or null if no rule matches. Earlier versions did not escape `=` in
+ * a value as Java does, and stored ACLs, including deny rules, may use that legacy form. The legacy and current forms
+ * of different subjects never collide, because only the legacy form has an unescaped `=` in a value.
  */
 export function certificateNames(
   rules: PrincipalRules,
   subject: string,
 ): Pick<Principal, "name" | "formerName"> | null {
   const former = rules.nameOf(subject.replace(/\\([^])/g, (escaped, letter) => (letter === "=" ? "=" : escaped)));
-  const name = rules.nameOf(subject) ?? former; // patterns may be written for the former text
+  const name = rules.nameOf(subject) ?? former; // the rules may have been written for the legacy form
   if (name === null) return null;
   return former === null || former === name ? { name } : { name, formerName: former };
 }
@@ -76,7 +81,10 @@ function readRule(rule: string): Rule {
 /** Literal text, or the number of a group. */
 type Part = string | number;
 
-/** As in Java, `$12` is the first group followed by a 2 if there are fewer than twelve. Like Kafka, leaves a reference to a missing group as text. */
+/**
+ * Parses a replacement string. As in Java, `$12` means group 1 followed by "2" if there are fewer than 12 groups. As in
+ * Kafka, a reference to a missing group remains literal text.
+ */
 function readReplacement(rule: string, text: string, { groupCount, names }: LinearRegex): readonly Part[] {
   const parts: Part[] = [];
   for (const [whole, escaped, name, digits] of text.matchAll(/\\([^])|\$\{(\w+)\}|\$(\d+)|[^]/g)) {
@@ -98,7 +106,7 @@ function readReplacement(rule: string, text: string, { groupCount, names }: Line
   return parts;
 }
 
-/** As in Java, replaces every match of the pattern within the text, even where it also matches the whole. */
+/** Replaces every match like Java's `replaceAll`, which may find partial matches even if the whole text matches. */
 function replaceAll(text: readonly string[], regex: LinearRegex, parts: readonly Part[]): string {
   let made = "";
   let done = 0;

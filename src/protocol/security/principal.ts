@@ -1,10 +1,10 @@
-/** The principal of a connection, and the principals that may do everything. */
+/** Principals of connections, and the parsing of `super.users`. */
 
 export interface Principal {
   /** "User" for every client that authenticates by one of Kafka's mechanisms. */
   readonly type: string;
   readonly name: string;
-  /** Its name in earlier builds, if different: ACLs, quotas and super users that were stored then still apply. */
+  /** The name that earlier versions used, if different. ACLs, quotas and super users with that name still apply. */
   readonly formerName?: string;
 }
 
@@ -22,16 +22,16 @@ export function principalText({ type, name }: Principal): string {
   return `${type}:${name}`;
 }
 
-/** Every form in which ACLs may name it. */
+/** Returns all forms of the principal that an ACL may use. */
 export function principalTexts({ type, name, formerName }: Principal): readonly [string, ...string[]] {
   const text = principalText({ type, name });
   return formerName === undefined ? [text] : [text, principalText({ type, name: formerName })];
 }
 
 /**
- * `super.users`: principals that may do everything, regardless of ACLs. Separated by semicolons, since a certificate's
- * name has commas; there is no escaping.
- * @returns the principals as ACLs write them, or which item is wrong
+ * Parses `super.users`, the principals that bypass ACLs. They are separated by semicolons, because certificate subjects
+ * contain commas. There is no escaping.
+ * @returns the principals in ACL format, or an error that names the invalid item
  */
 export function readSuperUsers(text: string): ReadonlySet<string> | { readonly wrong: string } {
   const users = text

@@ -1,4 +1,4 @@
-/** The client's side of the SASL mechanisms, over plain bytes: client/connection/sasl-login.ts carries them in Kafka's messages. */
+/** The client side of the SASL mechanisms. client/connection/sasl-login.ts wraps these bytes in Kafka requests. */
 import { timingSafeEqual } from "node:crypto";
 import {
   clientProof,
@@ -20,14 +20,14 @@ export interface PasswordLogin {
 
 export interface TokenLogin {
   readonly mechanism: "OAUTHBEARER";
-  /** Called for each login, since tokens are renewed. */
+  /** Called for each authentication, because tokens are refreshed. */
   token(): string;
-  /** Awaited before that, where a token has to be fetched. */
+  /** Awaited before `token` is called, for implementations that must fetch the token. */
   prepare?(): Promise<void>;
   readonly extensions: ReadonlyMap<string, string>;
 }
 
-/** The next message to send, or that the login is complete on this side. */
+/** The next message to send, or "done" if the client side of the exchange is complete. */
 export type SaslStep = { readonly say: Uint8Array } | "done";
 
 export interface SaslExchange {
@@ -40,7 +40,7 @@ export class SaslClientError extends Error {
   override readonly name = "SaslClientError";
 }
 
-/** @param nonce unique for this login: letters and digits */
+/** @param nonce an alphanumeric string that is unique to this authentication attempt */
 export function beginSasl(login: SaslLogin, nonce: string): SaslExchange {
   if (login.mechanism === "OAUTHBEARER") return bearer(login.token(), login.extensions);
   const { mechanism, user, password } = login;
@@ -48,9 +48,12 @@ export function beginSasl(login: SaslLogin, nonce: string): SaslExchange {
   return { first: bytes(`\0${user}\0${password}`), next: () => "done" };
 }
 
-// ---- RFC 5802
+// ---- SCRAM (RFC 5802)
 
-/** More than any real server asks for, and less than a second of work. Without a limit, an impostor could keep a client busy for hours. */
+/**
+ * More than any real server asks for, and less than a second of work. Without a limit, an impostor could keep a client
+ * busy for hours.
+ */
 const ITERATIONS_MOST = 1_000_000;
 
 function scram(mechanism: ScramMechanism, user: string, password: string, nonce: string): SaslExchange {
@@ -88,7 +91,7 @@ function finish(fields: ReadonlyMap<string, string>, expected: Uint8Array): Sasl
   return "done";
 }
 
-// ---- RFC 7628
+// ---- OAUTHBEARER (RFC 7628)
 
 const SEPARATOR = "\u0001";
 
@@ -96,7 +99,8 @@ function bearer(token: string, extensions: ReadonlyMap<string, string>): SaslExc
   const pairs = [["auth", `Bearer ${token}`], ...extensions].map(([name, value]) => `${name}=${value}${SEPARATOR}`);
   return {
     first: bytes(`n,,${SEPARATOR}${pairs.join("")}${SEPARATOR}`),
-    // A rejected token is answered with a reason, which has to be acknowledged before the server fails the login.
+    // If the server rejects the token, it sends a reason, which the client must acknowledge before authentication
+    // fails.
     next: (answer) => (answer.length === 0 ? "done" : { say: bytes(SEPARATOR) }),
   };
 }

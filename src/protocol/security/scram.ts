@@ -1,12 +1,13 @@
 /**
- * SCRAM's arithmetic, for both sides (RFC 5802, RFC 7677). A server keeps only keys that are derived from a password, and that are of no use to log in with:
+ * SCRAM's cryptography for client and server (RFC 5802, RFC 7677). A server stores only keys derived from the password,
+ * which are not sufficient to authenticate:
  *
  *   salted password = Hi(password, salt, iterations)
  *   client key      = HMAC(salted password, "Client Key")     proof = client key XOR HMAC(stored key, exchange)
  *   stored key      = H(client key)
  *   server key      = HMAC(salted password, "Server Key")     signature = HMAC(server key, exchange)
  *
- * Names and passwords are used as they are, in UTF-8: Kafka's clients do not normalize them.
+ * Names and passwords are encoded as UTF-8 without normalization, as in Kafka's clients.
  */
 import { createHash, createHmac, pbkdf2Sync, timingSafeEqual } from "node:crypto";
 
@@ -16,7 +17,7 @@ const HASH_BYTES = { "SCRAM-SHA-256": 32, "SCRAM-SHA-512": 64 } as const;
 export type ScramMechanism = keyof typeof HASHES;
 export const SCRAM_MECHANISMS: readonly ScramMechanism[] = ["SCRAM-SHA-256", "SCRAM-SHA-512"];
 
-/** Kafka's limits: below, a stolen hash is too cheap to attack; above, a login is too expensive. */
+/** Kafka's limits. Fewer iterations make a stolen hash too easy to crack, and more make authentication too slow. */
 export const ITERATIONS = { min: 4096, max: 16384 } as const;
 const CREDENTIAL_MAX_LENGTH = 2_048;
 
@@ -42,16 +43,16 @@ export function hashBytes(mechanism: ScramMechanism): number {
   return HASH_BYTES[mechanism];
 }
 
-/** Random bytes for a new salt. */
+/** The number of random bytes needed for a new salt. */
 export const SALT_DRAW_BYTES = 17;
 
-/** 130 bits in letters and digits, like the salts of Kafka's tools: so that the salt of an unknown user looks like any other. */
+/** Formats 130 bits in base 36, as Kafka's tools do, so that an unknown user's decoy salt looks like a real salt. */
 export function saltFrom(drawn: Uint8Array): Buffer {
   const number = BigInt(`0x${Buffer.from(drawn.subarray(0, SALT_DRAW_BYTES)).toString("hex")}`);
   return Buffer.from((number >> 6n).toString(36));
 }
 
-/** Takes milliseconds: a server runs it in another thread. */
+/** This takes milliseconds, so servers run it in a worker thread. */
 export function saltPassword(
   mechanism: ScramMechanism,
   password: string,
@@ -66,7 +67,9 @@ export function credentialOf(mechanism: ScramMechanism, { salt, iterations, salt
   return { salt, iterations, storedKey, serverKey: hmac(mechanism, saltedPassword, "Server Key") };
 }
 
-/** @param exchange  client-first without its header, server-first, and client-final without the proof, joined by commas */
+/**
+ * @param exchange  client-first without its header, server-first, and client-final without the proof, joined by commas
+ */
 export function clientProof(mechanism: ScramMechanism, saltedPassword: Uint8Array, exchange: string): Buffer {
   const clientKey = hmac(mechanism, saltedPassword, "Client Key");
   return xor(clientKey, hmac(mechanism, hash(mechanism, clientKey), exchange));
@@ -93,7 +96,7 @@ export function serverSignature(
   return hmac(mechanism, serverKey, exchange);
 }
 
-/** The key with which the client verifies that signature. */
+/** Derives the key with which the client verifies the server's signature. */
 export function serverKeyOf(mechanism: ScramMechanism, saltedPassword: Uint8Array): Buffer {
   return hmac(mechanism, saltedPassword, "Server Key");
 }
@@ -113,7 +116,7 @@ export function credentialText({ salt, storedKey, serverKey, iterations }: Scram
   return `salt=${base64(salt)},stored_key=${base64(storedKey)},server_key=${base64(serverKey)},iterations=${iterations}`;
 }
 
-/** Null for what was not written by `credentialText`. */
+/** Parses the output of `credentialText`. Returns null for any other text. */
 export function readCredential(text: string): ScramCredential | null {
   const found = /^salt=([^,]+),stored_key=([^,]+),server_key=([^,]+),iterations=(\d+)$/.exec(text);
   if (found === null) return null;
@@ -127,7 +130,7 @@ export function readCredential(text: string): ScramCredential | null {
   };
 }
 
-/** Whether a cluster takes this text as a user's credential: it has the limits of a new password. */
+/** Whether a serialized credential is well-formed and within the limits that apply to a new password. */
 export function isAcceptableCredential(mechanism: string, text: string): boolean {
   const read = text.length > CREDENTIAL_MAX_LENGTH ? null : readCredential(text);
   if (read === null || !isScram(mechanism) || read.salt.length === 0) return false;

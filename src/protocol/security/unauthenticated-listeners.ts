@@ -59,7 +59,7 @@ export function unencryptedListeners(setting: SettingLookup): readonly string[] 
 function openNodePort(setting: SettingLookup): readonly UnauthenticatedListener[] {
   const reserved = nodeListenerNames(setting);
   const name = listenerNames(setting).find((one) => reserved.includes(one)) ?? reserved[0];
-  // With ZooKeeper and no control plane listener, RPC has TLS if the inter-broker listener has.
+  // In ZooKeeper mode without a control plane listener, RPC uses TLS if the inter-broker listener does.
   const port = name === undefined ? interBrokerListener(setting) : { name, protocol: protocolOf(setting, name) };
   if (port === undefined) return [];
   const accepts = items(setting, ACCEPTS);

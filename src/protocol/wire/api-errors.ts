@@ -1,6 +1,7 @@
 /**
- * Which errors a response may carry, by API and version: no others than Apache Kafka answers there, since clients give up over one that they do not expect.
- * Tests hold our broker's responses against it, and `kontiki/testing` the errors that it is asked to inject.
+ * The error codes that a response may contain, by API and version. They are limited to the codes that Apache Kafka
+ * returns, because clients treat an unexpected code as fatal. Tests check the broker's responses against these lists,
+ * and `kontiki/testing` uses them to validate injected errors.
  */
 import type { ApiName } from "./apis.js";
 import type { ErrorName } from "./errors.js";
@@ -10,7 +11,7 @@ type Entry = ErrorName | { readonly error: ErrorName; readonly since?: number; r
 const since = (version: number, error: ErrorName): Entry => ({ error, since: version });
 const until = (version: number, error: ErrorName): Entry => ({ error, until: version });
 
-/** Of the coordinator: all clients look for it again, or ask again later. */
+/** Coordinator errors, after which all clients rediscover the coordinator or retry later. */
 const NOT_HERE = ["NOT_COORDINATOR", "COORDINATOR_NOT_AVAILABLE", "COORDINATOR_LOAD_IN_PROGRESS"] as const;
 const GROUP = ["GROUP_AUTHORIZATION_FAILED", "INVALID_GROUP_ID", ...NOT_HERE] as const;
 const MEMBER = ["UNKNOWN_MEMBER_ID", "FENCED_INSTANCE_ID"] as const;
@@ -21,7 +22,7 @@ const LEADER = [
   "UNKNOWN_LEADER_EPOCH",
   "KAFKA_STORAGE_ERROR",
 ] as const;
-/** Of whatever the controller decides. */
+/** Errors common to the requests that the controller handles. */
 const DECIDED = ["REQUEST_TIMED_OUT", "INVALID_REQUEST", "CLUSTER_AUTHORIZATION_FAILED"] as const;
 const RULES = [...DECIDED, "SECURITY_DISABLED", "UNSUPPORTED_VERSION"] as const;
 const CONFIGS = [...DECIDED, ...TOPIC, "GROUP_AUTHORIZATION_FAILED", "INVALID_TOPIC_EXCEPTION"] as const;
@@ -32,7 +33,7 @@ const VOTERS = [
   "DUPLICATE_VOTER",
   "VOTER_NOT_FOUND",
 ] as const;
-/** Of the APIs between a share partition's leader or a group's coordinator, and the share coordinator. */
+/** Errors common to the requests that partition leaders and group coordinators send to the share coordinator. */
 const SHARE_STATE = [
   ...NOT_HERE,
   "CLUSTER_AUTHORIZATION_FAILED",
@@ -71,13 +72,13 @@ const OUR_ERRORS: { readonly [api in ApiName]: readonly Entry[] } = {
   ListOffsets: [...TOPIC, ...LEADER, "INVALID_REQUEST", "UNSUPPORTED_VERSION", "CORRUPT_MESSAGE", until(4, "LEADER_NOT_AVAILABLE"), since(5, "OFFSET_NOT_AVAILABLE")],
   Metadata: [...TOPIC, "LEADER_NOT_AVAILABLE", "INVALID_TOPIC_EXCEPTION", "INVALID_REPLICATION_FACTOR", "INVALID_REQUEST", since(6, "LISTENER_NOT_FOUND"), since(10, "UNKNOWN_TOPIC_ID")],
   OffsetCommit: [...GROUP, ...TOPIC, ...MEMBER, "ILLEGAL_GENERATION", "REBALANCE_IN_PROGRESS", "OFFSET_METADATA_TOO_LARGE", "INVALID_COMMIT_OFFSET_SIZE", until(8, "UNSUPPORTED_VERSION"), since(9, "STALE_MEMBER_EPOCH"), "GROUP_ID_NOT_FOUND", since(10, "UNKNOWN_TOPIC_ID")],
-  // Without COORDINATOR_NOT_AVAILABLE, which Java consumers before 3.9 take for the end here.
+  // Excludes COORDINATOR_NOT_AVAILABLE, which Java consumers before 3.9 treat as fatal in this API.
   OffsetFetch: ["GROUP_AUTHORIZATION_FAILED", "NOT_COORDINATOR", "COORDINATOR_LOAD_IN_PROGRESS", ...TOPIC, since(7, "UNSTABLE_OFFSET_COMMIT"), since(9, "UNKNOWN_MEMBER_ID"), since(9, "STALE_MEMBER_EPOCH"), since(10, "UNKNOWN_TOPIC_ID")],
   FindCoordinator: ["GROUP_AUTHORIZATION_FAILED", "TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "COORDINATOR_NOT_AVAILABLE", "INVALID_REQUEST", since(6, "CLUSTER_AUTHORIZATION_FAILED")],
   JoinGroup: [...GROUP, ...MEMBER, "INVALID_SESSION_TIMEOUT", "INCONSISTENT_GROUP_PROTOCOL", "GROUP_MAX_SIZE_REACHED", "REBALANCE_IN_PROGRESS", "ILLEGAL_GENERATION", since(4, "MEMBER_ID_REQUIRED")],
   Heartbeat: [...GROUP, ...MEMBER, "ILLEGAL_GENERATION", "REBALANCE_IN_PROGRESS"],
   LeaveGroup: [...GROUP, ...MEMBER],
-  // Without COORDINATOR_LOAD_IN_PROGRESS, which Java consumers take for the end here.
+  // Excludes COORDINATOR_LOAD_IN_PROGRESS, which Java consumers treat as fatal in this API.
   SyncGroup: ["GROUP_AUTHORIZATION_FAILED", "INVALID_GROUP_ID", "NOT_COORDINATOR", "COORDINATOR_NOT_AVAILABLE", ...MEMBER, "ILLEGAL_GENERATION", "REBALANCE_IN_PROGRESS", "INCONSISTENT_GROUP_PROTOCOL"],
   DescribeGroups: [...GROUP, since(6, "GROUP_ID_NOT_FOUND")],
   ListGroups: NOT_HERE,
@@ -92,7 +93,7 @@ const OUR_ERRORS: { readonly [api in ApiName]: readonly Entry[] } = {
   AddOffsetsToTxn: [...TRANSACTION, ...fenced(2), "GROUP_AUTHORIZATION_FAILED", "INVALID_PRODUCER_ID_MAPPING"],
   EndTxn: [...TRANSACTION, ...fenced(2), "INVALID_PRODUCER_ID_MAPPING", "INVALID_TXN_STATE"],
   WriteTxnMarkers: ["CLUSTER_AUTHORIZATION_FAILED", "UNKNOWN_TOPIC_OR_PARTITION", "NOT_LEADER_OR_FOLLOWER", "NOT_ENOUGH_REPLICAS", "NOT_ENOUGH_REPLICAS_AFTER_APPEND", "REQUEST_TIMED_OUT", "KAFKA_STORAGE_ERROR", "INVALID_PRODUCER_EPOCH", "TRANSACTION_COORDINATOR_FENCED"],
-  // Clients before version 2 fail on a coordinator that is loading (KAFKA-7296).
+  // Clients that use a version below 2 treat COORDINATOR_LOAD_IN_PROGRESS as fatal (KAFKA-7296).
   TxnOffsetCommit: [...TOPIC, "GROUP_ID_NOT_FOUND", "GROUP_AUTHORIZATION_FAILED", "TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "INVALID_GROUP_ID", "NOT_COORDINATOR", "COORDINATOR_NOT_AVAILABLE", "OFFSET_METADATA_TOO_LARGE", "INVALID_COMMIT_OFFSET_SIZE", "INVALID_PRODUCER_EPOCH", "INVALID_PRODUCER_ID_MAPPING", since(2, "COORDINATOR_LOAD_IN_PROGRESS"), since(3, "ILLEGAL_GENERATION"), since(3, "UNKNOWN_MEMBER_ID"), since(3, "FENCED_INSTANCE_ID"), until(3, "INVALID_TXN_STATE"), since(4, "TRANSACTION_ABORTABLE"), since(5, "CONCURRENT_TRANSACTIONS")],
   DescribeAcls: RULES,
   CreateAcls: RULES,
@@ -116,7 +117,8 @@ const OUR_ERRORS: { readonly [api in ApiName]: readonly Entry[] } = {
   DescribeQuorum: [...DECIDED, "UNKNOWN_TOPIC_OR_PARTITION", "UNSUPPORTED_VERSION"],
   DescribeCluster: [...DECIDED, since(1, "MISMATCHED_ENDPOINT_TYPE"), since(1, "UNSUPPORTED_ENDPOINT_TYPE")],
   DescribeProducers: [...TOPIC, "INVALID_TOPIC_EXCEPTION", "NOT_LEADER_OR_FOLLOWER"],
-  UnregisterBroker: [...DECIDED, "BROKER_ID_NOT_REGISTERED", "UNSUPPORTED_VERSION", "POLICY_VIOLATION"], // the last for a broker that lives: see docs/operate/lifecycle.md
+  // POLICY_VIOLATION means that the broker is still running. See docs/operate/lifecycle.md.
+  UnregisterBroker: [...DECIDED, "BROKER_ID_NOT_REGISTERED", "UNSUPPORTED_VERSION", "POLICY_VIOLATION"],
   DescribeTransactions: [...NOT_HERE, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "INVALID_REQUEST", "TRANSACTIONAL_ID_NOT_FOUND"],
   ListTransactions: [...NOT_HERE, "INVALID_REGULAR_EXPRESSION"],
   ConsumerGroupHeartbeat: [...GROUP, ...MEMBER, "TOPIC_AUTHORIZATION_FAILED", "INVALID_REQUEST", "UNSUPPORTED_VERSION", "FENCED_MEMBER_EPOCH", "UNRELEASED_INSTANCE_ID", "UNSUPPORTED_ASSIGNOR", "GROUP_MAX_SIZE_REACHED", "GROUP_ID_NOT_FOUND", since(1, "INVALID_REGULAR_EXPRESSION")],
@@ -143,7 +145,7 @@ const OUR_ERRORS: { readonly [api in ApiName]: readonly Entry[] } = {
   DeleteShareGroupOffsets: [...SHARE_OFFSETS, "NON_EMPTY_GROUP"],
 };
 
-/** What brokers of Apache Kafka answer besides, in 4.3 or before, and its clients handle. Ours never does. */
+/** Additional errors that Apache Kafka 4.3 or earlier returns and its clients handle. Kontiki never returns them. */
 // prettier-ignore
 const KAFKA_ONLY: { readonly [api in ApiName]?: readonly Entry[] } = {
   Produce: ["LEADER_NOT_AVAILABLE", "NETWORK_EXCEPTION", "DUPLICATE_SEQUENCE_NUMBER", "UNSUPPORTED_FOR_MESSAGE_FORMAT", "CLUSTER_AUTHORIZATION_FAILED"],
@@ -162,7 +164,7 @@ const KAFKA_ONLY: { readonly [api in ApiName]?: readonly Entry[] } = {
   CreateAcls: ["NOT_CONTROLLER"],
   DeleteAcls: ["NOT_CONTROLLER"],
   AlterConfigs: ["NOT_CONTROLLER", "POLICY_VIOLATION"],
-  AlterReplicaLogDirs: ["INVALID_TOPIC_EXCEPTION"], // for a name that is too long for its future folder
+  AlterReplicaLogDirs: ["INVALID_TOPIC_EXCEPTION"], // the future replica's directory name would be too long
   CreatePartitions: ["NOT_CONTROLLER", "POLICY_VIOLATION"],
   ElectLeaders: ["NOT_CONTROLLER"],
   IncrementalAlterConfigs: ["NOT_CONTROLLER", "POLICY_VIOLATION"],
@@ -172,12 +174,12 @@ const KAFKA_ONLY: { readonly [api in ApiName]?: readonly Entry[] } = {
   UnregisterBroker: ["NOT_CONTROLLER"],
 };
 
-/** The errors that our broker may answer. */
+/** The errors that a Kontiki broker may return. */
 export function ourErrors(api: ApiName, version: number): readonly ErrorName[] {
   return inVersion(OUR_ERRORS[api], version);
 }
 
-/** The errors that a client has to expect of any broker. */
+/** The errors that a client must expect from a Kontiki or Kafka broker. */
 export function possibleErrors(api: ApiName, version: number): readonly ErrorName[] {
   return inVersion([...OUR_ERRORS[api], ...(KAFKA_ONLY[api] ?? [])], version);
 }

@@ -213,7 +213,7 @@ export const APIS = [
 ] as const;
 export type ApiName = (typeof APIS)[number]["name"];
 
-/** Used by our own commands only, and not listed in ApiVersions, where they could confuse other clients. */
+/** Kontiki-specific APIs for its own commands. ApiVersions omits them, because they could confuse other clients. */
 const OWN_APIS = [
   api("TraceSlow", TraceSlowRequest, TraceSlowResponse),
   api("DescribeCoordination", DescribeCoordinationRequest, DescribeCoordinationResponse),
@@ -247,10 +247,14 @@ export interface Messages<Name extends AnyName> {
 }
 
 export function messagesOf<Name extends AnyName>(name: Name): Messages<Name> {
-  return ALL.find((one) => one.name === name) as unknown as Messages<Name>; // the types are those of this entry
+  // `Messages<Name>` is derived from this entry.
+  return ALL.find((one) => one.name === name) as unknown as Messages<Name>;
 }
 
-/** Older librdkafka breaks compressed produce unless 0 is advertised (KAFKA-18659), though 3 is the oldest that is supported. */
+/**
+ * Older librdkafka breaks compressed produce unless 0 is advertised (KAFKA-18659), though 3 is the oldest that is
+ * supported.
+ */
 const PRODUCE_KEY = 0;
 
 export const ADVERTISED: readonly { readonly key: number; readonly min: number; readonly max: number }[] = APIS.map(

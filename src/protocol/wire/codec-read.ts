@@ -4,7 +4,7 @@ import { GeneratedCode, memberName } from "./generated-code.js";
 import { byteCodec, has, isTagged, readNull, stringCodec, type Codec, type Version } from "./primitives.js";
 import type { Reader } from "./reader.js";
 
-/** An expression that reads a value from `r`, with the least size of the value, which bounds the counts of arrays. */
+/** An expression that reads a value from `r`, and the value's minimum encoded size, which bounds array lengths. */
 interface Reading {
   readonly code: string;
   readonly least: number;
@@ -35,7 +35,7 @@ function readStruct(
   version: Version,
   path: string,
 ): Reading & { readonly name: string } {
-  const members: string[] = []; // in the order of the declaration, so that all versions give objects of one shape
+  const members: string[] = []; // in declaration order, so that objects have the same shape in all versions
   const tags: string[] = [];
   let least = 0;
   for (const [name, field] of Object.entries(fields)) {
@@ -103,7 +103,7 @@ function readBy(made: GeneratedCode, codec: Codec): Reading {
   return { code: `${made.value(codec)}.read(r)`, least: codec.least, heavy: true };
 }
 
-/** @param read  reads and stores the value of a tag; false for an unknown tag */
+/** @param read reads and stores a tag's value, or returns false if the tag is unknown */
 export function readTags(reader: Reader, count: number, read: (tag: number) => boolean): void {
   reader.judgeCount(count, 2, true);
   for (let i = 0; i < count; i++) {

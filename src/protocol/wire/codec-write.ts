@@ -12,7 +12,7 @@ export function writerOf(fields: Fields, version: Version, path: string): (write
   return made.compile(writeStruct(made, fields, version, path));
 }
 
-/** @returns the name of its function */
+/** @returns the name of the generated function */
 function writeStruct(made: GeneratedCode, fields: Fields, version: Version, path: string): string {
   const plain: string[] = [];
   const refused: string[] = [];
@@ -69,7 +69,7 @@ function writeField(made: GeneratedCode, field: AnyField, version: Version, path
       const length = (count: string) => (version.flexible ? `w.uvarint(${count} + 1);` : `w.int32(${count});`);
       const whenNull = `${made.value(refuseNull)}(${mayBeNull}, ${JSON.stringify(path)}); ${length("-1")} return;`;
       const write = writeField(made, kind.of, version, path);
-      // See EncodedList.
+      // The items may already be encoded. See `EncodedList`.
       const whenEncoded = `if (count === 0 && list.encoded !== undefined) { ${length("list.encoded.count")} w.append(list.encoded); return; }`;
       const name = made.add(
         "w, list",
@@ -80,8 +80,9 @@ function writeField(made: GeneratedCode, field: AnyField, version: Version, path
     case "struct": {
       const name = writeStruct(made, kind.fields, version, path);
       if (!mayBeNull) return (value) => `${name}(w, ${value});`;
+      // The null marker, as described in codec-read.ts.
       const mark = (value: string) =>
-        isTagged(field, version) ? `w.uvarint(${value} === null ? 0 : 1);` : `w.int8(${value} === null ? -1 : 1);`; // as in codec-read.ts
+        isTagged(field, version) ? `w.uvarint(${value} === null ? 0 : 1);` : `w.int8(${value} === null ? -1 : 1);`;
       return (value) => `${mark(value)} if (${value} !== null) ${name}(w, ${value});`;
     }
     case "bool":

@@ -1,12 +1,13 @@
 /**
- * Compiles a declaration to a reader and a writer for one version: JavaScript that is generated when that version is first read or written.
+ * Compiles a message declaration into a reader and a writer for one version. The JavaScript is generated when that
+ * version is first read or written. Ignoring defaults, nulls and tagged fields:
  *
  *     { throttleTimeMs: int32(), topics: array(struct({ name: string() })) }
  *       ──▶ codec-read.ts   (r) => ({ throttleTimeMs: r.int32(), topics: f1(r) })
- *       ──▶ codec-write.ts  (w, v) => { w.int32(v.throttleTimeMs); f1(w, v.topics); }       defaults, null and tags left out here
+ *       ──▶ codec-write.ts  (w, v) => { w.int32(v.throttleTimeMs); f1(w, v.topics); }
  *
- * Closures over the declaration would be megamorphic, since one call site would see the members of all messages. V8 does not optimize such code: with it,
- * messages took a tenth of a broker's CPU time, twice as much as generated code.
+ * Closures over the declaration would be megamorphic, because one call site would see the fields of all messages. V8
+ * does not optimize such code: it took 10 % of a broker's CPU time, twice as much as generated code.
  */
 import { readerOf } from "./codec-read.js";
 import { writerOf } from "./codec-write.js";
@@ -15,7 +16,10 @@ import type { Version } from "./primitives.js";
 import type { Reader } from "./reader.js";
 import type { Writer } from "./writer.js";
 
-/** The codec of one message in one version. Reader and writer are generated separately, since most processes need only one of them. */
+/**
+ * The codec of one message in one version. Reader and writer are generated separately, since most processes need only
+ * one of them.
+ */
 export class MessageCodec {
   #read: ((reader: Reader) => unknown) | null = null;
   #write: ((writer: Writer, value: unknown) => void) | null = null;

@@ -1,4 +1,6 @@
-/** An array of a response whose items are encoded one by one, so that a long list neither blocks nor fills the heap. */
+/**
+ * A response array that is encoded incrementally, so that a long list does not block the event loop or fill the heap.
+ */
 import { Writer } from "./writer.js";
 
 const CHUNK_ITEMS = 512;

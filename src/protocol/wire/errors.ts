@@ -144,7 +144,7 @@ const names: ReadonlyMap<number, ErrorName> = new Map(
   Object.entries(ERROR_CODES).map(([name, code]) => [code, name as ErrorName]),
 );
 
-/** The name of a code; UNKNOWN_SERVER_ERROR for one that Kafka 4.3 does not have. */
+/** Returns the name of an error code, or UNKNOWN_SERVER_ERROR if Kafka 4.3 does not define it. */
 export function errorName(code: number): ErrorName {
   return names.get(code) ?? "UNKNOWN_SERVER_ERROR";
 }
@@ -153,7 +153,7 @@ export function errorCode(name: ErrorName): ErrorCode {
   return ERROR_CODES[name];
 }
 
-/** An error and its message in the two fields that most responses have for them. */
+/** Returns the `errorCode` and `errorMessage` fields that most responses have. */
 export function errorFields({ error, message }: { readonly error: ErrorName; readonly message: string | null }) {
   return { errorCode: errorCode(error), errorMessage: message };
 }

@@ -1,6 +1,6 @@
 /**
- * Declarations of fields: type, versions, default. Each gives the TypeScript type of what is read (`Infer`), of what an encoder
- * takes (`Input`, where every field is optional), and the codec (codec.ts).
+ * Declares message fields with their type, versions and default. A declaration determines the decoded TypeScript type
+ * (`Infer`), the encoder's input type (`Input`, in which every field is optional), and the codec (codec.ts).
  */
 import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 
@@ -23,17 +23,17 @@ export type Kind =
   | { readonly is: "array"; readonly of: AnyField }
   | { readonly is: "struct"; readonly fields: Fields };
 
-/** `T` is what is read, `In` what may be written. Both exist only at compile time. */
+/** `T` is the decoded type and `In` is the encoder's input type. Both exist only at compile time. */
 export interface Field<T, In = T> {
   readonly kind: Kind;
   readonly since: number;
   readonly until: number;
   readonly nullSince: number; // Infinity: never null
   readonly tag: number | null;
-  readonly taggedSince: number; // the first version that has it in the tagged section
-  readonly ignorable: boolean; // a value other than the default may be lost where the version has no such field
+  readonly taggedSince: number; // the first version in which this is a tagged field
+  readonly ignorable: boolean; // whether versions without this field may drop a non-default value
   readonly fallback: unknown; // the default; objects are frozen, since they are shared
-  readonly type?: (read: T, write: In) => void; // phantom
+  readonly type?: (read: T, write: In) => void; // phantom member that only carries the types
 }
 
 export type AnyField = Omit<Field<unknown>, "type">;
@@ -90,24 +90,24 @@ export function since<T, In>(version: number, field: Field<T, In>): Field<T, In>
   return { ...field, since: version };
 }
 
-/** Both ends inclusive. */
+/** The field exists in versions `first` to `last`, inclusive. */
 export function between<T, In>(first: number, last: number, field: Field<T, In>): Field<T, In> {
   return { ...field, since: first, until: last };
 }
 
 /** May be null from `version` on; before it, null cannot be written. */
 export function nullableSince<T, In>(version: number, field: Field<T, In>): Field<T | null, In | null> {
-  return { ...field, nullSince: version } as Field<T | null, In | null>; // the phantom widens
+  return { ...field, nullSince: version } as Field<T | null, In | null>; // only widens the phantom type
 }
 
 export function nullable<T, In>(field: Field<T, In>): Field<T | null, In | null> {
   return nullableSince(0, field);
 }
 
-/** Tags from here on are Kontiki's own: Kafka's count up from 0, and clients skip unknown tags. */
+/** The first tag for Kontiki extensions. Kafka's tags count up from 0, and clients skip unknown tags. */
 export const OWN_TAGS = 10_000;
 
-/** In the tagged section (KIP-482), left out while at its default. */
+/** Declares a tagged field (KIP-482), which is omitted if it has its default value. */
 export function tagged<T, In>(tag: number, field: Field<T, In>): Field<T, In> {
   return { ...field, tag, taggedSince: 0 };
 }
@@ -118,8 +118,8 @@ export function taggedFrom<T, In>(version: number, tag: number, field: Field<T, 
 }
 
 /**
- * Versions without this field silently drop its value. For other fields of requests and records, writing such a version fails unless the field has its
- * default, so that no value is lost. Responses drop both, see schema.ts.
+ * Lets versions without this field silently drop its value. Otherwise, encoding a request or record in such a version
+ * fails unless the field has its default. Responses always drop such values (see schema.ts).
  */
 export function ignorable<T, In>(field: Field<T, In>): Field<T, In> {
   return { ...field, ignorable: true };
@@ -130,7 +130,7 @@ export function defaults<T, In>(value: NoInfer<T>, field: Field<T, In>): Field<T
 }
 
 function erase<T, In>(field: Field<T, In>): AnyField {
-  return field as unknown as AnyField; // drops the phantom
+  return field as unknown as AnyField; // drops the phantom type
 }
 
 /** Whether the value is the field's default. Missing members of a struct count as their defaults. */
@@ -141,11 +141,12 @@ export function sameValue(value: unknown, field: AnyField): boolean {
   switch (kind.is) {
     case "array":
     case "bytes":
+    // Default lists are empty.
     case "records":
-      return (value as ArrayLike<unknown>).length === 0 && (fallback as ArrayLike<unknown>).length === 0; // default lists are empty
+      return (value as ArrayLike<unknown>).length === 0 && (fallback as ArrayLike<unknown>).length === 0;
     case "struct":
       return Object.entries(kind.fields).every(([name, inner]) => {
-        const given = (value as { readonly [name: string]: unknown })[name]; // a struct's value
+        const given = (value as { readonly [name: string]: unknown })[name];
         return given === undefined || sameValue(given, inner);
       });
     default:

@@ -12,8 +12,9 @@ const API_VERSIONS = 18;
 /** A frame's buffer grows with the bytes received, so that a large size field alone allocates nothing. */
 const GROW_FIRST_BYTES = 64 * 1024;
 /**
- * Smaller frames share Node's slabs. A frame that is certain to be recycled is pooled from a lower size, because a high
- * rate of new slabs triggers full collections. Other frames would drain the pool, and then need an allocation each.
+ * The minimum frame size for using the buffer pool. Smaller frames share Node's slabs. The threshold is lower for
+ * frames that are certain to be recycled, because rapid slab allocation triggers full garbage collections. Pooling
+ * other small frames would drain the pool, and then each would need its own allocation.
  */
 const POOLED_MIN_BYTES = { recycled: 2 * 1024, other: 16 * 1024 } as const;
 
@@ -30,12 +31,15 @@ const flexibleSince: ReadonlyMap<number, number> = new Map(
   APIS.map(({ request }) => [request.key, request.declaration.flexibleSince ?? Infinity]),
 );
 
-/** Flexible versions have request header 2 and response header 1, except that responses of ApiVersions always have header 0 (KIP-511). */
+/**
+ * Flexible versions have request header 2 and response header 1, except that responses of ApiVersions always have
+ * header 0 (KIP-511).
+ */
 export function isFlexible(apiKey: number, version: number): boolean {
   return version >= (flexibleSince.get(apiKey) ?? Infinity);
 }
 
-/** @param frame  without its length. @throws ProtocolError */
+/** @param frame the frame without its length prefix @throws ProtocolError */
 export function decodeRequestHeader(frame: Uint8Array): RequestHeader {
   const reader = new Reader(frame);
   const apiKey = reader.int16();
@@ -43,7 +47,7 @@ export function decodeRequestHeader(frame: Uint8Array): RequestHeader {
   const correlationId = reader.int32();
   const length = reader.int16();
   const clientId = length < 0 ? null : reader.string(length);
-  // Unknown newer versions count as flexible, since ApiVersions must answer all of them (KIP-511).
+  // Unknown newer versions count as flexible, because the broker must respond to any ApiVersions version (KIP-511).
   if (isFlexible(apiKey, apiVersion)) skipTags(reader);
   return { apiKey, apiVersion, correlationId, clientId, bytes: reader.position };
 }
@@ -70,7 +74,10 @@ export function encodeResponseFrame(
   return [head, ...body.parts];
 }
 
-/** The same in one go: a small response has a single part. @throws UnsupportedError for a value that this version cannot carry */
+/**
+ * Encodes the length, header and body in one pass, so that a small response is a single buffer.
+ * @throws UnsupportedError for a value that this version cannot represent
+ */
 export function encodeResponse<T, In>(
   message: Message<T, In>,
   version: number,
@@ -96,7 +103,7 @@ export function encodeRequestFrame<T, In>(
   writer.int16(version);
   writer.int32(options.correlationId);
   if (options.clientId === null) writer.int16(-1);
-  else writer.string(options.clientId); // not compact, even in header 2
+  else writer.string(options.clientId); // never a compact string, even in header version 2
   if (message.isFlexible(version)) writer.uvarint(0);
   message.write(writer, value, version);
   const encoded = writer.finish();
@@ -105,27 +112,28 @@ export function encodeRequestFrame<T, In>(
   return [head, ...encoded.parts];
 }
 
-/** @param frame  without its length. @throws ProtocolError */
+/** @param frame the frame without its length prefix @throws ProtocolError */
 export function decodeResponse<T, In>(
   message: Message<T, In>,
   version: number,
   frame: Uint8Array,
 ): { readonly correlationId: number; readonly body: T } {
-  const reader = new Reader(frame, Infinity); // a broker is trusted, and responses of large clusters are large
+  const reader = new Reader(frame, Infinity); // no element limit: brokers are trusted, and responses can be large
   const correlationId = reader.int32();
   if (message.isFlexible(version) && message.key !== API_VERSIONS) skipTags(reader);
   return { correlationId, body: message.read(reader, version) };
 }
 
 /**
- * Splits a byte stream into frames. Every frame has its own buffer, which does not change afterwards. With a pool, a frame that is no longer used
- * may be passed to `recycle`; otherwise it is garbage collected.
- * The length is checked first, and memory is allocated as bytes arrive: beyond 64 KiB, at most four times what was received.
+ * Splits a byte stream into frames. Every frame has its own buffer, which does not change afterwards. With a pool, a
+ * frame that is no longer used may be passed to `recycle`; otherwise it is garbage collected.
+ * The length is checked first, and memory is allocated as bytes arrive: beyond 64 KiB, at most four times what was
+ * received.
  */
 export class FrameSplitter {
   /**
-   * Replaces that rule: returns the new size of the frame's buffer, from `neededBytes` to `size`. After 0, the splitter
-   * keeps the `received` bytes, and asks again at the next `push`, whose chunk may be empty.
+   * Overrides the default buffer growth. Returns the frame buffer's new size, between `neededBytes` and `size`. If it
+   * returns 0, the splitter keeps the `received` bytes and retries at the next `push`, whose chunk may be empty.
    */
   reserve: ((size: number, neededBytes: number, received: Uint8Array) => number) | null = null;
   /** Whether the frame that begins with these bytes will be passed to `recycle`. */
@@ -146,15 +154,15 @@ export class FrameSplitter {
     this.#maxBytes = maxBytes;
   }
 
-  /** Limits the next frames. @param setting  the name of the limit, for errors */
+  /** Sets the maximum size of subsequent frames. @param setting the limit's name, for error messages */
   limit(maxBytes: number, setting: string): void {
     this.#maxBytes = maxBytes;
     this.#setting = setting;
   }
 
   /**
-   * Yields the frames that this chunk completes, without their length. Must be run to its end before the next chunk.
-   * @throws ProtocolError for a frame that is too long, after the frames before it
+   * Yields the frames that this chunk completes, without length prefixes. Exhaust the generator before the next call.
+   * @throws ProtocolError for an oversized frame, after yielding the preceding frames
    */
   *push(received: Uint8Array): Generator<Uint8Array, void, undefined> {
     const kept = this.#deferred;
@@ -164,7 +172,7 @@ export class FrameSplitter {
     while (at < chunk.length) {
       if (this.#body === null) {
         for (; this.#headBytes < 4 && at < chunk.length; this.#headBytes++)
-          this.#size = (this.#size << 8) | (chunk[at++] as number); // within the chunk
+          this.#size = (this.#size << 8) | (chunk[at++] as number); // the loop condition checks the bounds
         if (this.#headBytes < 4) return;
         this.#checkSize(this.#size);
       }
@@ -184,7 +192,7 @@ export class FrameSplitter {
     }
   }
 
-  /** Part of a frame was received. */
+  /** Whether a frame has been partially received. */
   get isWithinFrame(): boolean {
     return this.#headBytes > 0;
   }
@@ -201,7 +209,7 @@ export class FrameSplitter {
       );
   }
 
-  /** Null if `reserve` has no memory. */
+  /** Returns a frame buffer of at least `neededBytes`, or null if `reserve` grants no memory. */
   #bodyFor(neededBytes: number, received: Uint8Array): Buffer | null {
     const [old, size] = [this.#body, this.#size];
     if (old !== null && neededBytes <= old.length) return old;

@@ -33,12 +33,15 @@ export function javaHash(text: string): number {
   return hash;
 }
 
-/** Partition of `__consumer_offsets` for a group, of `__transaction_state` for a transactional id. The smallest number has no absolute value: it counts as 0. */
+/**
+ * Maps a group id to its `__consumer_offsets` partition, or a transactional id to its `__transaction_state` partition.
+ * A hash of -2^31 has no int32 absolute value, and is treated as 0.
+ */
 export function coordinatorPartition(key: string, partitions: number): number {
   const hash = javaHash(key);
   return (hash === -0x80000000 ? 0 : Math.abs(hash)) % partitions;
 }
 
 function at(bytes: Uint8Array, index: number): number {
-  return bytes[index] as number; // callers stay below the length
+  return bytes[index] as number; // callers keep `index` in bounds
 }

@@ -32,7 +32,7 @@ export class LongList<Item> {
     for (const one of this.#items.splice(0)) this.#codec.write(this.#encoded.add(), one);
   }
 
-  /** The value of the field. Only the encoder may read it. */
+  /** Returns the value for the response field. Only the encoder may read it, because the items may be pre-encoded. */
   finish(): readonly Item[] {
     return this.#encoded === null ? this.#items : EncodedList.join([this.#encoded]);
   }

@@ -1,4 +1,4 @@
-/** Which versions have a field, and the codecs of strings and bytes. */
+/** Version checks for fields, and the codecs for strings and bytes. */
 import { isBytes } from "../../platform/base/realm.js";
 import type { AnyField } from "./field.js";
 import { ProtocolError, type Reader } from "./reader.js";
@@ -7,14 +7,17 @@ import { UnsupportedError, type Writer } from "./writer.js";
 export interface Codec {
   read(reader: Reader): unknown;
   write(writer: Writer, value: unknown): void;
-  /** The least size of a value, at least 1 except for an empty struct. It bounds the counts of arrays before anything is allocated. */
+  /**
+   * The minimum encoded size of a value, which is at least 1 except for an empty struct. Used to validate array lengths
+   * before allocating.
+   */
   readonly least: number;
 }
 
 export interface Version {
   readonly number: number;
   readonly flexible: boolean;
-  /** Whether values of missing fields are dropped even if they are not ignorable. */
+  /** Whether to drop the values of fields that this version lacks, even if they are not ignorable. */
   readonly lossy: boolean;
 }
 
@@ -40,7 +43,7 @@ export function stringCodec({ flexible }: Version, mayBeNull: boolean, path: str
   };
 }
 
-/** For bytes and records: views when read; written from one part or, for records, several. */
+/** The codec for bytes and records. Reading returns a view. Records can be written from several buffers. */
 export function byteCodec({ flexible }: Version, mayBeNull: boolean, path: string): Codec {
   const length = (writer: Writer, count: number) => (flexible ? writer.uvarint(count + 1) : writer.int32(count));
   return {

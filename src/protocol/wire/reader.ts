@@ -1,24 +1,27 @@
-/** Reads Kafka's primitive types. Malformed bytes are a ProtocolError; nothing is allocated before its bytes are there. */
+/** Reads Kafka's primitive types. Malformed input throws ProtocolError, and lengths are checked before allocating. */
 import { uuidAt, type Uuid } from "../../platform/base/ids.js";
 
-/** Bytes that violate the protocol, or a value that it cannot carry: the connection is closed. */
+/** Thrown for malformed input, or a value that the protocol cannot represent. The connection is then closed. */
 export class ProtocolError extends Error {
   override readonly name: string = "ProtocolError";
 }
 
 /**
- * The most elements of all arrays in one request, except numbers. An element of two bytes becomes an object of a hundred, so that without a limit a frame of
- * 100 MiB could take gigabytes. Real requests have far fewer.
+ * The maximum total number of non-numeric array elements in one request. A 2-byte element becomes a 100-byte object, so
+ * without a limit a 100 MiB frame could use gigabytes. Real requests have far fewer elements.
  */
 export const ELEMENTS_MAX = 1 << 20;
-/** Numbers have a limit so many times as high. An acknowledge type has one byte, and a handler may make an object of it too. */
+/**
+ * The limit for numeric elements is higher by this factor. They need a limit too, because a handler may create an
+ * object for each 1-byte acknowledge type.
+ */
 const NUMBERS_FACTOR = 4;
 /** Kafka's limit in every version, though compact strings could be longer. */
 const STRING_MAX_BYTES = 0x7fff;
 /** Length of U+FFFD, which replaces a malformed byte. */
 const REPLACED_BYTES = 3;
 
-/** Bound of the high half of an int64 for which the whole is a safe integer. */
+/** An int64 converts exactly to a number if its high 32 bits are within ± this value. */
 const HALF_SAFE = 0x20_0000;
 
 export class Reader {
@@ -37,7 +40,7 @@ export class Reader {
     this.#numbersLeft = elementsMax * NUMBERS_FACTOR;
   }
 
-  /** The array elements read so far. Numbers count as a fraction of one. */
+  /** The number of array elements read so far. A numeric element counts as 1 / `NUMBERS_FACTOR`. */
   get elements(): number {
     return Math.ceil(2 * this.elementsMax - this.#elementsLeft - this.#numbersLeft / NUMBERS_FACTOR);
   }
@@ -55,7 +58,7 @@ export class Reader {
     return at;
   }
 
-  // The casts below are of bytes whose bounds `take` has checked.
+  // The casts below are safe, because `take` checks the bounds.
   int8(): number {
     return ((this.#bytes[this.take(1)] as number) << 24) >> 24;
   }
@@ -108,7 +111,7 @@ export class Reader {
     return count === 0 ? "" : this.#bytes.toString("utf8", at, at + count);
   }
 
-  /** A string after its length. Any string that is read can be written again, in responses and in records. */
+  /** Reads a string of `count` bytes, and checks that it still fits the length limit when it is re-encoded. */
   string(count: number): string {
     judgeString(count);
     const text = this.text(count);
@@ -117,9 +120,9 @@ export class Reader {
   }
 
   /**
-   * Checks the count of an array before anything is allocated for it.
-   * @param least  the least size of an element
-   * @param heavy  whether an element becomes an object
+   * Validates an array's length before anything is allocated for it.
+   * @param least the minimum encoded size of an element
+   * @param heavy whether each element is decoded into an object
    */
   judgeCount(count: number, least: number, heavy: boolean): void {
     if (count * least > this.remaining)
@@ -150,7 +153,7 @@ export class Reader {
     return (n >>> 1) ^ -(n & 1);
   }
 
-  /** The same for 64 bits in at most ten bytes. */
+  /** Reads a zigzag-encoded 64-bit varint of at most ten bytes, with the same leniency as `uvarint`. */
   varlong(): bigint {
     let value = 0n;
     for (let shift = 0n; shift < 70n; shift += 7n) {

@@ -1,7 +1,11 @@
 /**
- * The entry point of `protocol/`. A message is declared once; its type, its codecs for all versions and its entry in ApiVersions follow from that.
+ * Declares wire messages. A message's TypeScript type, its codecs for all versions and its ApiVersions entry are
+ * derived from one declaration.
  *
- *   export const HeartbeatRequest = request({ key: 12, versions: [0, 4], flexibleSince: 4 }, { groupId: string(), ... });
+ *   export const HeartbeatRequest = request(
+ *     { key: 12, versions: [0, 4], flexibleSince: 4 },
+ *     { groupId: string(), ... },
+ *   );
  *   export type HeartbeatRequest = Infer<typeof HeartbeatRequest>;
  *   HeartbeatRequest.decode(bytes, 4).groupId
  */
@@ -40,7 +44,7 @@ export { ProtocolError, Reader } from "./reader.js";
 export { joined, UnsupportedError, Writer, type Encoded } from "./writer.js";
 
 export interface Declaration {
-  readonly key: number; // of the API; -1 for data
+  readonly key: number; // the API key; -1 for messages declared with `data`
   readonly versions: readonly [first: number, last: number];
   readonly flexibleSince: number | null;
 }
@@ -77,7 +81,10 @@ export class Message<T, In> {
     return flexibleSince !== null && version >= flexibleSince;
   }
 
-  /** Byte fields are views into `bytes`, which must not change while they are used. Bytes after the message are ignored. @throws ProtocolError */
+  /**
+   * Byte fields are views into `bytes`, which must not change while they are used. Bytes after the message are ignored.
+   * @throws ProtocolError
+   */
   decode(bytes: Uint8Array, version: number): T {
     return this.read(new Reader(bytes), version);
   }
@@ -87,7 +94,8 @@ export class Message<T, In> {
   }
 
   /**
-   * Missing fields have their defaults. Large byte fields are passed by reference and must not change until they are written.
+   * Missing fields have their defaults. Large byte fields are passed by reference and must not change until they are
+   * written.
    * @throws UnsupportedError for a value that this version cannot carry
    */
   encode(value: In, version: number): Encoded {
@@ -108,7 +116,8 @@ export class Message<T, In> {
     const made = this.#codecs[version];
     if (made !== undefined) return made;
     assert(this.speaks(version), `${this.type} ${this.key} has no version ${version}`);
-    // A handler makes one response for all versions, and old ones drop newer fields. A request that lost a field would mean something else.
+    // Handlers build one response for all versions, so old versions drop newer fields. Dropping a field from a request
+    // would change its meaning.
     const lossy = this.type === "response";
     return (this.#codecs[version] = new MessageCodec(
       this.fields,
@@ -137,7 +146,7 @@ export function response<const F extends Declared>(
   return new Message(declaration, fields as unknown as Fields, "response");
 }
 
-/** Data within other bytes: records of internal topics, subscriptions of consumers. */
+/** Declares an embedded message, such as a record of an internal topic or a consumer's subscription. */
 export function data<const F extends Declared>(
   declaration: Omit<Declaration, "key">,
   fields: F,

@@ -1,4 +1,7 @@
-/** Writes Kafka's primitive types into a list of parts: small fields share a buffer, large byte fields are passed by reference. */
+/**
+ * Writes Kafka's primitive types into a list of parts: small fields share a buffer, large byte fields are passed by
+ * reference.
+ */
 import { DeferredBytes } from "../../platform/base/deferred-bytes.js";
 import { writeUuid, type Uuid } from "../../platform/base/ids.js";
 import { ProtocolError } from "./reader.js";
@@ -23,11 +26,11 @@ export interface Encoded {
 export class Writer {
   readonly #parts: Uint8Array[] = [];
   #buffer = Buffer.allocUnsafe(FIRST_BYTES);
-  #start = 0; // of the bytes that are not in #parts yet
+  #start = 0; // the position of the first byte that is not yet in #parts
   #at = 0;
   #closed = 0; // bytes in #parts
 
-  /** A writer whose first four bytes are the length of the rest: see `finishFrame`. */
+  /** Creates a writer that reserves four bytes for the frame length, which `finishFrame` fills in. */
   static ofFrame(): Writer {
     const writer = new Writer();
     writer.#at = 4;
@@ -182,7 +185,7 @@ export class Writer {
 
   finishFrame(): readonly Uint8Array[] {
     this.#cut();
-    const first = this.#parts[0] as Uint8Array; // it begins with the room for the length
+    const first = this.#parts[0] as Uint8Array; // starts with the four bytes reserved for the length
     const bytes = this.#closed - 4;
     first[0] = bytes >> 24;
     first[1] = bytes >> 16;
@@ -219,7 +222,7 @@ export class Writer {
     buffer[at + 3] = n;
   }
 
-  /** Writes an ASCII string. @returns false if it is not ASCII, with the position unchanged */
+  /** Writes an ASCII string. @returns false if the string is not ASCII; the caller must then reset the position */
   #ascii(text: string): boolean {
     const at = this.#room(text.length);
     const buffer = this.#buffer;

@@ -1,4 +1,4 @@
-/** Avro's rules of schema resolution, with the verdicts, kinds and paths of Java's `SchemaCompatibility`. */
+/** Avro's schema resolution rules. The results, kinds and paths match Java's `SchemaCompatibility`. */
 
 import { type Incompatibility, SCHEMA_LIMITS } from "../format.js";
 import {
@@ -12,15 +12,21 @@ import {
   type UnionType,
 } from "./types.js";
 
-/** Of one comparison. Names let types lie deeper than their text does, and unions multiply the pairs. */
+/**
+ * Limits per comparison. Named references can nest types deeper than the schema text, and unions multiply the pairs to
+ * compare.
+ */
 const MAX_DEPTH = 3 * SCHEMA_LIMITS.depth;
 const MAX_STEPS = 2_000_000;
-/** Up to here every branch of a union is tried, as in Java, where even those of other names can affect the result. */
+/**
+ * In unions up to this size, every branch is tried as in Java, where even differently named branches can affect the
+ * result.
+ */
 const SMALL_UNION_BRANCHES = 32;
 const SYMBOLS_SHOWN = 10;
 const MESSAGE_MAX_CHARACTERS = 2_000;
 
-/** What each type can be read from, beside itself. */
+/** The writer types that can be promoted to each reader type. */
 const PROMOTIONS: { readonly [reader in AvroType["kind"]]?: readonly AvroType["kind"][] } = {
   long: ["int"],
   float: ["int", "long"],
@@ -38,7 +44,7 @@ interface Place {
   readonly depth: number;
 }
 
-/** Ends a comparison that has no answer. */
+/** Thrown to abort a comparison that is ambiguous or too complex. */
 class Undecidable extends Error {
   constructor(readonly finding: Incompatibility) {
     super(finding.message);
@@ -69,7 +75,7 @@ class Comparison {
     const results = this.#results.get(reader) ?? new Map<AvroType, Findings>();
     const known = results.get(writer);
     if (known !== undefined) return known;
-    // A pair that is met again inside itself is compatible unless something else in it is not.
+    // For recursive types, a pair is assumed to be compatible while its own comparison is in progress.
     this.#results.set(reader, results.set(writer, []));
     const findings = compare().slice(0, SCHEMA_LIMITS.differences);
     results.set(writer, findings);
@@ -127,7 +133,7 @@ class Comparison {
     const missing = "in the reader's schema has no default value and is missing in the writer's schema";
     if (field.type.kind !== "enum" || field.type.default === undefined)
       return [finding("READER_FIELD_MISSING_DEFAULT_VALUE", place, missing)];
-    // Java compares such an enum with the writer's record, and so gives this kind.
+    // Java compares such an enum with the writer's record, and therefore reports TYPE_MISMATCH.
     return this.#once(field.type, writer, () => [
       finding(
         "TYPE_MISMATCH",
@@ -137,7 +143,10 @@ class Comparison {
     ]);
   }
 
-  /** Java starts a new path inside a branch, and reports nothing of what it finds there. The message here does. */
+  /**
+   * Finds a branch that can read `writer`. As in Java, the path restarts inside a branch. Unlike Java, the message
+   * includes the mismatch found there.
+   */
   #findBranch(reader: UnionType, writer: AvroType, place: Place): Findings {
     let cause = "";
     const isSmall = reader.branches.length <= SMALL_UNION_BRANCHES;
@@ -184,7 +193,7 @@ function indexBranches(union: UnionType): ReadonlyMap<string, readonly AvroType[
   return index;
 }
 
-/** The namespace does not count, except in an alias. */
+/** Namespaces are ignored, except when matching an alias. */
 function compareNames(reader: NamedType, writer: NamedType, place: Place): Findings {
   if (reader.name.simple === writer.name.simple || reader.aliases.some(({ full }) => full === writer.name.full))
     return [];

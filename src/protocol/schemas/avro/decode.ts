@@ -1,4 +1,6 @@
-/** Avro's binary encoding to JSON. Time and memory are bounded by the size of the payload, whatever it claims. */
+/**
+ * Decodes Avro binary data to JSON. The payload's actual size bounds time and memory, regardless of declared lengths.
+ */
 
 import { asBuffer } from "../../../platform/base/bytes.js";
 import { ProtocolError, Reader } from "../../wire/reader.js";
@@ -10,14 +12,14 @@ import { printTemporal, temporalFlaw } from "./logical-values.js";
 import { type AvroType, type CollectionType, type RecordType, typeName, type UnionType } from "./types.js";
 import { atPath, valueError, type ValuePath } from "./value-path.js";
 
-/** Nulls and empty records take no bytes, so a few bytes can stand for any number of them. */
+/** Limits the number of decoded values. Nulls and empty records take no bytes, so a tiny payload can encode many. */
 const VALUES = { free: 100_000, perByte: 4, max: 8_000_000 } as const;
-/** The same for the names of fields, symbols and branches, which the schema supplies, and for strings. */
+/** Limits the output text: strings, and the field, symbol and branch names, which take no space in the payload. */
 const MAX_CHARACTERS = 32 * 1024 * 1024;
 
 export function decodeAvro(type: AvroType, payload: Uint8Array, options: DecodeOptions = {}): string {
   const text = new Decoder(payload, options).document(type);
-  // Bytes often have these control characters, which JSON would let through to a terminal.
+  // Escape DEL and C1 control characters. They are common in bytes, and JSON would pass them through to a terminal.
   return text.replace(/[\x7f-\x9f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);
 }
 
@@ -27,7 +29,7 @@ class Decoder {
   readonly #maxValues: number;
   #values = 0;
   #characters = 0;
-  /** Of the record or map that was finished last, if it has only one. */
+  /** The key of the most recently decoded record or map, if it has exactly one key. */
   #soleKey: string | undefined;
 
   constructor(
@@ -117,7 +119,10 @@ class Decoder {
     if (flaw !== undefined) this.options.warn?.(atPath(this.#path, flaw));
   }
 
-  /** The branch is named unless it is null, or the only other one and its value does not look like a named branch. */
+  /**
+   * Wraps the value as `{"branch": value}`. The wrapper is omitted for null, and for a union's only non-null branch
+   * unless the value itself looks like a wrapper.
+   */
   #union(union: UnionType): string {
     const branch = this.#pick(union.branches, "union branches");
     const json = this.#value(branch);
@@ -217,7 +222,7 @@ function floatJson(value: number): string {
   return Object.is(value, -0) ? "-0.0" : String(value);
 }
 
-/** The number of fewest digits that is the same float: 0.1, not 0.10000000149011612. */
+/** Returns the shortest decimal that rounds to the same float: 0.1, not 0.10000000149011612. */
 function shortestFloat(value: number): number {
   for (let digits = 1; digits <= 9; digits++) {
     const short = Number(value.toPrecision(digits));

@@ -1,19 +1,19 @@
-/** Whether a field's default is of its type. As in Java, any string will do for an enum or a fixed. */
+/** Checks that a field's default matches its type. As in Java, any string is accepted for an enum or a fixed. */
 
 import { SCHEMA_LIMITS, SchemaError } from "../format.js";
 import { isJsonArray, isJsonObject, type Json, JsonNumber } from "../json-text.js";
 import { integerOf } from "./numbers.js";
 import type { AvroType, RecordType } from "./types.js";
 
-/** Of the values that are looked at in one schema. Large unions and records multiply them. */
+/** The maximum number of values checked per schema. Large unions and records multiply this count. */
 const MAX_STEPS = 5_000_000;
 
 export class DefaultChecker {
-  /** Without these, unions of records would be tried in exponential time. */
+  /** Memoized results. Without them, checking unions of records would take exponential time. */
   readonly #records = new Map<RecordType, Map<Json, boolean>>();
   #steps = 0;
 
-  /** A default that contains itself, through the defaults of the fields that it leaves out, is too deep. */
+  /** A default that recursively includes itself, through the defaults of omitted fields, fails the depth limit. */
   fits(type: AvroType, json: Json | undefined, depth = 0): boolean {
     if (++this.#steps > MAX_STEPS) throw new SchemaError("The schema's defaults are too complex to be checked");
     if (json === undefined || depth > SCHEMA_LIMITS.depth) return false;

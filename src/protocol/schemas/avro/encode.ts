@@ -1,6 +1,6 @@
 /**
- * JSON to Avro's binary encoding. It takes what the decoder gives and Avro's own JSON encoding, and rejects a value
- * that could mean two things.
+ * Encodes JSON as Avro binary data. Accepts both the output of decode.ts and Avro's own JSON encoding, and rejects
+ * ambiguous values.
  */
 
 import { concatBytes } from "../../../platform/base/bytes.js";
@@ -27,15 +27,15 @@ import {
   unwrap,
 } from "./json-values.js";
 
-/** Of what defaults add to one record. They can contain each other, and so double with every level. */
+/** Limits the data that defaults add to one record. Nested defaults can double in size with every level. */
 const DEFAULTS_MAX = { values: 1_000_000, characters: 16 * 1024 * 1024 } as const;
 const BYTES_ADVICE = "for input in Avro's JSON encoding, where all such strings are bytes, use --raw-values";
 const CONNECT_DECIMAL = "org.apache.kafka.connect.data.Decimal";
 const DEBEZIUM_DECIMAL = "io.debezium.data.VariableScaleDecimal";
-/** People write amounts like this. Fewer than 1 in 100,000 byte strings have the form by chance. */
+/** Matches a decimal amount such as 9.99. Fewer than 1 in 100,000 byte strings match by chance. */
 const AMOUNT = /^-?\d+\.\d+$/;
 
-/** What the records of one input have shown so far. */
+/** State carried across all records of one input. */
 interface Input {
   /** A logical type was given as a byte string, so "5" may be the byte 0x35. */
   hasByteStrings: boolean;
@@ -54,7 +54,7 @@ class Encoder {
   readonly #writer = new Writer();
   readonly #path: ValuePath = [];
   readonly #defaults = { values: 0, characters: 0 };
-  /** A default never names the branch of a union. */
+  /** Whether a default value is being encoded. Defaults never wrap a union value in its branch name. */
   #inDefault = false;
 
   constructor(
@@ -122,7 +122,7 @@ class Encoder {
     return bytes;
   }
 
-  /** In Avro's JSON encoding "9.99" is four bytes, which as a decimal are 9593306.17. People mean the number. */
+  /** In Avro's JSON encoding, "9.99" is four bytes, which as a decimal are 9593306.17. Users mean the number 9.99. */
   #bytes(type: AvroType, json: Json, isWrapped = false): Uint8Array {
     const [raw, logical] = [rawBytesOf(type, json), logicalTypeOf(type)];
     if (raw !== undefined && this.options.rawValues) {
@@ -203,7 +203,7 @@ class Encoder {
       throw valueError(this.#path, `${flaw}; ${RAW_ADVICE}`);
   }
 
-  /** The branch that fits, or -1. Nothing below the value's first level is looked at, so nothing is tried twice. */
+  /** Returns the index of the matching branch, or -1. Only the value's top level is examined, to avoid backtracking. */
   #branch({ branches, indexes }: UnionType, json: Json): number {
     const nullIndex = indexes.get("null");
     if (json === null) return nullIndex ?? -1;

@@ -97,12 +97,15 @@ export function rawBytesOf(type: AvroType, json: Json): Uint8Array | undefined {
   return /[\u0100-\uffff]/.test(json) ? undefined : Buffer.from(json, "latin1");
 }
 
-/** People type no control characters other than white space. 0x80 is the euro sign of Windows-1252. */
+/**
+ * Whether a string has control characters other than whitespace, and so was not typed as text. 0x80 counts as text,
+ * because it is the euro sign in Windows-1252.
+ */
 export function isBinary(json: Json): boolean {
   return typeof json === "string" && /[^\t\n\r -~\x80\xa0-\xff]/.test(json);
 }
 
-/** Whether the characters of a quoted number could become plain bytes. */
+/** Whether a quoted number might be encoded as the bytes of its characters instead of as a number. */
 export function isNumberAsBytes(type: AvroType, json: Json): boolean {
   if (type.kind === "union")
     return type.branches.some((branch) => isNumberAsBytes(branch, unwrap(type, json)?.value ?? json));

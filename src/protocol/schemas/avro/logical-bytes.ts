@@ -1,4 +1,4 @@
-/** The logical types that are stored as bytes or fixed, from and to their readable JSON. */
+/** Converts between readable JSON and the logical types that are stored as bytes or fixed. */
 
 import { asBuffer, concatBytes } from "../../../platform/base/bytes.js";
 import { ProtocolError, Reader } from "../../wire/reader.js";
@@ -19,7 +19,7 @@ import { parseUuid, printUuid } from "./logical-values.js";
 const DURATION =
   /^P(?!$)(?:(\d+)Y)?(?:(\d+)M)?(?:(\d+)W)?(?:(\d+)D)?(?:T(?!$)(?:(\d+)H)?(?:(\d+)M)?(?:(\d+)(?:\.(\d{1,3})0*)?S)?)?$/;
 
-/** Never rounds. @param size the size of a fixed */
+/** Returns undefined if the value cannot be represented exactly. @param size the size of a fixed type */
 export function parseLogicalBytes(json: Json, logical: LogicalType, size = 1): Uint8Array | undefined {
   if (logical.name === "uuid") return typeof json === "string" ? parseUuid(json) : undefined;
   if (logical.name === "duration") return typeof json === "string" ? parseDuration(json) : undefined;

@@ -1,4 +1,4 @@
-/** Avro's logical types. One that is unknown or invalid is ignored, as the specification demands. */
+/** Avro's logical types. Unknown or invalid logical types are ignored, as the specification requires. */
 
 import { integerOf } from "./numbers.js";
 import type { AvroType, FixedType, PrimitiveType } from "./types.js";
@@ -11,13 +11,13 @@ export interface Decimal {
 
 export interface Temporal {
   readonly name: "date" | "time" | "timestamp" | "local-timestamp";
-  /** Of a second's fraction. */
+  /** The number of fractional-second digits. */
   readonly digits: number;
 }
 
 export type LogicalType = Decimal | Temporal | { readonly name: "uuid" | "duration" | "big-decimal" };
 
-/** By the underlying type and the name. */
+/** Keyed by the underlying type and the logical type's name. */
 const WITHOUT_PARAMETERS: ReadonlyMap<string, LogicalType> = new Map<string, LogicalType>([
   ["int date", { name: "date", digits: 0 }],
   ["int time-millis", { name: "time", digits: 3 }],

@@ -1,6 +1,6 @@
 /**
- * Dates, times and UUIDs as people write them. A value that has no such form, as a date after the year 9999, keeps
- * its number.
+ * Parses and formats dates, times and UUIDs as text. A value without a text form, such as a date after the year 9999,
+ * remains a number.
  */
 
 import { toHex } from "../../../platform/base/bytes.js";
@@ -31,26 +31,26 @@ export function printTemporal(value: bigint, { name, digits }: Temporal): string
   return name === "timestamp" ? `${text}Z` : text;
 }
 
-/** Undefined also if the text is more exact than the type. */
+/** Returns undefined if the text is invalid or more precise than the type. */
 export function parseTemporal(text: string, { name, digits }: Temporal): bigint | undefined {
   const parts = TEMPORAL_FORMS[name].exec(text)?.groups;
   if (parts === undefined) return undefined;
   const { date = "1970-01-01", time = "00:00:00", fraction = "", zone = "Z" } = parts;
   const ms = Date.parse(`${date}T${time}${zone}`);
   if (Number.isNaN(ms) || /[1-9]/.test(fraction.slice(digits))) return undefined;
-  // Date.parse takes 30 February and 24:00:00.
+  // Date.parse accepts 30 February and 24:00:00, so check that the value round-trips.
   if (!new Date(`${date}T${time}Z`).toISOString().startsWith(`${date}T${time}`)) return undefined;
   const seconds = BigInt(ms / 1_000);
   if (name === "date") return seconds / DAY_SECONDS;
   return seconds * 10n ** BigInt(digits) + BigInt(fraction.slice(0, digits).padEnd(digits, "0"));
 }
 
-/** Says why a number is unlikely to be in the unit of its type. */
+/** Returns a warning if the number is implausible for the type's unit. */
 export function temporalFlaw(value: bigint, { name, digits }: Temporal): string | undefined {
   if (name === "time")
     return value < 0n || value > DAY_SECONDS * 10n ** BigInt(digits) ? `${value} is not a time of day` : undefined;
   if (name !== "date") return wrongUnit(value, digits);
-  // The range has dates written as YYYYMMDD or in seconds. The highest int is a common marker for "never".
+  // This range catches dates written as YYYYMMDD or in seconds. The maximum int is a common marker for "never".
   return value >= 10_000_000n && value < 2n ** 31n - 1n
     ? `${value} is not a plausible count of days since 1970`
     : undefined;

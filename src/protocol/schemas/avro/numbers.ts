@@ -1,8 +1,8 @@
-/** Numbers in JSON, as Avro's types take them and as Java prints them. */
+/** Converts JSON numbers to Avro's numeric types, and formats them as Java does. */
 
 import { isJsonArray, isJsonObject, type Json, JsonNumber } from "../json-text.js";
 
-/** Of the lowest long, with its sign. */
+/** The length of the minimum long value, including its sign. */
 const LONG_MAX_CHARACTERS = 20;
 
 /** Undefined unless `json` is written as an integer and is in the type's range. */
@@ -12,7 +12,7 @@ export function integerOf(json: Json, kind: "int" | "long"): bigint | undefined 
   return BigInt.asIntN(kind === "int" ? 32 : 64, value) === value ? value : undefined;
 }
 
-/** As `Double.toString` since Java 19. What JSON has no number for is a string. */
+/** Formats like `Double.toString` since Java 19. NaN and infinities become strings. */
 export function javaDouble(value: number): Json {
   if (!Number.isFinite(value)) return String(value);
   if (value === 0) return new JsonNumber(Object.is(value, -0) ? "-0.0" : "0.0");

@@ -1,4 +1,7 @@
-/** Reads a schema's text. It takes what Apache Avro for Java 1.12 takes, and `{"type": NAME}` as earlier ones did. */
+/**
+ * Parses an Avro schema. Accepts the same input as Apache Avro for Java 1.12, and also `{"type": NAME}`, which earlier
+ * versions allowed.
+ */
 
 import { SchemaError, type SchemaSource } from "../format.js";
 import { describeJson, isJsonArray, isJsonObject, type Json, type JsonObject, parseJson } from "../json-text.js";
@@ -23,7 +26,7 @@ import {
   type UnionType,
 } from "./types.js";
 
-/** Of a full name. Every type inside a namespace repeats it, so a long one would multiply the schema's size. */
+/** The maximum length of a full name. Every type repeats its namespace, so long names multiply the schema's size. */
 const NAME_MAX_CHARACTERS = 1_000;
 const NAME = /^[\p{L}_][\p{L}\p{Nd}_]*$/u;
 const NUMBER_IN_STRING = /^[+-]?(?:NaN|Infinity|(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?[fFdD]?)$/;
@@ -49,7 +52,7 @@ interface Scope {
   readonly place: string;
 }
 
-/** Receives an invalid name or default. Null skips these checks. */
+/** Called for each invalid name or default. Null skips these checks. */
 type OnFlaw = ((scope: Scope, reason: string, identity: string) => void) | null;
 
 export function parseAvro(source: SchemaSource, how: "strict" | "lenient", earlier?: SchemaSource): AvroSchema {
@@ -80,17 +83,18 @@ function parseWith(source: SchemaSource, onFlaw: OnFlaw): AvroSchema {
   const importedNames = new Set(names.keys());
   const parser = new Parser(names, onFlaw);
   const schema = { root: parser.parse(source.text), importedRoots, importedNames };
-  // Printing moves a definition to its first use, so the stored form can be too deep where the text was not.
+  // Printing moves a definition to its first use, so the stored form can exceed the depth limit even if the input does
+  // not.
   if (parser.usedNameEarly || importedNames.size > importedRoots.size) parseJson(printAvro(schema, "stored"));
   return schema;
 }
 
-/** Parses one text, and adds its named types to those of the texts before it. */
+/** Parses one schema text, and adds its named types to the table shared with previously parsed references. */
 class Parser {
   usedNameEarly = false;
   readonly #names: Map<string, NamedType>;
   readonly #onFlaw: OnFlaw;
-  /** Stand-ins for the types that were used before their definition. */
+  /** Placeholders for types that were referenced before their definition. */
   readonly #undefined = new Map<string, { readonly standIn: RecordType; readonly scope: Scope }>();
   readonly #redefinitions: { readonly first: NamedType; readonly second: NamedType }[] = [];
   readonly #defaults: { readonly type: AvroType; readonly json: Json; readonly scope: Scope }[] = [];
@@ -256,7 +260,7 @@ class Parser {
     for (const part of name.full.split(".")) this.#checkName(part, scope);
     const aliases = new Map<string, Name>();
     for (const text of aliasesOf(json, scope)) {
-      // Java prints ".Old" as "Old", so that is what it means once it is stored.
+      // Java prints the alias ".Old" as "Old", so the two are equivalent once the schema is stored.
       const alias = nameIn(name.namespace, text.lastIndexOf(".") === 0 ? text.slice(1) : text);
       this.#checkName(alias.simple, scope);
       aliases.set(alias.namespace === name.namespace ? alias.simple : alias.full, alias);
@@ -298,7 +302,7 @@ function requiredArray(json: JsonObject, key: string, scope: Scope): readonly Js
   return value;
 }
 
-/** Java ignores a value of another kind. */
+/** Like Java, ignores a value that is not a string. */
 function optionalText(json: JsonObject, key: string): string | undefined {
   const value = json.get(key);
   return typeof value === "string" ? value : undefined;

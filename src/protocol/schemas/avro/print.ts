@@ -1,4 +1,4 @@
-/** Prints a schema as Apache Avro for Java does, character for character: an id belongs to that text. */
+/** Prints a schema exactly as Apache Avro for Java does, because a schema id is tied to that text. */
 
 import { SCHEMA_LIMITS, SchemaError, type SchemaForm } from "../format.js";
 import { type Json, JsonNumber, type JsonObject, printJson, sortJsonKeys } from "../json-text.js";
@@ -20,7 +20,7 @@ const KINDS: readonly string[] = [...PRIMITIVES, "record", "enum", "array", "map
 type Entry = readonly [key: string, value: Json | undefined];
 
 export function printAvro(schema: AvroSchema, form: SchemaForm): string {
-  // A schema that only repeats a type of a reference is read as that type, whatever is printed here.
+  // A schema that only redefines an imported type is parsed as that type, so normalizing it would have no effect.
   const isImported = isNamed(schema.root) && schema.importedNames.has(schema.root.name.full);
   const text = printJson(new Printer(schema, form === "normalized" && !isImported).type(schema.root, "", 0));
   // Java writes the digits of an escaped control character in upper case.
@@ -29,7 +29,7 @@ export function printAvro(schema: AvroSchema, form: SchemaForm): string {
   );
 }
 
-/** What two definitions of one name must agree in: all but docs, aliases and an enum's default. */
+/** Returns the parts that must match in two definitions of a name: all except docs, aliases and an enum's default. */
 export function structureOf(type: NamedType): string {
   const outline = (inner: AvroType): Json => {
     if (inner.kind === "union") return inner.branches.map(outline);
@@ -53,7 +53,7 @@ export function structureOf(type: NamedType): string {
 }
 
 class Printer {
-  /** Types that are written by name. As in Confluent's registry, one from inside a reference is defined again. */
+  /** The types to print by name only. As in Confluent's registry, a type nested in a referenced schema is redefined. */
   readonly #defined: Set<string>;
   readonly #importedNames: ReadonlySet<string>;
   readonly #normalize: boolean;
@@ -96,7 +96,7 @@ class Printer {
 
   #reference(name: Name, namespace: string): string {
     if (name.namespace !== "" || namespace === "") return shortName(name, namespace);
-    // Java prints the bare name even where it would then be read as another type, that of the namespace around it.
+    // Java prints the bare name even if it would resolve to a type in the enclosing namespace. A dot prevents that.
     const other = `${namespace}.${name.simple}`;
     return this.#defined.has(other) || this.#importedNames.has(other) ? `.${name.simple}` : name.simple;
   }
@@ -130,7 +130,7 @@ class Printer {
     ]);
   }
 
-  /** The normalized form has what makes a logical type first. A key that is repeated keeps its first place. */
+  /** The normalized form lists the logical type's properties first. A repeated key keeps its first position. */
   #properties(type: Exclude<AvroType, UnionType>): Iterable<Entry> {
     if (!this.#normalize) return type.properties;
     const logical = logicalTypeOf(type);

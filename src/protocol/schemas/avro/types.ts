@@ -1,4 +1,4 @@
-/** A parsed Avro schema. A name stands for the type itself, so types are shared and may contain themselves. */
+/** A parsed Avro schema. Names are resolved to type objects, so types are shared and may be recursive. */
 
 import type { Json, JsonObject } from "../json-text.js";
 
@@ -6,14 +6,14 @@ export const PRIMITIVES = ["null", "boolean", "int", "long", "float", "double", 
 export type PrimitiveKind = (typeof PRIMITIVES)[number];
 
 export interface Name {
-  /** Empty for none. */
+  /** Empty if the name has no namespace. */
   readonly namespace: string;
   readonly simple: string;
   readonly full: string;
 }
 
 interface Annotated {
-  /** What Avro keeps without giving it a meaning of its own, `logicalType` included. */
+  /** All non-reserved properties, including `logicalType`. */
   readonly properties: JsonObject;
 }
 
@@ -35,7 +35,7 @@ export interface Field extends Annotated {
 export interface RecordType extends Named {
   readonly kind: "record";
   readonly isError: boolean;
-  /** By name, in the order of the text. */
+  /** The fields by name, in declaration order. */
   readonly fields: ReadonlyMap<string, Field>;
 }
 
@@ -72,9 +72,9 @@ export type AvroType = PrimitiveType | CollectionType | UnionType | NamedType;
 
 export interface AvroSchema {
   readonly root: AvroType;
-  /** The full names of the schemas that it refers to. */
+  /** The full names of the root types of the referenced schemas. */
   readonly importedRoots: ReadonlySet<string>;
-  /** The full names of all types that those define. */
+  /** The full names of all types that the referenced schemas define. */
   readonly importedNames: ReadonlySet<string>;
 }
 
@@ -82,7 +82,7 @@ export const isNamed = (type: AvroType): type is NamedType => "name" in type;
 
 export const primitiveKind = (name: string): PrimitiveKind | undefined => PRIMITIVES.find((kind) => kind === name);
 
-/** What tells the branches of a union apart. */
+/** Returns the name that identifies a type among the branches of a union. */
 export const typeName = (type: AvroType): string => (isNamed(type) ? type.name.full : type.kind);
 
 /** For a message: "long", or "record shop.Order". */

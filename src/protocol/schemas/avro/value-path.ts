@@ -1,4 +1,4 @@
-/** The place of a value in a record, for messages. */
+/** Formats the location of a value within a record, for error messages. */
 
 import { SchemaError } from "../format.js";
 

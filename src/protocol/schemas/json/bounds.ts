@@ -1,10 +1,10 @@
-/** The rules for keywords that limit a value of one type: its size, its range, its pattern. */
+/** Compatibility rules for the keywords that constrain a value's size, range or pattern. */
 import { describeJson, JsonNumber, type Json } from "../json-text.js";
 import { compareNumbers, isMultiple } from "./decimal.js";
 import { differs, type Finding, type Judge } from "./finding.js";
 import type { Typed } from "./shape.js";
 
-/** The kind's ending if the reader's value allows less than the writer's; else null. */
+/** Returns the suffix of the incompatibility kind if the reader's bound is stricter than the writer's, or null. */
 type Change = (reader: Json, writer: Json) => string | null;
 
 const numeric =
@@ -45,7 +45,7 @@ export function compareBounds(judge: Judge, reader: Typed, writer: Typed): Findi
   });
 }
 
-/** In draft 4, an exclusive bound is a flag for the inclusive one. */
+/** In draft 4, `exclusiveMinimum` and `exclusiveMaximum` are booleans that modify `minimum` and `maximum`. */
 function boundOf({ keywords }: Typed, keyword: string): Json | undefined {
   const value = keywords.get(keyword);
   if (value === true && keyword.startsWith("exclusive")) return keywords.get(keyword.slice(9).toLowerCase());

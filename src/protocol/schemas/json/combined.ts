@@ -1,10 +1,13 @@
-/** The rules for `allOf`, `anyOf` and `oneOf`. As in Confluent's registry, alternatives are taken not to overlap. */
+/**
+ * Compatibility rules for `allOf`, `anyOf` and `oneOf`. As in Confluent's registry, alternatives are assumed not to
+ * overlap.
+ */
 import { descend, describeShape, differs, typeChanged, type Finding, type Judge } from "./finding.js";
 import { isCombined, type Combined, type Shape } from "./shape.js";
 
 type Part = readonly [digest: string, shape: Shape];
 
-/** One of the two is combined, or both. */
+/** Compares two schemas, of which at least one is an `allOf`, `anyOf` or `oneOf`. */
 export function compareCombined(judge: Judge, reader: Shape, writer: Shape): readonly Finding[] {
   const [read, written] = [partsOf(reader), partsOf(writer)];
   const both = isCombined(reader) && isCombined(writer) ? { reader, writer } : null;
@@ -12,7 +15,7 @@ export function compareCombined(judge: Judge, reader: Shape, writer: Shape): rea
   const findings = isAlike ? compareParts(judge, both.reader, both.writer) : null;
   if (findings?.length === 0) return [];
 
-  // One part may be enough: an alternative of the reader, or a condition of the writer.
+  // One compatible subschema suffices if it is an alternative of the reader, or part of the writer's `allOf`.
   const isSum = (shape: Shape) => shape.kind === "anyOf" || shape.kind === "oneOf";
   if (isSum(reader) && [...read.values()].some((part) => judge.reads(part, writer))) return [];
   if (writer.kind === "allOf" && [...written.values()].some((part) => judge.reads(reader, part))) return [];
@@ -33,7 +36,7 @@ function partsOf(shape: Shape): ReadonlyMap<string, Shape> {
   return isCombined(shape) ? shape.parts() : new Map();
 }
 
-/** Each condition of the reader, or each alternative of the writer, needs a counterpart of its own. */
+/** Each `allOf` subschema of the reader, or each alternative of the writer, needs a distinct compatible counterpart. */
 function compareParts(judge: Judge, reader: Combined, writer: Combined): Finding[] {
   const isProduct = reader.kind === "allOf";
   const [needing, offered] = isProduct ? [reader.parts(), writer.parts()] : [writer.parts(), reader.parts()];
@@ -57,7 +60,7 @@ function compareParts(judge: Judge, reader: Combined, writer: Combined): Finding
     : "the writer's schema has an alternative that the reader's schema does not accept";
   findings.push(differs("", "COMBINED_TYPE_SUBSCHEMAS_CHANGED", reason));
 
-  // What is left over on both sides, and of one kind, is probably the part that was edited.
+  // Unmatched subschemas of the same kind on both sides are probably two versions of one edited subschema.
   const written = [...writer.parts().values()];
   for (const part of unmatched) {
     judge.spend(free.length + written.length);
@@ -70,7 +73,10 @@ function compareParts(judge: Judge, reader: Combined, writer: Combined): Finding
   return findings;
 }
 
-/** A largest matching, by augmenting paths. A part first tries the one with its text, or else the one in its place. */
+/**
+ * Finds a maximum bipartite matching with augmenting paths. Each subschema first tries the counterpart with identical
+ * text or, if there is none, with the same index.
+ */
 function match(
   needing: readonly Part[],
   offered: ReadonlyMap<string, Shape>,
@@ -100,7 +106,7 @@ function match(
           asking.push(holder);
           continue;
         }
-        // Each part on the path takes what it wants, and leaves what it had to the one before it.
+        // Flip the augmenting path: each subschema takes its new match and frees its old match for its predecessor.
         for (let next: string | undefined = digest; next !== undefined;) {
           const taker: Part = wantedBy.get(next) ?? start;
           const left = held.get(taker);

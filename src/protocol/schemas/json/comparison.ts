@@ -1,6 +1,7 @@
 /**
- * Applies the rules to two schemas that may recurse. Each pair of shapes is held to be compatible until a rule finds
- * otherwise, and then the pairs that relied on it are judged again. A pair fails once at most, so the time is polynomial.
+ * Applies the compatibility rules to two possibly recursive schemas. Each pair of subschemas is assumed to be
+ * compatible until a rule disproves it, and then the pairs that relied on that assumption are rechecked. A pair fails
+ * at most once, so the running time is polynomial.
  */
 import { LinearRegex } from "../../security/linear-regex.js";
 import { SCHEMA_LIMITS, type Incompatibility } from "../format.js";
@@ -10,9 +11,9 @@ import type { Shape } from "./shape.js";
 
 /** About a second of work. */
 const STEPS_MAX = 10_000_000;
-/** A pair also takes memory. */
+/** The steps charged for each new pair, to account for its memory. */
 const PAIR_STEPS = 25;
-/** Pairs deeper than this wait in a queue, and not on the stack. */
+/** The recursion limit. More deeply nested pairs are queued instead. */
 const STACK_MAX_PAIRS = 100;
 const PATTERN_MAX_LENGTH = 1_000;
 const PATH_MAX_LENGTH = 1_000;
@@ -21,7 +22,7 @@ interface Pair {
   readonly reader: Shape;
   readonly writer: Shape;
   isCompatible: boolean;
-  /** The pairs that were told that it is compatible. */
+  /** The pairs whose result depends on this pair being compatible. */
   readonly relying: Pair[];
 }
 
@@ -59,12 +60,12 @@ function shortened(path: string): string {
 class Comparison implements Judge {
   readonly #pairs = new Map<Shape, Map<Shape, Pair>>();
   readonly #patterns = new Map<string, LinearRegex | null>();
-  /** The pairs that are being judged, the innermost last. */
+  /** The pairs being checked, innermost last. */
   readonly #stack: Pair[] = [];
   readonly #queue = new Set<Pair>();
   #steps = 0;
 
-  /** The findings that remain when nothing is assumed any more. */
+  /** Rechecks queued pairs until a fixed point is reached, and returns the final findings for `pair`. */
   settle(pair: Pair): readonly Finding[] {
     for (;;) {
       const findings = this.#judge(pair);

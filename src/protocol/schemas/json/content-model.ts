@@ -1,17 +1,17 @@
 /**
- * The rules for objects and arrays. What a schema does not list is allowed (an open content model), forbidden (closed),
- * or has a schema (partially open). A writer with an open model may have used any name for anything, so a reader
- * cannot give that name a type.
+ * Compatibility rules for objects and arrays. Undeclared members are allowed (an open content model), forbidden
+ * (closed), or constrained by a schema (partially open). A writer with an open model may have stored any value under
+ * any name, so a reader cannot add a type for that name.
  */
 import { describeJson, isJsonArray, isJsonObject, type Json, type JsonObject } from "../json-text.js";
 import { descend, differs, type Finding, type Judge } from "./finding.js";
 import { ANYTHING, type Shape, type Typed } from "./shape.js";
 
 const NO_MEMBERS: ReadonlyMap<string, Json> = new Map();
-/** With these, `unevaluatedProperties` and `unevaluatedItems` depend on other schemas. */
+/** If any of these keywords is present, `unevaluatedProperties` and `unevaluatedItems` depend on other schemas. */
 const IN_PLACE = ["$ref", "$dynamicRef", "$recursiveRef", "allOf", "anyOf", "oneOf", "if", "dependentSchemas"] as const;
 
-/** A property or an item that only one of the two lists. */
+/** A property or item that only one of the two schemas declares. */
 interface Member {
   readonly at: string;
   readonly noun: "PROPERTY" | "ITEM";
@@ -48,7 +48,7 @@ export function compareObjects(judge: Judge, reader: Typed, writer: Typed): Find
   for (const [name, schema] of read) {
     if (written.has(name)) continue;
     const member = property(name, reader.shapes.of(schema));
-    // Confluent's registry takes a writer with patterns to use no other names.
+    // Confluent's registry assumes that a writer with `patternProperties` uses no other undeclared names.
     const allowed = unlisted(judge, writer, name).filter((shape) => shape !== ANYTHING || !hasPatterns);
     findings.push(added(judge, member, allowed));
     if (allowed.includes(ANYTHING) || !isMissed(name, schema)) continue;
@@ -78,7 +78,7 @@ export function compareArrays(judge: Judge, reader: Typed, writer: Typed): Findi
   return [...findings, differs("/items", "SCHEMA_ADDED", reason)];
 }
 
-/** @param taken what the reader demands of a member that it does not list */
+/** @param taken the schemas that the reader applies to an undeclared member */
 function removed(judge: Judge, { at, noun, name, shape }: Member, taken: readonly Shape[]): Finding[] {
   const reader = taken.find((other) => !judge.reads(other, shape));
   if (reader === undefined) return [];
@@ -91,7 +91,7 @@ function removed(judge: Judge, { at, noun, name, shape }: Member, taken: readonl
   ];
 }
 
-/** @param allowed what the writer allows for a member that it does not list */
+/** @param allowed the schemas that the writer applies to an undeclared member */
 function added(judge: Judge, { at, noun, name, shape }: Member, allowed: readonly Shape[]): Finding[] {
   const writer = allowed.find((other) => !judge.reads(shape, other));
   if (writer === undefined) return [];

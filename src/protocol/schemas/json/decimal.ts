@@ -1,4 +1,4 @@
-/** Exact comparisons of JSON's numbers: as doubles, 2^63 - 1 equals 2^63, and 0.3 is no multiple of 0.1. */
+/** Exact comparison of JSON numbers. As doubles, 2^63 - 1 equals 2^63, and 0.3 is not a multiple of 0.1. */
 import type { JsonNumber } from "../json-text.js";
 
 /** sign × digits × 10^exponent. The digits neither start nor end with a zero. */
@@ -8,10 +8,10 @@ interface Decimal {
   readonly exponent: number;
 }
 
-/** Longer numbers are multiples only of themselves. */
+/** Numbers with more digits are not divided, and count as multiples only of themselves. */
 const DIVIDED_MAX_DIGITS = 1_000;
 
-/** The same text for equal numbers. */
+/** Returns a canonical string, which is identical for equal numbers. */
 export function canonicalNumber(number: JsonNumber): string {
   const { sign, digits, exponent } = decimalOf(number);
   return `${sign < 0 ? "-" : ""}${digits}e${exponent}`;

@@ -11,7 +11,7 @@ const DRAFTS: ReadonlyMap<string, Draft> = new Map([
   ["draft/2020-12", 2020],
 ]);
 
-/** The draft whose meta-schema has this address. */
+/** Returns the draft whose meta-schema has this URI. */
 export function draftAt(uri: string): Draft | undefined {
   return DRAFTS.get(/^https?:\/\/json-schema\.org\/(.{8,13})\/schema#?$/.exec(uri)?.[1] ?? "");
 }

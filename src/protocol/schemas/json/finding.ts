@@ -1,22 +1,24 @@
-/** What the rules of compatibility are given, and what they return. */
+/** The input and result types of the JSON Schema compatibility rules. */
 import { isCombined, isTyped, type Shape } from "./shape.js";
 
-/** Why the reader's shape cannot take all that the writer's allows. */
+/** A reason why the reader's schema rejects a value that the writer's schema allows. */
 export interface Finding {
-  /** From the path of the two shapes; empty, or starting with a slash. */
+  /** The path relative to the compared schemas. It is empty or starts with a slash. */
   readonly at: string;
   /** The reason is a clause about "the reader's schema" and "the writer's schema". */
   readonly difference?: { readonly kind: string; readonly reason: string };
-  /** Shapes within the two, whose differences tell more. */
+  /** A pair of subschemas whose comparison gives more detail. */
   readonly within?: { readonly reader: Shape; readonly writer: Shape };
 }
 
 export interface Judge {
-  /** True until the opposite is known. A rule that was told so in error is asked again. */
+  /**
+   * Whether `reader` accepts all values of `writer`. Optimistic: if a true result proves wrong, the caller is rerun.
+   */
   reads(reader: Shape, writer: Shape): boolean;
-  /** Whether a name matches a pattern of `patternProperties`; null if that cannot be told in linear time. */
+  /** Whether a name matches a `patternProperties` pattern. Null if the pattern cannot be evaluated in linear time. */
   matches(pattern: string, name: string): boolean | null;
-  /** Counts work that grows with the schemas. It throws once there has been too much. */
+  /** Charges steps against the comparison's work limit, and throws if the limit is exceeded. */
   spend(steps: number): void;
 }
 
@@ -24,7 +26,7 @@ export function differs(at: string, kind: string, reason: string, within?: Findi
   return { at, difference: { kind, reason }, ...(within === undefined ? {} : { within }) };
 }
 
-/** The findings for two shapes within: none if they are compatible. */
+/** Compares two subschemas. Returns no findings if they are compatible. */
 export function descend(judge: Judge, at: string, reader: Shape, writer: Shape): Finding[] {
   return judge.reads(reader, writer) ? [] : [{ at, within: { reader, writer } }];
 }

@@ -1,4 +1,4 @@
-/** Checks a schema against its draft's meta-schema. To ajv the schema is only data: it compiles its own meta-schemas. */
+/** Validates a schema against its draft's meta-schema. ajv compiles only meta-schemas, never the user's schema. */
 import type { Ajv, AnySchemaObject, Options, ValidateFunction } from "ajv";
 import { assert } from "../../../platform/base/assert.js";
 import { lazy } from "../../../platform/base/lazy.js";
@@ -24,7 +24,7 @@ export function checkMetaSchema(root: Json): void {
   const draft = draftOf(root);
   const validate = VALIDATORS[draft]();
   if (validate(checkedPart(root))) return;
-  // Of the alternatives that failed, the one that got furthest is the one that was meant.
+  // The error with the longest path comes from the alternative that the author most likely intended.
   const [error] = (validate.errors ?? []).toSorted((a, b) => b.instancePath.length - a.instancePath.length);
   const allowed: unknown = error?.params["allowedValues"];
   const reason = Array.isArray(allowed) ? `must be one of ${allowed.join(", ")}` : error?.message;
@@ -48,14 +48,16 @@ function draft6(): AnySchemaObject {
   return require("ajv/dist/refs/json-schema-draft-06.json") as AnySchemaObject;
 }
 
-/** ajv has no draft 4. What draft 6 would refuse of it are the exclusive bounds, which are flags there. */
+/** ajv lacks draft 4, so this adapts the draft 6 meta-schema to accept draft 4's boolean exclusive bounds. */
 function draft4(): AnySchemaObject {
   const flag = { type: "boolean" };
   const properties = { ...(draft6()["properties"] as object), exclusiveMinimum: flag, exclusiveMaximum: flag };
   return { ...draft6(), properties };
 }
 
-/** Converts the schema to plain values, without the keywords that are accepted although the meta-schema forbids them. */
+/**
+ * Converts the schema to plain values, without the keywords that are accepted although the meta-schema forbids them.
+ */
 function checkedPart(root: Json): unknown {
   const schemas = new Set([root]);
   for (const schema of schemas)
@@ -71,7 +73,7 @@ function checkedPart(root: Json): unknown {
   return plain(root);
 }
 
-/** Generators write these forms, and their meaning is clear. */
+/** Accepts invalid but unambiguous constructs that schema generators produce. */
 function isTolerated(schema: JsonObject, keyword: string, namesDraft: boolean): boolean {
   const value = schema.get(keyword);
   switch (keyword) {
@@ -84,7 +86,7 @@ function isTolerated(schema: JsonObject, keyword: string, namesDraft: boolean): 
       return isJsonArray(value) && value.length === 0;
     case "exclusiveMinimum":
     case "exclusiveMaximum":
-      // OpenAPI 3.0 names no draft, and has draft 4's flags.
+      // OpenAPI 3.0 schemas have no `$schema`, and use draft 4's boolean exclusive bounds.
       return !namesDraft && typeof value === "boolean" && schema.has(keyword.replace("exclusiveM", "m"));
     default:
       return false;

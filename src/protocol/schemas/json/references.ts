@@ -1,17 +1,17 @@
-/** Resolves `$ref` within a schema and its imports. An address is only a name here: nothing is ever fetched. */
+/** Resolves `$ref` within a schema and its imports. URIs serve only as identifiers and are never fetched. */
 import { SchemaError } from "../format.js";
 import { describeJson, isJsonArray, isJsonObject, type Json, type JsonObject } from "../json-text.js";
 import { draftAt, draftOf, type Draft } from "./draft.js";
 
 interface Scope {
-  /** What a relative `$ref` is relative to. */
+  /** The base URI for a relative `$ref`. */
   readonly base: string;
   readonly draft: Draft;
 }
 
 /** The base of a schema without an `$id`. */
 const NO_BASE = "schema:/";
-/** Longer addresses are not joined: each `$ref` below a long `$id` would copy it. */
+/** Longer URIs are not resolved against their base, because each `$ref` under a long `$id` would copy that `$id`. */
 const ADDRESS_MAX_LENGTH = 2_048;
 
 /** Keywords whose value is a schema or a list of schemas. */
@@ -20,7 +20,7 @@ const APPLICATORS: ReadonlySet<string> = new Set([
   ...["items", "prefixItems", "additionalItems", "unevaluatedItems", "contains"],
   ...["additionalProperties", "unevaluatedProperties", "propertyNames"],
 ]);
-/** Keywords whose value has a schema for each name. */
+/** Keywords whose value maps names to schemas. */
 const BY_NAME: ReadonlySet<string> = new Set(["properties", "patternProperties", "dependencies", "dependentSchemas"]);
 const DEFINITIONS: ReadonlySet<string> = new Set(["definitions", "$defs"]);
 
@@ -43,14 +43,14 @@ export class References {
     return this.#scopeOf(schema).draft;
   }
 
-  /** Dynamic references count as what they refer to where they stand. */
+  /** Returns the schema's reference. `$dynamicRef` and `$recursiveRef` are treated like a static `$ref`. */
   refOf(schema: JsonObject): string | undefined {
     const dynamic = this.draftOf(schema) >= 2019 ? (schema.get("$dynamicRef") ?? schema.get("$recursiveRef")) : null;
     const ref = schema.get("$ref") ?? dynamic;
     return typeof ref === "string" ? ref : undefined;
   }
 
-  /** @returns undefined if `ref`, which stands in `from`, leads to no schema */
+  /** @returns undefined if `ref`, which appears in `from`, does not resolve to a schema */
   resolve(from: JsonObject, ref: string): Json | undefined {
     const [address, fragment] = splitFragment(ref);
     const document =
@@ -104,12 +104,12 @@ export class References {
     for (const child of subschemas(schema, "all")) this.#add(child, scope);
   }
 
-  /** Generators repeat an `$id`: the first has it. */
+  /** Some generators emit duplicate `$id` values. The first definition wins. */
   #name(address: string, schema: Json): void {
     if (!this.#byAddress.has(address)) this.#byAddress.set(address, schema);
   }
 
-  /** A JSON pointer may also lead below a keyword that no draft has, such as OpenAPI's `components`. */
+  /** Follows a JSON pointer, which may pass through non-standard keywords such as OpenAPI's `components`. */
   #follow(document: Json, pointer: string): Json | undefined {
     let json: Json | undefined = document;
     let scope = this.#scopeOf(document);
@@ -133,7 +133,7 @@ export function* subschemas(schema: JsonObject, which: "all" | "applied"): Gener
   }
 }
 
-/** A schema from which references alone lead back to it. Each is visited once. */
+/** Returns a schema that is part of a cycle consisting only of references. Visits each schema once. */
 function inCycle(targets: ReadonlyMap<Json, Json>): Json | undefined {
   const reachedFrom = new Map<Json, Json>();
   for (const start of targets.keys()) {

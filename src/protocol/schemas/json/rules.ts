@@ -1,6 +1,6 @@
 /**
- * Whether a reader's shape takes all that a writer's allows, with the kinds and paths of Confluent's registry. Only what
- * breaks has a kind here. A kind names the change from the writer's schema to the reader's.
+ * Checks whether a reader's schema accepts every value that a writer's schema allows, using the kinds and paths of
+ * Confluent's registry. Only breaking changes are reported. A kind describes the change from writer to reader.
  */
 import { describeJson } from "../json-text.js";
 import { compareBounds } from "./bounds.js";

@@ -1,6 +1,7 @@
 /**
- * A schema as the comparison sees it: each shape says one thing. A schema that says several, such as a `type` and an
- * `enum`, is an `allOf` of them, and a list of types is an `anyOf`. Shapes are made on demand, since schemas recurse.
+ * The normalized form of a schema for compatibility checks. Each shape expresses one constraint. A schema with several,
+ * such as a `type` and an `enum`, becomes an `allOf`, and a list of types becomes an `anyOf`. Shapes are built lazily,
+ * because schemas may be recursive.
  */
 import { createHash } from "node:crypto";
 import { lazy } from "../../../platform/base/lazy.js";
@@ -16,21 +17,21 @@ export interface Typed {
   readonly kind: (typeof TYPES)[number];
   readonly keywords: JsonObject;
   readonly draft: Draft;
-  /** Of the schema that it stands in. */
+  /** The shape cache of the enclosing schema document. */
   readonly shapes: Shapes;
 }
 
 export interface Combined {
   readonly kind: (typeof COMBINATIONS)[number];
-  /** By a digest of their text, so that a repeated one counts once, and one that has not changed is found at once. */
+  /** The subschemas, keyed by a digest of their text to remove duplicates and to find unchanged subschemas quickly. */
   readonly parts: () => ReadonlyMap<string, Shape>;
-  /** Whether the schema has this keyword, so that the parts have paths of their own. */
+  /** Whether the keyword appears explicitly in the schema, so that the subschemas have their own paths. */
   readonly isWritten: boolean;
 }
 
 export interface Enumerated {
   readonly kind: "enum" | "const";
-  /** By a digest of their text. */
+  /** The allowed values, keyed by a digest of their text. */
   readonly values: ReadonlyMap<string, Json>;
 }
 
@@ -40,13 +41,13 @@ export type Shape =
   | Enumerated
   | { readonly kind: "not"; readonly negated: () => Shape }
   | { readonly kind: "true" | "false" | "if" }
-  /** A meta-schema, or what a stored schema refers to in vain. */
+  /** A reference to a meta-schema, or an unresolvable reference in a stored schema. */
   | { readonly kind: "$ref"; readonly ref: string };
 
 export const ANYTHING: Shape = { kind: "true" };
 const NOTHING: Shape = { kind: "false" };
 
-/** Without a `type`, these keywords stand for one. */
+/** The keywords that imply a type if the schema has no `type`. */
 const KEYWORDS: readonly (readonly [Typed["kind"], readonly string[]])[] = [
   ["string", ["minLength", "maxLength", "pattern", "format"]],
   ["number", ["minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf"]],
@@ -82,7 +83,7 @@ export class Shapes {
     return isJsonObject(schema) && this.#resolve(schema).hasDefault;
   }
 
-  /** Follows references in a loop, since their chain may be longer than the stack. */
+  /** Follows references iteratively, because a long chain could overflow the stack. */
   #resolve(start: JsonObject): { readonly shape: Shape; readonly hasDefault: boolean } {
     const chain = new Set<JsonObject>();
     let schema = start;
@@ -91,7 +92,7 @@ export class Shapes {
       chain.add(schema);
       const ref = this.#references.refOf(schema);
       const target = ref === undefined ? undefined : this.#references.resolve(schema, ref);
-      // Up to draft 7, a reference hides the keywords beside it.
+      // Up to draft 7, the sibling keywords of `$ref` are ignored.
       const parts = ref !== undefined && this.#references.draftOf(schema) <= 7 ? [] : this.#partsOf(schema);
       if (parts.length === 0 && isJsonObject(target) && !chain.has(target)) found = this.#known.get((schema = target));
       else found = { shape: this.#joined(parts, ref, target), hasDefault: false };
@@ -134,7 +135,9 @@ export class Shapes {
     return new Map(values.map((value) => [this.#digest(value), value]));
   }
 
-  /** A short text that is the same for equal values. It is kept, or each level of a nesting would read all below it. */
+  /**
+   * Returns a short string that is identical for equal values. Cached, so that nested values are not re-read per level.
+   */
   #digest(json: Json): string {
     if (json === null || typeof json !== "object") return shortened(JSON.stringify(json));
     if (json instanceof JsonNumber) return shortened(canonicalNumber(json));

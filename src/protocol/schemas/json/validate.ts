@@ -1,8 +1,8 @@
 /**
- * Whether a value fits a JSON Schema, for `kontiki produce`. It walks the schema, and numbers are exact. Patterns run
- * without a limit of time, so this is not for a broker's process.
+ * Validates a value against a JSON Schema for `kontiki produce`, by interpreting the schema. Numbers are compared
+ * exactly. Patterns run without a time limit, so this must not be used in a broker.
  *
- * Not checked are `format`, `unevaluatedProperties` and `unevaluatedItems`, and a pattern that JavaScript cannot read.
+ * Ignores `format`, `unevaluatedProperties`, `unevaluatedItems`, and patterns that JavaScript cannot compile.
  */
 import { SCHEMA_LIMITS, SchemaError } from "../format.js";
 import {
@@ -17,11 +17,11 @@ import {
 import { canonicalNumber, compareNumbers, isMultiple } from "./decimal.js";
 import type { JsonSchema } from "./json-schema.js";
 
-/** Of schemas that apply within each other. References may lead in a circle without entering the value. */
+/** The maximum depth of applied subschemas. References can form a cycle without descending into the value. */
 const DEPTH_MAX = 4 * SCHEMA_LIMITS.depth;
 const LISTED_MAX = 10;
 
-/** A sentence that names the place; null if the value fits. */
+/** An error message that includes the location, or null if the value is valid. */
 type Misfit = string | null;
 type Check = (schema: Json | undefined, value: Json, path: string) => Misfit;
 
@@ -32,7 +32,7 @@ interface Place {
   readonly matches: (pattern: string, text: string) => boolean | null;
 }
 
-/** @returns a function that throws SchemaError for a value that does not fit */
+/** @returns a function that throws SchemaError for an invalid value */
 export function validatorOf({ root, references }: JsonSchema): (value: Json) => void {
   const patterns = new Map<string, RegExp | null>();
   const matches = (pattern: string, text: string) => {
@@ -64,7 +64,7 @@ export function validatorOf({ root, references }: JsonSchema): (value: Json) => 
   };
 }
 
-/** What the value itself should have been. */
+/** Checks the value itself, but not its children. Returns a description of the expected value, or null if valid. */
 function expectation({ schema, matches }: Place, value: Json): string | null {
   const [type, allowed, constant, pattern] = ["type", "enum", "const", "pattern"].map((key) => schema.get(key));
   const types = listOf(type).filter((name) => typeof name === "string");
@@ -88,7 +88,7 @@ function ofNumber(schema: JsonObject, value: JsonNumber): string | null {
   ] as const;
   for (const [closedKey, openKey, sign, closedWords, openWords] of sides) {
     const closed = schema.get(closedKey);
-    const open = schema.get(openKey) === true ? closed : schema.get(openKey); // as draft 4 says it
+    const open = schema.get(openKey) === true ? closed : schema.get(openKey); // draft 4 uses a boolean
     if (open instanceof JsonNumber && sign * compareNumbers(value, open) <= 0) return `${openWords} ${open.text}`;
     if (closed instanceof JsonNumber && sign * compareNumbers(value, closed) < 0)
       return `${closedWords} ${closed.text}`;
@@ -163,7 +163,7 @@ function hasType(value: Json, type: string): boolean {
   return type === (value === null ? "null" : isJsonArray(value) ? "array" : typeof value);
 }
 
-/** The same text for equal values. */
+/** Returns a canonical string, which is identical for equal values. */
 function canonical(json: Json): string {
   if (json instanceof JsonNumber) return canonicalNumber(json);
   if (isJsonArray(json)) return `[${json.map(canonical).join()}]`;

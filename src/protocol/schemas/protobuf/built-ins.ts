@@ -1,7 +1,7 @@
 /**
- * The imports that need no reference, as in Confluent's registry. They have the types and fields of the public
- * definitions (Google's under BSD-3-Clause and Apache-2.0, Confluent's from its Apache-2.0 clients), without comments,
- * options, defaults and ranges. A file's package is its folder.
+ * The built-in imports, which need no schema reference, as in Confluent's registry. They have the types and fields of
+ * the public definitions (Google's under BSD-3-Clause and Apache-2.0, Confluent's from its Apache-2.0 clients), without
+ * comments, options, defaults and ranges. Each file's package is derived from its directory.
  */
 
 export function builtInImport(path: string): string | undefined {
@@ -17,7 +17,7 @@ export function builtInPaths(): string[] {
   return Object.keys(DECLARATIONS).map((name) => `${name}.proto`);
 }
 
-/** Schemas in an edition import these for options only, so `builtInPaths` leaves them out. */
+/** Schemas that use Protobuf editions import these files only for options, so `builtInPaths` omits them. */
 const LANGUAGE_FEATURES: { readonly [path: string]: string } = {
   "google/protobuf/cpp_features.proto": `
     extend google.protobuf.FeatureSet { CppFeatures cpp=1000; }

@@ -1,12 +1,12 @@
 /**
- * What a linked file must satisfy beyond its grammar. These are the faults that make records ambiguous or that no
- * parser takes. `protoc` has more rules, but schemas that break only those are in use with other libraries.
+ * Semantic checks for a linked `.proto` file. They cover errors that make records ambiguous or that no parser accepts.
+ * `protoc` is stricter, but schemas that violate only its extra rules are in use with other libraries.
  */
 
 import { allMessages, MAX_FIELD_NUMBER, qualify } from "./model.js";
 import type { Container, Declaration, Enum, Field, Message, ProtoFile, Range, Reserving } from "./model.js";
 
-/** Is told the place and the reason of a fault. */
+/** Called with the location and description of each error. */
 export type Refuse = (place: string, reason: string) => void;
 
 const KEPT_BY_PROTOBUF: Range = { first: 19_000, last: 19_999 };

@@ -1,4 +1,4 @@
-/** What follows the schema's id in a record: the index path of the message, and then the message. */
+/** The codec for the payload after a record's schema id: the message index path, followed by the message. */
 
 import { SCHEMA_LIMITS, SchemaError, type DecodeOptions, type RecordCodec } from "../format.js";
 import { parseJson, printJson } from "../json-text.js";
@@ -36,8 +36,8 @@ export function protobufCodec(schema: ProtobufSchema, name?: string): RecordCode
       const skipped = options.mapEntries === "counted" ? undefined : messageAt(path, file, "skipped");
       const named = counted ?? skipped;
       if (named === undefined) {
-        // kafkajs' client writes no path. A message begins with a byte of 8 or more, which as a path would be a count
-        // that is negative or at least 4, so it is hardly ever taken for one.
+        // The kafkajs registry client writes no index path. A message's first byte is at least 8, which as a path
+        // length would be negative or at least 4, so a message is rarely mistaken for a path.
         if ((payload[0] ?? 8) < 8)
           throw new SchemaError("The record's message index does not match any message in the schema");
         return show(first, payload, options);

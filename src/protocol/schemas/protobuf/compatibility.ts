@@ -1,6 +1,6 @@
 /**
- * Whether a reader can take what a writer wrote, by the kinds of difference that Confluent's registry refuses.
- * Messages are matched by name and fields by number. Names of fields, and the values of enums, do not matter.
+ * Checks whether a reader's schema can read a writer's data, reporting the differences that Confluent's registry
+ * rejects. Messages are matched by name and fields by number. Field names and enum values are ignored.
  */
 
 import { groupBy } from "../../../platform/base/group-by.js";
@@ -17,7 +17,7 @@ interface Pair<T> {
   readonly writer: T;
 }
 
-/** Scalars of one class have one encoding, and may replace each other. */
+/** Scalar types in the same class share a wire encoding and are interchangeable. */
 const SCALAR_CLASSES: readonly (readonly FieldType[])[] = [
   ["int32", "int64", "uint32", "uint64", "bool", "enum"],
   ["sint32", "sint64"],
@@ -33,7 +33,7 @@ class Comparison {
   readonly #found: Incompatibility[] = [];
   /** The messages of the two files themselves, which are compared where they are declared. */
   readonly #own: ReadonlySet<Message>;
-  /** Imported messages that fields lead to. They wait in a list, since such a chain may be of any length. */
+  /** A work list of the imported messages that fields reference. Recursion is avoided because chains can be long. */
   readonly #imported = new Map<string, Pair<Message> & { readonly path: string; readonly field: string }>();
 
   constructor(files: Pair<ProtoFile>) {
@@ -94,7 +94,7 @@ class Comparison {
     this.#oneofs({ reader, writer }, parent);
   }
 
-  /** Of two fields that the writer may set together, a reader that has both in one oneof keeps only one. */
+  /** Reports fields that moved into a oneof: if the writer sets two of them, the reader keeps only one. */
   #oneofs({ reader, writer }: Pair<Message>, parent: string): void {
     for (const [oneof, members] of groupBy(reader.fields, (field) => field.oneof)) {
       if (oneof === null) continue;
@@ -145,15 +145,15 @@ function is(read: string, written: string): string {
 }
 
 /**
- * Confluent's registry compares labels only where both are written. A packed list is also lost to a reader whose field
- * has no label, so that counts here too.
+ * Confluent's registry compares labels only if both are explicit. This also reports a repeated field that became
+ * unlabeled, because such a reader loses a packed list.
  */
 function hasOtherLabel({ reader, writer }: Pair<Field>): boolean {
   if (reader.label === writer.label) return false;
   return writer.label === "repeated" || (writtenLabel(reader) !== null && writtenLabel(writer) !== null);
 }
 
-/** Packages do not count: a message may move to another file, and is then compared by its fields. */
+/** Omits the package, because a message may move to another file. It is then compared by its fields. */
 function localTypeName({ message, typeName }: Field): string {
   return message?.localName ?? typeName;
 }

@@ -9,7 +9,7 @@
 import type { Refuse } from "./check.js";
 import { allMessages, isEdition, type Field, type Option, type Options, type ProtoFile } from "./model.js";
 
-/** Gives options in their canonical form. @param type such as FieldOptions */
+/** Returns options in canonical form. @param type an options message, such as FieldOptions */
 type Interpret = (options: Options, type: string) => readonly Option[];
 
 export function applyFeatures(file: ProtoFile, interpret: Interpret, refuse: Refuse): void {

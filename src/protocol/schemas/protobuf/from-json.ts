@@ -1,4 +1,4 @@
-/** A message from proto3's JSON mapping. @see https://protobuf.dev/programming-guides/json/ */
+/** Builds a message from proto3's JSON mapping. @see https://protobuf.dev/programming-guides/json/ */
 
 import { hasLoneSurrogate, LONE_SURROGATE, RAW_ADVICE, roundingOf } from "../exact-values.js";
 import { type EncodeOptions, SchemaError } from "../format.js";
@@ -13,7 +13,7 @@ import { checkDepth } from "./wire.js";
 
 const DECIMAL = /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/;
 
-/** @throws SchemaError that names the place, such as `items[2].price` */
+/** @throws SchemaError with the value's path, such as `items[2].price` */
 export function fromJson(root: Message, rootJson: Json, symbols: Symbols, options: EncodeOptions = {}): MessageValue {
   return read(root, rootJson, "", 1);
 
@@ -97,7 +97,7 @@ export function fromJson(root: Message, rootJson: Json, symbols: Symbols, option
     return value;
   }
 
-  /** The plain form of an Any, with the message inside as bytes. */
+  /** Converts an Any from its `@type` form to its two fields, with the inner message serialized to bytes. */
   function packAny(any: JsonObject, path: string, depth: number): JsonObject {
     const url = any.get("@type") ?? null;
     const type = typeof url === "string" ? messageOfUrl(url, symbols) : null;
@@ -116,7 +116,7 @@ export function fromJson(root: Message, rootJson: Json, symbols: Symbols, option
   }
 }
 
-/** For any other field null means that it is not set. */
+/** Whether JSON null is a value of the field's type. For other types, null means unset. */
 function takesNull({ typeName }: Field): boolean {
   return typeName === ".google.protobuf.Value" || typeName === ".google.protobuf.NullValue";
 }
@@ -139,7 +139,7 @@ function numberText(json: Json): string {
   return json instanceof JsonNumber ? json.text : typeof json === "string" ? json : "";
 }
 
-/** Also `1.0` and `1e3`, and never by way of a double. */
+/** Parses an integer, including forms such as `1.0` and `1e3`, without rounding it through a double. */
 function exactInteger(text: string): bigint | null {
   const match = text.length > 100 ? null : DECIMAL.exec(text);
   if (match === null) return null;
@@ -150,7 +150,7 @@ function exactInteger(text: string): bigint | null {
   return shift >= 0 ? digits * scale : digits % scale === 0n ? digits / scale : null;
 }
 
-/** Standard or for URLs, with or without padding. Text whose last bits would be dropped was not meant as base64. */
+/** Accepts standard or URL-safe base64, padded or not. Non-zero trailing bits indicate that the text is not base64. */
 function isBase64(text: string): boolean {
   const digits = /^([\w+/-]*)={0,2}$/.exec(text)?.[1];
   return (

@@ -1,4 +1,4 @@
-/** Links one file whose imports are linked: gives full names, resolves types, and interprets defaults and options. */
+/** Links a file after its imports: assigns full names, resolves types, and interprets defaults and options. */
 
 import { SchemaError } from "../format.js";
 import { checkFile, type Refuse } from "./check.js";
@@ -14,9 +14,9 @@ export const MAX_FULL_NAME_LENGTH = 512;
 
 export interface Linking {
   readonly symbols: Symbols;
-  /** The file itself, its imports, and what those import publicly. */
+  /** Selects the file itself, its imports, and their public imports. */
   readonly isVisible: Visibility;
-  /** Its imports that are neither references nor built in. */
+  /** The imports that are neither schema references nor built in. */
   readonly missing: readonly string[];
   readonly how: "strict" | "lenient";
   /** @param name such as FieldOptions */
@@ -30,7 +30,7 @@ export function linkFile(file: ProtoFile, linking: Linking): void {
 class Linker {
   readonly #file: ProtoFile;
   readonly #linking: Linking;
-  /** Ranges of extensions that were declared together share their options. */
+  /** The options already interpreted. Extension ranges declared in one statement share an options object. */
   readonly #interpreted = new Set<Options>();
 
   constructor(file: ProtoFile, linking: Linking) {
@@ -184,7 +184,7 @@ class Linker {
     }
   }
 
-  /** @param place the full name of what has the options; names are looked up from the scope around it */
+  /** @param place the full name of the declaration with the options; names resolve from its enclosing scope */
   #options(options: Options, typeName: string, place: string): void {
     if (options.list.length + options.bytes.length === 0 || this.#interpreted.has(options)) return;
     this.#interpreted.add(options);
@@ -194,7 +194,7 @@ class Linker {
     interpretOptions(options, optionsType(typeName), { symbols, isVisible, scope, refuse });
   }
 
-  /** Custom options are encoded by the features of their own fields, so those are read first, from a copy. */
+  /** Interprets a copy of the options to read their features, which are needed before custom options can be encoded. */
   #standardOptions(options: Options, typeName: string): readonly Option[] {
     if (options.list.length + options.bytes.length === 0) return [];
     const { symbols, isVisible, optionsType } = this.#linking;
@@ -208,7 +208,7 @@ class Linker {
   };
 }
 
-/** A descriptor may have any text as a name, and it would be printed as it is. So this is never lenient. */
+/** Validates names even in lenient mode, because a descriptor's names are arbitrary text and are printed verbatim. */
 function fullNameOf(scope: string, { name }: { readonly name: string }): string {
   const fullName = qualify(scope, name);
   if (fullName.length > MAX_FULL_NAME_LENGTH)

@@ -1,4 +1,4 @@
-/** Options and their values as text, without regard to their types. */
+/** Parses and prints options and their literal values, without type checking. */
 
 import { SCHEMA_LIMITS } from "../format.js";
 import type { Literal, Option } from "./model.js";
@@ -40,13 +40,13 @@ export function printLiteral(literal: Literal): string {
   }
 }
 
-/** Keeps the letters of UTF-8, and escapes the bytes of anything else. */
+/** Quotes a string literal. Valid UTF-8 stays readable, and other data is escaped byte by byte. */
 export function quote(bytes: Uint8Array): string {
   const text = utf8(bytes);
   return `"${Buffer.from(text).equals(bytes) ? text.replace(/[\0-\x1f\x7f"\\]/g, escape) : escapeBytes(bytes)}"`;
 }
 
-/** As a descriptor has the default of a field of bytes. */
+/** Escapes bytes in the format that a descriptor uses for the default of a `bytes` field. */
 export function escapeBytes(bytes: Uint8Array): string {
   return Buffer.from(bytes)
     .toString("latin1")
@@ -99,7 +99,7 @@ function readMessage(tokens: Tokens, closer: string, depth: number): Literal {
   return { kind: "message", fields };
 }
 
-/** An extension, or the type URL of an Any. */
+/** Reads an extension name, or the type URL of an Any. */
 function readBracketedName(tokens: Tokens): string {
   let name = tokens.dottedName();
   while (tokens.take("/")) name += `/${tokens.dottedName()}`;

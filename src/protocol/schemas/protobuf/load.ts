@@ -12,11 +12,11 @@ import { Symbols } from "./symbols.js";
 
 export interface ProtobufSchema {
   readonly file: ProtoFile;
-  /** The file's imports that are references or built in. Another one is harmless while no type is needed from it. */
+  /** The imports that are schema references or built in. Unknown imports are tolerated unless their types are used. */
   readonly knownImports: readonly Import[];
   readonly symbols: Symbols;
   readonly publicImports: readonly ProtobufSchema[];
-  /** Itself and what it imports publicly. */
+  /** This file and its transitive public imports. */
   readonly exported: ReadonlySet<ProtoFile>;
 }
 
@@ -28,7 +28,7 @@ export function loadSchema(source: SchemaSource, how: "strict" | "lenient"): Pro
   const symbols = new Symbols();
   const loaded = new Map<string, ProtobufSchema | "loading">();
 
-  // Each comes after those that it needs, so a long chain of imports is no deep recursion.
+  // The imports are listed in dependency order, so loading them in that order avoids deep recursion.
   for (const { name } of source.imports) loadImport(name);
   return load(source.text, how);
 
@@ -86,7 +86,7 @@ function read(text: string): ProtoFile {
   }
 }
 
-/** The type inside an Any: one of the schema and its imports, or else a built-in one. */
+/** Resolves the type URL of an Any in the schema and its imports, and then among the built-in types. */
 export function messageOfUrl(url: string, symbols: Symbols): Message | null {
   const name = url.slice(url.lastIndexOf("/") + 1);
   const found = symbols.get(name) ?? allBuiltIns().symbols.get(name);
@@ -98,7 +98,7 @@ const allBuiltIns = lazy(() => {
   return loadSchema({ text: lines.join("\n"), imports: [] }, "strict");
 });
 
-/** Parsed when the first option is met. Nothing changes it afterwards, so all schemas share it. */
+/** Parsed when the first option is encountered. It is never modified, so all schemas share it. */
 const descriptorProto = lazy(() =>
   loadSchema({ text: 'import "google/protobuf/descriptor.proto";', imports: [] }, "strict"),
 );

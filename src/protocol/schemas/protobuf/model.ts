@@ -1,6 +1,6 @@
 /**
- * A `.proto` file, shaped like FileDescriptorProto. The two readers make it with names as they were written, and
- * linking fills in the properties that are not read-only. After that nothing changes it.
+ * The model of a `.proto` file, similar to FileDescriptorProto. The text and descriptor parsers create it with
+ * unresolved names, and linking fills in the mutable properties. It is not modified after linking.
  */
 
 /** In the order of FieldDescriptorProto.Type, which counts from 1. */
@@ -47,10 +47,10 @@ export interface Option {
   readonly value: Literal;
 }
 
-/** Each reader gives one of the two forms, and linking makes both from it. */
+/** The text parser sets `list` and the descriptor parser sets `bytes`. Linking fills in both. */
 export interface Options {
   list: readonly Option[];
-  /** A message such as google.protobuf.FieldOptions. */
+  /** A serialized options message, such as google.protobuf.FieldOptions. */
   bytes: Uint8Array;
 }
 
@@ -76,11 +76,11 @@ export interface Field extends Declaration {
   /** Never the synthetic oneof that a descriptor has for proto3's `optional`. */
   readonly oneof: Oneof | null;
   readonly isProto3Optional: boolean;
-  /** Whether a list of numbers is written in one piece. */
+  /** Whether a repeated numeric field uses the packed encoding. */
   isPacked: boolean;
-  /** In an edition: zero is not written, as for a proto3 field without a label. */
+  /** Implicit field presence in an edition: the zero value is not serialized, as for an unlabeled proto3 field. */
   isImplicit: boolean;
-  /** Of its file, which for an extension need not be that of the message. */
+  /** The syntax of the declaring file. For an extension, it may differ from the extended message's syntax. */
   readonly syntax: Syntax;
   fullName: string;
   message: Message | null;
@@ -99,7 +99,7 @@ export interface Reserving {
 
 /** A file or a message. */
 export interface Container {
-  /** With map entries and groups. A record names its message by the index in this list. */
+  /** Includes map entries and groups. A record identifies its message type by an index into this list. */
   readonly messages: readonly Message[];
   readonly enums: readonly Enum[];
   readonly extensions: readonly Field[];
@@ -109,7 +109,7 @@ export interface Message extends Declaration, Container, Reserving, Exportable {
   readonly fields: readonly Field[];
   readonly oneofs: readonly Oneof[];
   readonly extensionRanges: readonly (Range & { readonly options: Options })[];
-  /** It has the option `map_entry`, and the shape of one. */
+  /** Whether the message has the `map_entry` option and valid key and value fields. */
   readonly isMapEntry: boolean;
   /** The text declares this map entry as a message, as Confluent's Java serializer does. */
   readonly isDeclaredEntry?: boolean;
@@ -117,7 +117,7 @@ export interface Message extends Declaration, Container, Reserving, Exportable {
   /** The full name without the package. */
   localName: string;
   fieldsByNumber: ReadonlyMap<number, Field>;
-  /** By declared name, and by JSON name where that is still free. */
+  /** The fields by declared name and by JSON name. Declared names win on conflict. */
   fieldsByKey: ReadonlyMap<string, Field>;
 }
 
@@ -127,10 +127,10 @@ export interface EnumValue extends Declaration {
 
 export interface Enum extends Declaration, Reserving, Exportable {
   readonly values: readonly EnumValue[];
-  /** Readers treat a number that it does not declare as an unknown field. */
+  /** If the enum is closed, readers treat an undeclared number as an unknown field. */
   isClosed: boolean;
   fullName: string;
-  /** Of several names for one number, the first. */
+  /** The value names by number. If a number has aliases, this is the first name. */
   names: ReadonlyMap<number, string>;
   numbers: ReadonlyMap<string, number>;
 }
@@ -214,7 +214,7 @@ export function mapOf(field: Field): { readonly key: Field; readonly value: Fiel
   return key === undefined || value === undefined ? null : { key, value };
 }
 
-/** The label as proto2 or proto3 text has it, or null where it has none. */
+/** Returns the label as written in proto2 or proto3 text, or null if the field is written without one. */
 export function writtenLabel(field: Field): Label | null {
   if (field.oneof !== null || field.isImplicit) return null;
   return field.syntax === "proto3" && field.label === "optional" && !field.isProto3Optional ? null : field.label;
@@ -223,7 +223,7 @@ export function writtenLabel(field: Field): Label | null {
 /** Whether the field is declared with proto2's `group`. */
 export const isGroup = (field: Field): boolean => field.type === "group" && !isEdition(field.syntax);
 
-/** Every message in a file or a message, each before those nested in it. */
+/** Lists all messages in a file or message, with parents before their nested messages. */
 export function allMessages(container: Container, found: Message[] = []): Message[] {
   for (const message of container.messages) {
     found.push(message);

@@ -1,6 +1,6 @@
 /**
- * Gives options and defaults one form. However an option was written, it is encoded by its type and printed from
- * those bytes, so text and descriptor end with the same.
+ * Canonicalizes options and defaults. Each option is encoded according to its type and then printed from those bytes,
+ * so `.proto` text and descriptors give the same result.
  */
 
 import { SchemaError } from "../format.js";
@@ -23,11 +23,13 @@ export interface OptionScope {
   readonly isVisible: Visibility;
   /** Where the names of extensions are looked up. */
   readonly scope: string;
-  /** Is told of a value that does not fit its type. If it returns, the option is kept as it was written. */
+  /** Called for a value that does not match its type. If it does not throw, the option is kept as written. */
   readonly refuse: (reason: string) => void;
 }
 
-/** No import declares the option. Confluent's registry takes such schemas, so it is kept as it was written. */
+/**
+ * Thrown if no import declares an option. Confluent's registry accepts such schemas, so the option is kept as written.
+ */
 class UnknownOption extends Error {}
 
 /** @param type such as google.protobuf.FieldOptions */
@@ -65,7 +67,7 @@ function optionsFor(parent: readonly string[], { field, values }: Entry, at: Opt
   return values.map((value) => ({ path, value: literalOf(field, value) }));
 }
 
-/** The fields that a longer option name can reach. */
+/** Returns the nested fields that a dotted option name can address. */
 function innerEntries({ field, values: [value] }: Entry): Entry[] {
   return field.label !== "repeated" && value instanceof MessageValue ? value.entries() : [];
 }
@@ -74,7 +76,7 @@ function hasExtension(entry: Entry): boolean {
   return entry.field.extendee !== "" || innerEntries(entry).some(hasExtension);
 }
 
-/** An alias in an enum becomes the first name of its number, as with `buf`. @throws SchemaError if it does not fit */
+/** Replaces an enum alias with the first name of its number, as `buf` does. @throws SchemaError on a type mismatch */
 export function canonicalDefault(field: Field, literal: Literal): Literal {
   if (field.label === "repeated" || field.message !== null)
     throw new SchemaError("only a non-repeated scalar field can have a default");
@@ -131,7 +133,7 @@ function extensionNamed(name: string, { symbols, scope, isVisible }: OptionScope
   return found?.kind === "extension" ? found.field : undefined;
 }
 
-/** Clients know `(confluent.field_meta)` without a leading dot, so there is one only where the scope hides the name. */
+/** Clients expect `(confluent.field_meta)` without a leading dot, so a dot is added only if the name is shadowed. */
 function optionName(field: Field, at: OptionScope): string {
   if (field.extendee === "") return field.name;
   return `(${extensionNamed(field.fullName, at) === field ? "" : "."}${field.fullName})`;

@@ -1,4 +1,4 @@
-/** Prints a linked file as `.proto` text, from nothing but what its descriptor holds. */
+/** Prints a linked file as `.proto` text, using only information that its descriptor also contains. */
 
 import { groupBy } from "../../../platform/base/group-by.js";
 import { SCHEMA_LIMITS, SchemaError } from "../format.js";
@@ -29,7 +29,8 @@ import { isIdentifier } from "./tokens.js";
 
 /**
  * "declared" keeps the declared map entries that message indexes depend on, and "folded" prints every map as `map<>`.
- * "sorted" folds too, and sorts all whose order has no meaning. Messages stay, since records name them by index.
+ * "sorted" is like "folded", and also sorts every list whose order is insignificant. Messages keep their order, because
+ * records refer to them by index.
  */
 type Order = "declared" | "folded" | "sorted";
 
@@ -68,8 +69,8 @@ class TextPrinter {
   }
 
   /**
-   * A map or a group declares a message where it stands. So the other messages are printed between the fields in such
-   * a way that each keeps its index.
+   * A map or group field implicitly declares a message at its position. Explicit messages are therefore interleaved
+   * with the fields, so that every message keeps its index.
    */
   #members(container: Container, fields: readonly Field[]): void {
     const extensions = this.#sorted(
@@ -204,7 +205,7 @@ class TextPrinter {
   }
 }
 
-/** Whether the syntax of a group or a map says all that there is to say of the field's type. */
+/** Whether the `group` or `map<>` syntax fully declares the field's message type. */
 function declaresItsType(field: Field): boolean {
   if (isGroup(field)) return true;
   const entry = field.message;
@@ -213,7 +214,7 @@ function declaresItsType(field: Field): boolean {
   return isBare && entry.name === mapEntryName(field.name);
 }
 
-/** A group gets a block of its own, so that a message can stand between two of them. */
+/** Each group starts a new `extend` block, so that a message can be printed between two groups. */
 function extensionRuns(extensions: readonly Field[], inlined: ReadonlyMap<Field, Message>): Run[] {
   const runs: Field[][] = [];
   for (const field of extensions) {

@@ -96,7 +96,7 @@ function readMessage(message: Fields, syntax: Syntax, depth: number): Message {
   };
 }
 
-/** @param oneofs of its message; null for an extension */
+/** @param oneofs the oneofs of the containing message; null for an extension */
 function readField(field: Fields, syntax: Syntax, oneofs: readonly Oneof[] | null): Field {
   const name = field.text(1);
   const type = FIELD_TYPES[(field.integer(5) ?? 0) - 1] ?? null;
@@ -159,7 +159,7 @@ function declaration(fields: Fields, optionsNumber: number): Declaration {
   return { name: fields.text(1), options: optionsOf([], fields.merged(optionsNumber)) };
 }
 
-/** One level of a message, by field number. */
+/** The top-level fields of a serialized message, accessed by field number. */
 class Fields {
   readonly #found: { readonly number: number; readonly value: number | Uint8Array }[] = [];
 
@@ -182,7 +182,7 @@ class Fields {
     return this.all(number).map((bytes) => new Fields(bytes));
   }
 
-  /** A message that occurs twice is the two in a row. */
+  /** Concatenates all occurrences of a message field, which in Protobuf merges them. */
   merged(number: number): Uint8Array {
     const parts = this.all(number);
     return parts.length === 0 ? NO_BYTES : Buffer.concat(parts);
@@ -192,7 +192,7 @@ class Fields {
     return this.all(number).map(utf8).at(-1) ?? "";
   }
 
-  /** Packed or not. */
+  /** Reads a repeated integer field in packed or unpacked encoding. */
   integers(wanted: number): number[] {
     const integers: number[] = [];
     for (const { number, value } of this.#found) {

@@ -1,6 +1,6 @@
 /**
- * Reads `.proto` text. The parser of protobufjs rounds integers beyond 2^53 in defaults and options, does not tell a
- * string from the name of an enum's value, and has no entries for maps, whose places a record's index path counts.
+ * Parses `.proto` text. The protobufjs parser is unsuitable: it rounds integers beyond 2^53 in defaults and options,
+ * does not distinguish strings from enum value names, and omits map entry messages, which message indexes count.
  *
  * @see https://protobuf.dev/reference/protobuf/proto2-spec/
  */
@@ -114,7 +114,7 @@ class TextReader {
     return { path, kind };
   }
 
-  /** Reads what may stand both in a file and in a message, if that comes next. */
+  /** Parses a `message`, `enum` or `extend` declaration. Returns false if none comes next. */
   #declaration(into: Declared): boolean {
     const tokens = this.#tokens;
     const isPrefixed = this.#syntax === "2024" && /^(message|enum)$/.test(tokens.peekSecond());
@@ -128,7 +128,7 @@ class TextReader {
     return true;
   }
 
-  /** Reads statements in braces. @param options takes the options among them; null where there may be none */
+  /** Parses statements in braces. @param options collects the option statements; null if options are not allowed */
   #block(options: Option[] | null, statement: () => void): void {
     this.#tokens.expect("{");
     while (!this.#tokens.take("}")) {
@@ -164,7 +164,7 @@ class TextReader {
     return { ...message, options: optionsOf(options), isMapEntry, isDeclaredEntry: isMapEntry };
   }
 
-  /** @param siblings takes the message that a map or a group declares */
+  /** @param siblings collects the message that a map or group field implicitly declares */
   #field(siblings: Message[], oneof: Oneof | null): Field {
     const tokens = this.#tokens;
     const label = LABELS.find((candidate) => tokens.take(candidate));

@@ -1,4 +1,4 @@
-/** The full names that a schema and its imports declare, and Protobuf's rule for finding one from a scope. */
+/** The symbol table of a schema and its imports, with Protobuf's scoped name resolution. */
 
 import { qualify, type Enum, type Field, type Message, type ProtoFile } from "./model.js";
 import type { ExtensionFinder } from "./values.js";
@@ -22,7 +22,10 @@ export class Symbols {
     if (!byFile.has(file)) this.#definitions.set(fullName, byFile.set(file, definition));
   }
 
-  /** Takes an extension whose extendee is resolved. @returns the one that has its number, which is the first */
+  /**
+   * Registers an extension whose extendee is resolved.
+   * @returns the first extension registered with that field number
+   */
   extend(field: Field): Field {
     const key = `${field.extendee} ${field.number}`;
     const first = this.#extensions.get(key) ?? field;
@@ -37,7 +40,9 @@ export class Symbols {
     return undefined;
   }
 
-  /** Looks for the first part of the name from the innermost scope outward, and for the rest only there. */
+  /**
+   * Searches for the name's first component from the innermost scope outward. The rest must resolve within that match.
+   */
   resolve(name: string, scope: string, wanted: "type" | "extension", isVisible: Visibility): Definition | undefined {
     if (name.startsWith(".")) return this.get(name.slice(1), isVisible);
     const [first = ""] = name.split(".", 1);

@@ -1,4 +1,4 @@
-/** A message in proto3's JSON mapping. @see https://protobuf.dev/programming-guides/json/ */
+/** Converts a message to proto3's JSON mapping. @see https://protobuf.dev/programming-guides/json/ */
 
 import { hasReplacedBytes, NOT_UTF8 } from "../exact-values.js";
 import { type DecodeOptions, SchemaError } from "../format.js";
@@ -11,7 +11,7 @@ import { isAny, specialFormOf } from "./well-known-json.js";
 import { flawOf, isConfluentDecimal, misleadingDecimal } from "./well-known-values.js";
 import { bufferOf, utf8 } from "./wire.js";
 
-/** Two bytes of a record can stand for a long name, so the names in one record's JSON have a limit. */
+/** Limits the total length of the names in one record's JSON, because two bytes can expand to a long name. */
 const MAX_NAME_CHARACTERS = 64 * 1024 * 1024;
 
 export function toJson(root: MessageValue, symbols: Symbols, { warn, onIncomplete }: DecodeOptions = {}): Json {
@@ -69,7 +69,7 @@ export function toJson(root: MessageValue, symbols: Symbols, { warn, onIncomplet
     return name === undefined ? showScalar(field, value) : counted(name);
   }
 
-  /** Undefined if the schema does not have the type inside: then the Any is shown with its bytes. */
+  /** Returns undefined if the embedded type is unknown. The Any is then shown with its raw bytes. */
   function showAny(any: MessageValue, depth: number): Json | undefined {
     const [url, bytes] = any.type.fields.map((field) => any.get(field));
     if (!ArrayBuffer.isView(url) || !ArrayBuffer.isView(bytes)) return undefined;
@@ -90,7 +90,7 @@ export function toJson(root: MessageValue, symbols: Symbols, { warn, onIncomplet
   }
 }
 
-/** In proto2 two fields may have one JSON name. Then the later one goes by its declared name. */
+/** In proto2, two fields may have the same JSON name. The later field then uses its declared name. */
 function keyOf(field: Field, owner: Message): string {
   if (field.extendee !== "") return `[${field.fullName}]`;
   return owner.fieldsByKey.get(field.jsonName) === field ? field.jsonName : field.name;

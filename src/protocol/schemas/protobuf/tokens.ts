@@ -19,7 +19,7 @@ export function isIdentifier(text: string): boolean {
   return /^[A-Za-z_]\w*$/.test(text);
 }
 
-/** The bytes that the inside of a quoted string stands for, or null if it has an unknown escape. */
+/** Decodes the contents of a string literal. Returns null for an unknown escape sequence. */
 export function unescapeBytes(text: string): Uint8Array | null {
   const parts: Buffer[] = [];
   let plain = "";
@@ -86,7 +86,7 @@ export class Tokens {
     return this.next();
   }
 
-  /** Identifiers with dots between them, and perhaps one before. */
+  /** Reads dot-separated identifiers with an optional leading dot. */
   dottedName(): string {
     let name = (this.take(".") ? "." : "") + this.identifier();
     while (this.take(".")) name += `.${this.identifier()}`;
@@ -97,7 +97,7 @@ export class Tokens {
     return this.#token.startsWith('"') || this.#token.startsWith("'");
   }
 
-  /** Strings that follow each other are one. */
+  /** Reads adjacent string literals and concatenates them. */
   bytes(): Buffer {
     if (!this.isAtString()) throw this.expected("a string");
     const parts: Uint8Array[] = [];

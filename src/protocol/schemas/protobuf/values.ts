@@ -1,4 +1,4 @@
-/** Messages as values, and their bytes. Options and records both go through here, by walking the model. */
+/** Dynamic Protobuf messages and their binary encoding, driven by the schema model. Used for options and records. */
 
 import type { Field, FieldType, Message, Oneof } from "./model.js";
 import { checkDepth, unzigzag, WIRE, WireReader, WireWriter, zigzag, type Tag } from "./wire.js";
@@ -28,7 +28,7 @@ export class MessageValue {
     return this;
   }
 
-  /** The field that is set in the place of this one: itself, another of its oneof, or none. */
+  /** Returns `field` if it is set, another member of its oneof if that is set, or undefined. */
   occupant(field: Field): Field | undefined {
     return this.#entries.get(field.oneof ?? field)?.field;
   }
@@ -39,7 +39,9 @@ export class MessageValue {
     return (entry?.field === field ? entry.values[0] : undefined) ?? zeroOf(field);
   }
 
-  /** In one form for all equal messages: by number, without the zeros that proto3 leaves out, and maps by key. */
+  /**
+   * Returns the fields in canonical form: sorted by number, without proto3's implicit zeros, with maps sorted by key.
+   */
   entries(): Entry[] {
     if (this.type.isMapEntry) return this.type.fields.map((field) => ({ field, values: [this.get(field)] }));
     return [...this.#entries.values()]
@@ -52,7 +54,7 @@ export class MessageValue {
 /** Finds an extension of a message. */
 export type ExtensionFinder = (type: Message, number: number) => Field | undefined;
 
-/** Skips unknown fields. @param depth of this message, from 1. @throws SchemaError */
+/** Skips unknown fields. @param depth the message's nesting depth, starting at 1 @throws SchemaError */
 export function readMessage(type: Message, bytes: Uint8Array, extensionOf: ExtensionFinder, depth = 1): MessageValue {
   return readInto(new MessageValue(type), new WireReader(bytes), 0, depth);
 
@@ -67,7 +69,7 @@ export function readMessage(type: Message, bytes: Uint8Array, extensionOf: Exten
     return message;
   }
 
-  /** False if the bytes do not have the field's shape. */
+  /** Returns false if the wire type does not match the field's type. */
   function readField(message: MessageValue, field: Field, tag: Tag, reader: WireReader, level: number): boolean {
     if (field.type === null) return false;
     if (tag.wireType === WIRE.delimited && isPackable(field)) {
@@ -85,7 +87,7 @@ export function readMessage(type: Message, bytes: Uint8Array, extensionOf: Exten
   }
 }
 
-/** @param depth of this message, from 1. @throws SchemaError */
+/** @param depth the message's nesting depth, starting at 1 @throws SchemaError */
 export function writeMessage(message: MessageValue, depth = 1): Buffer {
   checkDepth(depth);
   const writer = new WireWriter();
@@ -104,14 +106,14 @@ export function writeMessage(message: MessageValue, depth = 1): Buffer {
   return writer.finish();
 }
 
-/** Cuts an integer to the bits of a type, as a reader does with one that was written as a wider type. */
+/** Truncates an integer to the type's width, as readers do with a value that was written as a wider type. */
 export function narrow(type: FieldType, value: bigint): bigint {
   if (type === "bool") return value === 0n ? 0n : 1n;
   const bits = type.endsWith("64") ? 64 : 32;
   return type.startsWith("u") || type.startsWith("f") ? BigInt.asUintN(bits, value) : BigInt.asIntN(bits, value);
 }
 
-/** The fewest digits that give this finite number again. */
+/** Formats a finite number with the fewest digits that round-trip. */
 export function floatText(type: FieldType | null, value: number): string {
   if (Object.is(value, -0)) return "-0";
   for (let digits = 1; type === "float" && digits <= 9; digits++) {
@@ -138,7 +140,7 @@ function hasPresence(field: Field): boolean {
   return !isPlain || field.extendee !== "";
 }
 
-/** Of two entries with one key the last counts. */
+/** Sorts map entries by key. For duplicate keys, the last entry wins. */
 function sortedByKey(entries: readonly Value[]): Value[] {
   const keyOf = (entry: Value): bigint | string => {
     const field = entry instanceof MessageValue ? entry.type.fields[0] : undefined;

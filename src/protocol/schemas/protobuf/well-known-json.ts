@@ -1,7 +1,6 @@
 /**
- * The well-known types that have a JSON form of their own. Each is a translation from and to the JSON that the message
- * would have as any other. A value that the special form cannot hold, such as a timestamp beyond the year 9999, keeps
- * that plain form.
+ * The well-known types that have a special JSON form. Each form converts to and from the message's ordinary JSON. A
+ * value that the special form cannot represent, such as a timestamp after the year 9999, keeps the ordinary form.
  *
  * @see https://protobuf.dev/programming-guides/json/
  */
@@ -10,7 +9,7 @@ import { isJsonArray, isJsonObject, JsonNumber, type Json, type JsonObject } fro
 import { defaultJsonName, type Message } from "./model.js";
 
 export interface SpecialForm {
-  /** The numbers and names of its fields, since a schema may declare another message under the same name. */
+  /** The expected field numbers and names, because a schema may declare a different message with the same name. */
   readonly shape: string;
   /** Undefined if the value has no special form. */
   show(plain: JsonObject): Json | undefined;
@@ -36,7 +35,7 @@ const timestamp: SpecialForm = {
   read(json) {
     const [, local, digits = "", zone] = (typeof json === "string" && TIMESTAMP.exec(json)) || [];
     const ms = Date.parse(`${local}${zone}`);
-    // `Date.parse` takes the 30th of February for a day in March.
+    // `Date.parse` rolls 30 February over into March, so check that the value round-trips.
     if (Number.isNaN(ms) || isoSeconds(Date.parse(`${local}Z`)) !== local) return;
     return time(`${ms / 1000}`, digits.padEnd(9, "0"));
   },
@@ -133,7 +132,7 @@ function isoSeconds(ms: number): string {
   return new Date(ms).toISOString().slice(0, 19);
 }
 
-/** None, or 3, 6 or 9 digits. */
+/** Formats fractional seconds with 0, 3, 6 or 9 digits. */
 function fraction(nanos: number): string {
   return nanos === 0 ? "" : `.${`${nanos}`.padStart(9, "0").replace(/(000)+$/, "")}`;
 }

@@ -1,4 +1,4 @@
-/** The rules that well-known types have for their values, and Confluent's decimal as a number. */
+/** Validates the values of well-known types, and converts numbers to Confluent's Decimal message. */
 
 import {
   bigDecimalOf,
@@ -17,7 +17,7 @@ import { utf8 } from "./wire.js";
 
 const NANOS = 999_999_999;
 
-/** Zero stands for a part that is left out. */
+/** Zero means that the year, month or day is unspecified. */
 const DATE = { year: [0, 9999], month: [0, 12], day: [0, 31] } as const;
 /** Google allows 24:00:00 as a closing time, and leap seconds. */
 const TIME = { hours: [0, 24], minutes: [0, 59], seconds: [0, 60], nanos: [0, NANOS] } as const;
@@ -64,8 +64,8 @@ export function isConfluentDecimal(type: Message): boolean {
 }
 
 /**
- * The fields of Confluent's decimal for a number. Kafka Connect requires the scale that the field's options declare.
- * Undefined if `json` is no number, or would be rounded.
+ * Converts a number to the fields of Confluent's Decimal. Kafka Connect requires the scale that the field's options
+ * declare. Returns undefined if `json` is not a number or would be rounded.
  */
 export function decimalFields(json: Json, field: Field | null): JsonObject | undefined {
   const number = bigDecimalOf(json);
@@ -79,9 +79,9 @@ export function decimalFields(json: Json, field: Field | null): JsonObject | und
 }
 
 /**
- * "1230" is valid base64, so the bytes of Confluent's decimal can look like a number that they do not stand for.
+ * Detects a Confluent Decimal whose base64 bytes, such as "1230", look like a number that they do not encode.
  *
- * @returns for such a value, the explanation, and base64 of the same number that cannot be mistaken
+ * @returns an explanation, and an unambiguous base64 encoding of the same value
  */
 export function misleadingDecimal(plain: JsonObject): { reason: string; value: string } | undefined {
   const [value, scale = "0"] = [plain.get("value"), plain.get("scale")];

@@ -1,5 +1,5 @@
 /**
- * Protobuf's bytes without a schema: numbered fields, each of one of four shapes.
+ * Reads and writes the Protobuf wire format without a schema: field numbers, wire types and raw values.
  *
  * @see https://protobuf.dev/programming-guides/encoding/
  */
@@ -39,7 +39,7 @@ export class WireReader {
     return this.#position === this.#bytes.length;
   }
 
-  /** Unsigned, of 64 bits. */
+  /** Reads an unsigned 64-bit varint. */
   varint(): bigint {
     let value = 0n;
     for (let shift = 0n; shift < 70n; shift += 7n) {
@@ -51,7 +51,7 @@ export class WireReader {
     throw new SchemaError("a varint is longer than 10 bytes");
   }
 
-  /** @param group the number of the group that is open, or 0. @returns null where the message or the group ends */
+  /** @param group the field number of the open group, or 0 @returns null at the end of the message or group */
   tag(group: number): Tag | null {
     if (group === 0 && this.isAtEnd) return null;
     const tag = this.#size();

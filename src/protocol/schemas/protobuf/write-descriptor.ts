@@ -24,10 +24,10 @@ import { WIRE, WireWriter } from "./wire.js";
 /** A schema has no file name, and this is the one that Confluent's registry gives it. */
 const FILE_NAME = "default";
 
-/** Null is left out. */
+/** A field's value. Null omits the field. */
 type Part = string | number | Uint8Array | null;
 
-/** @param known the imports that are known, since a client fails on a dependency that it cannot load */
+/** @param known the resolvable imports. Others are omitted, because clients fail on a dependency they cannot load. */
 export function writeDescriptor(file: ProtoFile, known: readonly Import[]): Buffer {
   const imports = known.filter(({ kind }) => kind !== "option");
   const indexesOf = (kind: Import["kind"]) => imports.map((found, index) => (found.kind === kind ? index : null));
@@ -75,7 +75,7 @@ function writeMessage(message: Message): Buffer {
 }
 
 function writeField(field: Field, oneofIndex: number | null): Buffer {
-  // An edition's descriptor has these two only as features.
+  // In editions, descriptors express `required` and `group` only through features.
   const label = isEdition(field.syntax) && field.label === "required" ? "optional" : field.label;
   const type = isEdition(field.syntax) && field.type === "group" ? "message" : field.type;
   return write({

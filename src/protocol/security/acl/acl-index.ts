@@ -1,17 +1,19 @@
 /**
- * All ACLs of a cluster, indexed so that a check reads only those of its resource, and a change updates only what it touches.
+ * All ACLs of a cluster, indexed by resource so that checks and updates touch only the relevant entries.
  *
- *   topic: literal   orders → rules, * → rules       a check of `orders.eu` looks up the name, `*`,
- *          prefixed  orders. → rules, o → rules      and its beginnings of every length that a prefix has: `orders.`, `o`
+ *   topic: literal   orders → rules, * → rules
+ *          prefixed  orders. → rules, o → rules
+ *
+ * A check of `orders.eu` looks up that name, `*`, and its prefixes of each length in use: `orders.` and `o`.
  */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { plainAddress } from "../quotas/address.js";
 import { type AclEntry, type AclFilter, ANY, ANY_USER, matches, type Resource } from "./acl.js";
 import type { Operation, ResourceType, AclOperation, AclResourceType } from "./operation.js";
 
-/** The client of a request. */
+/** The identity of the client being authorized. */
 export interface AclRequest {
-  /** Every form in which ACLs may name it. */
+  /** All forms of the client's principal that an ACL may use. */
   readonly principals: readonly string[];
   readonly host: string;
 }
@@ -59,7 +61,7 @@ export class AclIndex {
   judge(who: AclRequest, operation: Operation, type: ResourceType, name: string): Verdict {
     let verdict: Verdict = "unruled";
     for (const ruled of this.#speakingOf(type, name)) {
-      if (verdict === "unruled") verdict = "denied"; // unless an entry allows it
+      if (verdict === "unruled") verdict = "denied"; // denied unless an entry allows the operation
       for (const entry of concerning(ruled, who)) {
         if (!covers(entry, operation)) continue;
         if (entry.permission === "deny") return "denied";
@@ -70,8 +72,8 @@ export class AclIndex {
   }
 
   /**
-   * Whether the operation is allowed for any resource of the type. An allowed resource counts unless the same one, or a prefix of it, is denied; `*` counts
-   * unless `*` is denied (KIP-679).
+   * Whether the operation is allowed for any resource of the type. An allowed resource counts unless the same one, or a
+   * prefix of it, is denied; `*` counts unless `*` is denied (KIP-679).
    */
   allowsAny(who: AclRequest, operation: Operation, type: ResourceType): boolean {
     const allowed: Resource[] = [];
@@ -90,7 +92,7 @@ export class AclIndex {
     });
   }
 
-  /** Matching ACLs by resource, without resources that have none. */
+  /** Yields the ACLs that match the filter, grouped by resource. Resources without a match are omitted. */
   *matching(filter: AclFilter): Iterable<{ readonly resource: Resource; readonly entries: readonly AclEntry[] }> {
     for (const type of filter.type === null ? this.#types.keys() : [filter.type])
       for (const { resource, entries } of this.#resources(type)) {
@@ -128,13 +130,13 @@ export class AclIndex {
   }
 }
 
-/** With normalized hosts: Kafka's ACLs say 0:0:0:0:0:0:0:1, and one that denies must match ::1. */
+/** Groups entries by principal and normalizes hosts, so that a deny for Kafka's 0:0:0:0:0:0:0:1 matches ::1. */
 function byPrincipal(entries: readonly AclEntry[]): Ruled["byPrincipal"] {
   const normalized = entries.map((entry) => ({ ...entry, host: plainAddress(entry.host) ?? entry.host }));
   return groupBy(normalized, ({ principal }) => principal);
 }
 
-/** Entries for the client's principals and for `User:*`, from its host. */
+/** Yields the entries that match the client's host and either one of its principals or `User:*`. */
 function* concerning({ byPrincipal }: Ruled, { principals, host }: AclRequest): Iterable<AclEntry> {
   for (const one of principals.includes(ANY_USER) ? principals : [...principals, ANY_USER])
     for (const entry of byPrincipal.get(one) ?? NONE) if (entry.host === ANY || entry.host === host) yield entry;

@@ -1,7 +1,7 @@
 /**
- * A Kafka ACL: whether a principal may perform an operation from a host, on one resource or on all with a prefix. The
- * metadata keeps the ACLs of a resource as its settings (metadata/kept-names.ts), one for each, with everything in the
- * name:
+ * A Kafka ACL: whether a principal may perform an operation from a host, on one resource or on all resources with a
+ * prefix. The metadata stores each ACL as a setting of its resource (metadata/kept-names.ts), encoded entirely in the
+ * setting's name:
  *
  *   topic/prefixed/orders.  →  allow read * User:alice
  */
@@ -9,7 +9,7 @@ import { OPERATION_CODES, RESOURCE_CODES, type AclOperation, type AclResourceTyp
 
 export interface Resource {
   readonly type: AclResourceType;
-  /** literal with the name `*`: all resources of the type. */
+  /** A literal pattern with the name `*` matches all resources of the type. */
   readonly pattern: "literal" | "prefixed";
   readonly name: string;
 }
@@ -59,7 +59,7 @@ export function readEntry(text: string): AclEntry | null {
 
 export interface AclFilter {
   readonly type: AclResourceType | null;
-  /** "match": every ACL that applies to the resource of that name, by `*` and prefixes too. */
+  /** "match" selects every ACL that applies to the named resource, including wildcard and prefixed ACLs. */
   readonly pattern: "literal" | "prefixed" | "match" | null;
   readonly name: string | null;
   readonly principal: string | null;

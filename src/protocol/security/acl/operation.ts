@@ -17,7 +17,7 @@ export type ResourceType = "topic" | "group" | "cluster" | "transactional-id";
 /** Kafka's name for the only resource of type "cluster". */
 export const CLUSTER = "kafka-cluster";
 
-/** ACLs may also name all operations, and delegation tokens, which are not supported here. */
+/** ACLs may also specify All, or the operations of delegation tokens, which Kontiki does not support. */
 export type AclOperation = Operation | "all" | "create-tokens" | "describe-tokens";
 export type AclResourceType = ResourceType | "delegation-token" | "user";
 
@@ -46,7 +46,7 @@ export const RESOURCE_CODES: { readonly [type in AclResourceType]: number } = {
   user: 7,
 };
 
-/** Operations of each type of resource. A rule for another one would have no effect. */
+/** The valid operations for each resource type. An ACL for any other operation would have no effect. */
 export const OPERATIONS: { readonly [type in AclResourceType]?: readonly AclOperation[] } = {
   topic: ["read", "write", "create", "delete", "alter", "describe", "describe-configs", "alter-configs", "all"],
   group: ["read", "delete", "describe", "describe-configs", "alter-configs", "all"],

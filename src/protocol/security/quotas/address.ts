@@ -2,7 +2,7 @@
 
 const IPV4 = /^(25[0-5]|2[0-4]\d|1?\d?\d)(\.(25[0-5]|2[0-4]\d|1?\d?\d)){3}$/;
 
-/** The normal form of an address, as connections report it; null for an invalid one. */
+/** Normalizes an IP address to the form that connections report. Returns null if it is invalid. */
 export function plainAddress(text: string): string | null {
   const plain = text.toLowerCase().replace(/^::ffff:(?=\d+\.)/, "");
   if (IPV4.test(plain)) return plain;

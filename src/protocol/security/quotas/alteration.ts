@@ -1,7 +1,7 @@
 /** Validates AlterClientQuotas, with the error messages of Apache Kafka 4.3. */
 import { plainAddress } from "./address.js";
 
-/** A quota's entity, by Kafka's names. A name of null is the default of its type. */
+/** A quota entity as it appears in the Kafka protocol. A null name denotes the default entity of that type. */
 export type NamedEntity = readonly { readonly entityType: string; readonly entityName: string | null }[];
 
 /** Either `user` and `client`, or `ip`. */
@@ -32,10 +32,10 @@ export const CLIENT_QUOTAS = Object.keys(OF_CLIENTS) as readonly ClientQuotaKey[
 export const CONNECTION_RATE = "connection_creation_rate";
 
 const MOST = { LONG: 2 ** 63, INT: 2 ** 31 - 1, DOUBLE: Infinity } as const;
-/** Tolerance for whole numbers that come from a calculation. */
+/** The floating-point tolerance for checking that a quota is an integer. */
 const WHOLE = 1e-6;
 
-/** Kafka's types of entities, and our names for them. */
+/** Maps Kafka's entity types to the fields of `QuotaOwner`. */
 export const ENTITY_TYPES: ReadonlyMap<string, keyof QuotaOwner> = new Map([
   ["user", "user"],
   ["client-id", "client"],
@@ -56,11 +56,12 @@ export function readOwner(entity: NamedEntity): Validated<QuotaOwner> {
   if (entity.length > 1)
     return no("Invalid quota entity combination, IP entity should not be combined with User or ClientId");
   const ip = owner.ip === null ? null : plainAddress(owner.ip);
-  if (ip === null && owner.ip !== null) return no(`${owner.ip} is not a valid IP or resolvable host.`); // names are not resolved here
+  // Host names are not resolved.
+  if (ip === null && owner.ip !== null) return no(`${owner.ip} is not a valid IP or resolvable host.`);
   return { ok: true, value: { ip } };
 }
 
-/** Settings as the metadata keeps them; null removes one. */
+/** Validates quota operations and converts them to metadata settings. A null value removes the setting. */
 export function readOperations(
   { ip }: QuotaOwner,
   operations: readonly QuotaOperation[],

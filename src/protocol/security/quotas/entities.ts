@@ -1,14 +1,16 @@
 /**
- * Quota entities: a user, a client id, both together, or a default. The most specific quota applies, in Kafka's order (KIP-55, KIP-546):
+ * Quota entities: a user, a client id, both together, or a default. The most specific quota applies, in Kafka's order
+ * (KIP-55, KIP-546):
  *
  *   1  user alice, client c         4  any user, client c        7  client c
  *   2  user alice, any client       5  any user, any client      8  any client
  *   3  user alice                   6  any user
  *
- * A quota is shared by all clients of a user if it names only users, and by all users of a client id if it names only clients.
+ * A user-only quota is shared by all clients of that user. A client-only quota is shared by all users of that client
+ * id.
  */
 
-/** A name, null for the default, or left out if the quota does not depend on it. */
+/** Each field is a name, null for the default entity, or absent if the quota does not depend on that field. */
 export interface QuotaEntity {
   readonly user?: string | null;
   readonly client?: string | null;
@@ -20,16 +22,19 @@ export type Limits = ReadonlyMap<string, number>;
 export interface QuotaMatch {
   /** Per second. */
   readonly limit: number;
-  /** The names that share it. */
+  /** The user and client id whose connections share this quota. */
   readonly sharers: { readonly user?: string; readonly client?: string };
 }
 
-/** Unique for each entity. */
+/** Returns a unique map key for the entity. */
 export function entityKey({ user, client }: QuotaEntity): string {
   return JSON.stringify([user === undefined ? 0 : user, client === undefined ? 0 : client]);
 }
 
-/** The quota that applies to a user's client, or null. @param former the user's name in earlier builds, which stored quotas may have */
+/**
+ * Finds the quota that applies to a user and client id, or null.
+ * @param former the user's name in earlier versions, which stored quotas may still use
+ */
 export function matchQuota(limits: Limits, user: string, client: string, former?: string): QuotaMatch | null {
   if (limits.size === 0) return null;
   const own = (name: string): readonly QuotaEntity[] => [

@@ -15,7 +15,7 @@ const EXACT = 0;
 const DEFAULT = 1;
 const ANY = 2;
 
-/** @param strict entities with further types do not match */
+/** @param strict excludes entities that have entity types other than those in the filter */
 export function readFilter(components: readonly FilterComponent[], strict: boolean): Filter {
   const seen = new Set<string>();
   for (const { entityType, matchType, match } of components) {

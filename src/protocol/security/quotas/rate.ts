@@ -1,4 +1,4 @@
-/** The two ways in which a client's use of a quota is measured: a rate over samples, and a bucket of tokens. */
+/** Measures a client's quota usage, either as a sampled rate or with a token bucket. */
 
 /** `quota.window.num` and `quota.window.size.seconds`. */
 export interface SampleWindow {
@@ -67,7 +67,7 @@ export class Rate {
     return this.#before + (this.#kept.at(-1)?.amount ?? 0);
   }
 
-  /** A new window counts as a full one, or the first request of a client would look like a burst. */
+  /** Pads a new window to full length. Otherwise a client's first request would look like a burst. */
   #spanMs(nowMs: number): number {
     const { samples, sampleMs } = this.window;
     const elapsedMs = nowMs - (this.#kept[0]?.sinceMs ?? nowMs);
@@ -89,10 +89,9 @@ function sumOf(samples: readonly Sample[]): number {
 }
 
 /**
- * Limits the rate of metadata changes. They come in bursts, and a rate over samples would throttle a client for
- * minutes after one large request. So each change takes tokens from a
- * bucket that fills at the quota's rate and holds those of a whole window. A request may take more than there is, and
- * is then throttled until the bucket is positive again (KIP-599).
+ * Limits the rate of metadata changes (KIP-599). They come in bursts, and a sampled rate would throttle a client for
+ * minutes after one large request. The bucket refills at the quota's rate and holds one window's worth of tokens. A
+ * request may overdraw the bucket, and the client is then throttled until the balance is positive again.
  */
 export class TokenBucket {
   /** Null means that the bucket is full. */
@@ -101,7 +100,7 @@ export class TokenBucket {
 
   constructor(readonly window: SampleWindow) {}
 
-  /** The tokens left, negative if more was taken than there was. */
+  /** Returns the token balance, which is negative if the bucket is overdrawn. */
   left(perSecond: number, nowMs: number): number {
     const full = (this.window.samples * this.window.sampleMs * perSecond) / 1_000;
     const filled = (this.#tokens ?? full) + ((nowMs - this.#seenMs) / 1_000) * perSecond;

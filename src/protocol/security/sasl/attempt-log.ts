@@ -1,4 +1,4 @@
-/** Rate limit for log lines about failed logins: a few a minute for each address and in total, with the number of suppressed ones. */
+/** Rate-limits log lines about failed authentication, per address and in total, and counts the suppressed lines. */
 const WINDOW_MS = 60_000;
 const PER_ADDRESS = 10;
 const IN_ALL = 100;
@@ -9,7 +9,7 @@ export class AttemptLog {
   #inAll = 0;
   #leftOut = 0;
 
-  /** @returns how many were suppressed since the last line; null: suppress this one, too */
+  /** @returns the number of lines suppressed since the last logged line, or null to suppress this line too */
   due(address: string, nowMs: number): number | null {
     if (nowMs - this.#windowMs >= WINDOW_MS) {
       this.#windowMs = nowMs;

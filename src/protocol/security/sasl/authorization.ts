@@ -1,10 +1,10 @@
-/** The credentials in HTTP's Authorization header: Basic (RFC 7617), within the limits of PLAIN, and Bearer (RFC 6750). */
+/** Parses the HTTP Authorization header: Basic (RFC 7617), with the limits of SASL/PLAIN, and Bearer (RFC 6750). */
 import { textOf } from "./exchange.js";
 import { PlainExchange } from "./plain.js";
 
 export type Credentials = { readonly user: string; readonly password: string } | { readonly token: string };
 
-/** @returns null if it has none, or is malformed */
+/** @returns null if the header is malformed or has no credentials */
 export function readAuthorization(header: string): Credentials | null {
   const [, scheme = "", value = ""] = /^(Basic|Bearer) +([\w.~+/-]+=*)$/i.exec(header) ?? [];
   if (scheme.toLowerCase() === "bearer") return { token: value };

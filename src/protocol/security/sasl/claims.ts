@@ -3,10 +3,10 @@ import { NAME_MAX_LENGTH, type Verdict } from "./exchange.js";
 import { member } from "./key-set.js";
 import type { ClaimRules } from "./server-options.js";
 
-/** Claims that must be strings if present, used or not. */
+/** Claims that must be strings if present, even if they are not used. */
 const TEXTS: readonly string[] = ["iss", "sub", "jti"];
 
-/** @param nowMs  by the wall clock */
+/** @param nowMs the wall-clock time */
 export function validateClaims(claims: object, rules: ClaimRules, nowMs: number): Verdict {
   const reason = timeFault(claims, rules.clockSkewMs, nowMs) ?? contentFault(claims, rules);
   if (reason !== null) return { ok: false, reason };
@@ -16,7 +16,9 @@ export function validateClaims(claims: object, rules: ClaimRules, nowMs: number)
   return { ok: true, user: user.trim(), untilMs: Number(claim(claims, "exp")) * 1_000 };
 }
 
-/** `iat` is not compared with our clock, since providers' clocks may be ahead. `nbf` is for that. */
+/**
+ * `iat` is not compared with the local clock, because the provider's clock may be ahead. Only `nbf` delays validity.
+ */
 function timeFault(claims: object, skewMs: number, nowMs: number): string | null {
   const [expires, issued, notBefore] = ["exp", "iat", "nbf"].map((name) => claim(claims, name));
   if (!isTime(expires)) return "the token has no valid exp claim";
@@ -41,7 +43,10 @@ function contentFault(claims: object, { audience, issuer, scopeClaim }: ClaimRul
   return areScopes(claim(claims, scopeClaim)) ? null : "the token's scope cannot be read";
 }
 
-/** A string, or a list of distinct ones. Anything else counts as no scopes, like the empty string that identity providers send for a client without any. */
+/**
+ * A list of scopes must contain distinct, non-empty strings. Any other value is accepted, including the empty string
+ * that identity providers send for a client without scopes.
+ */
 function areScopes(scopes: unknown): boolean {
   if (!Array.isArray(scopes)) return true;
   if (!isTexts(scopes)) return false;
@@ -54,7 +59,7 @@ function claim(claims: object, name: string): unknown {
   return member(claims, name) ?? null;
 }
 
-/** In seconds. */
+/** Whether the value is a valid JWT timestamp, in seconds. */
 function isTime(value: unknown): value is number {
   return typeof value === "number" && Number.isFinite(value);
 }

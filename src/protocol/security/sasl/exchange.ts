@@ -1,12 +1,12 @@
 /**
- * The server's side of a mechanism as a state machine: it takes the client's messages and returns the next step. Checks that take time or need the World are
- * carried out by the driver, which passes the verdict back.
+ * The server side of a SASL mechanism, as a state machine that maps each client message to the next step. The driver
+ * performs checks that are slow or need I/O, and passes the result back.
  *
- *   token ──▶ take ──▶ "check-…" ──▶ the driver ──▶ judged ──▶ "accept" | "refuse" | "challenge"
+ *   token ──▶ `take` ──▶ "check-…" ──▶ the driver ──▶ `judged` ──▶ "accept" | "refuse" | "challenge"
  */
 export interface Exchange {
   take(token: Uint8Array): Step;
-  /** The verdict of the last check. */
+  /** Receives the result of the requested password or token check. */
   judged(verdict: Verdict): Step;
 }
 
@@ -20,7 +20,7 @@ export type Step =
 export interface Challenge {
   readonly do: "challenge";
   readonly token: Uint8Array;
-  /** The login has failed: this message says so, and the client acknowledges it. */
+  /** Set if authentication has failed. The challenge then reports the failure, and the client must acknowledge it. */
   readonly lost?: Pick<Refused, "user" | "reason">;
 }
 
@@ -28,7 +28,7 @@ export interface Accepted {
   readonly do: "accept";
   readonly user: string;
   readonly token: Uint8Array;
-  /** When the credentials expire, by the wall clock; null: never. */
+  /** The wall-clock time at which the credentials expire, or null if they never do. */
   readonly untilMs: number | null;
 }
 
@@ -38,7 +38,9 @@ export interface Refused {
   readonly user: string | null;
   /** For the log. Never contains credentials. */
   readonly reason: string;
-  /** The error message for the client; null: only that the login failed, so that it does not reveal which users exist. */
+  /**
+   * The error message for the client. Null selects a generic message, which does not reveal whether the user exists.
+   */
   readonly clientMessage: string | null;
 }
 
@@ -58,5 +60,5 @@ export function textOf(bytes: Uint8Array): string | null {
   return text.includes("\ufffd") ? null : text;
 }
 
-/** Longer user names are refused. */
+/** Longer user names are rejected. */
 export const NAME_MAX_LENGTH = 1_024;

@@ -1,11 +1,11 @@
-/** Parses an HTTP response to a GET: status and body, whole or chunked. Fetching a key set needs no more of HTTP. */
+/** A minimal HTTP response parser for fetching a JWKS. It returns the status and the body, which may be chunked. */
 
 export type HttpAnswer = { readonly status: number; readonly body: Uint8Array } | { readonly wrong: string };
 
 const HEAD_MAX_BYTES = 64 * 1024;
 const BLANK_LINE = "\r\n\r\n";
 
-/** @param hasEnded  the connection has ended. @returns null: the response is incomplete */
+/** @param hasEnded whether the connection has closed @returns null if more bytes are needed */
 export function readHttpAnswer(bytes: Buffer, hasEnded: boolean): HttpAnswer | null {
   const headEnd = bytes.subarray(0, HEAD_MAX_BYTES).indexOf(BLANK_LINE);
   if (headEnd < 0)

@@ -4,15 +4,15 @@ import { createPublicKey, type KeyObject } from "node:crypto";
 export interface TokenKey {
   /** Null if the key has no id. */
   readonly id: string | null;
-  /** The only algorithm that it may be used for; null: any. */
+  /** The only algorithm that the key may be used with, or null if it is unrestricted. */
   readonly algorithm: string | null;
   readonly key: KeyObject;
 }
 
-/** Providers publish a few. */
+/** Real identity providers publish only a few keys. */
 const KEYS_MAX = 200;
 
-/** Ignores keys for other uses and of unsupported types. @returns the keys, or what is wrong with the text */
+/** Ignores keys that are not for signing or have an unsupported type. @returns the keys, or an error message */
 export function readKeySet(text: string): readonly TokenKey[] | { readonly wrong: string } {
   const set = parseObject(text);
   const listed = set === null ? undefined : member(set, "keys");
@@ -39,7 +39,7 @@ function readKey(jwk: object): readonly TokenKey[] {
   }
 }
 
-/** Drops private parts that a set may publish by mistake. */
+/** Drops any private key parameters that were published by mistake. */
 function publicPart(jwk: object): { [name: string]: unknown } {
   return Object.fromEntries(["kty", "n", "e", "crv", "x", "y"].map((name) => [name, member(jwk, name)]));
 }

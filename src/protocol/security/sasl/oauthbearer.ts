@@ -1,6 +1,6 @@
 /**
- * OAUTHBEARER (RFC 7628) for Kafka's clients: one message with a signed token. After a rejected token the client is sent the reason, acknowledges it, and only
- * then does the login fail.
+ * The server side of OAUTHBEARER (RFC 7628). The client sends one message with a signed token. If the token is
+ * rejected, the server sends the reason, and authentication fails after the client has acknowledged it.
  *
  *   n,a=ID,^Aauth=Bearer TOKEN^Aname=value^A^A
  */

@@ -1,4 +1,4 @@
-/** Salts a password, the only expensive step of a login, as a job for another thread. */
+/** A worker thread job that computes a salted password, the only expensive step of authentication. */
 import { isScram, saltPassword } from "../scram.js";
 
 export const PASSWORD_JOB = "salt-password";

@@ -3,7 +3,7 @@ import { NAME_MAX_LENGTH, NOTHING, refuse, textOf, type Exchange, type Step, typ
 
 /** Bounds the cost of hashing. */
 const PASSWORD_MAX_LENGTH = 4_096;
-/** Kafka counts no further in its error message. */
+/** Kafka caps the token count in its error message at this value. */
 const PARTS_COUNTED = 4;
 
 export class PlainExchange implements Exchange {
@@ -39,6 +39,6 @@ export class PlainExchange implements Exchange {
   }
 }
 
-/** Kafka's messages. */
+/** The same error messages as in Kafka. */
 const WRONG = "Authentication failed: Invalid username or password";
 export const OTHER_ID = "Client requested an authorization id that is different from username";

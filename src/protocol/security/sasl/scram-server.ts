@@ -1,6 +1,6 @@
 /**
- * The server's side of SCRAM (RFC 5802), without channel binding. An unknown user goes through the same steps with a credential that matches no
- * password, and fails at the same step with the same message.
+ * The server side of SCRAM (RFC 5802), without channel binding. An unknown user gets a decoy credential, and fails at
+ * the same step and with the same message as a user with a wrong password.
  *
  *   client-first  n,,n=user,r=NONCE                 server-first  r=NONCE+OURS,s=salt,i=iterations
  *   client-final  c=biws,r=NONCE+OURS,p=proof       server-final  v=signature
@@ -17,11 +17,11 @@ export interface KnownCredential extends ScramCredential {
 interface Opened {
   readonly user: string;
   readonly credential: KnownCredential;
-  /** Forms in which clients may repeat it. */
+  /** The forms of the combined nonce that are accepted in the client-final message. */
   readonly nonces: readonly string[];
-  /** What the client must repeat in `c=`. */
+  /** The channel binding value that the client must send in `c=`. */
   readonly binding: string;
-  /** Both first messages, which the proof covers. */
+  /** The client-first and server-first messages, which the proof covers. */
   readonly messages: string;
 }
 
@@ -34,7 +34,7 @@ export class ScramExchange implements Exchange {
   constructor(
     readonly mechanism: ScramMechanism,
     readonly parts: {
-      /** The server's part: printable, without a comma. */
+      /** The server's part of the nonce. It must be printable and contain no comma. */
       readonly nonce: string;
       credentialOf(user: string): KnownCredential;
     },
@@ -70,7 +70,8 @@ export class ScramExchange implements Exchange {
     const answer = `r=${whole},s=${salt},i=${credential.iterations}`;
     const bare = attributes.join(",");
     const binding = Buffer.from(`${flag},${actFor},`).toString("base64");
-    // librdkafka before 2.6.1, and so kcat, repeats its own part in front. The server's part is complete, so the proof is as good.
+    // librdkafka before 2.6.1, and therefore kcat, prepends the client nonce a second time. The server nonce is still
+    // included in full, so the proof is equally strong.
     const nonces = [whole, `${nonce.slice(2)}${whole}`];
     this.#opened = { user, credential, nonces, binding, messages: `${bare},${answer}` };
     return { do: "challenge", token: Buffer.from(answer) };

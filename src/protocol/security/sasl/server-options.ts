@@ -7,9 +7,9 @@ export interface SaslServerOptions {
   readonly mechanisms: readonly Mechanism[];
   /** The largest request of a client that has not authenticated: `sasl.server.max.receive.size`. */
   readonly receiveMaxBytes: number;
-  /** Delay before a failed login is answered: `connection.failed.authentication.delay.ms`. */
+  /** The delay before responding to a failed authentication: `connection.failed.authentication.delay.ms`. */
   readonly failureDelayMs: number;
-  /** Clients must reauthenticate after this time, `connections.max.reauth.ms`; 0: only when their token expires. */
+  /** `connections.max.reauth.ms`. If it is 0, clients must reauthenticate only when their token expires. */
   maxReauthMs(mechanism: Mechanism): number;
   /** `user_NAME="password"` of PLAIN's `sasl.jaas.config`; null if there is none. */
   readonly plainUsers: ReadonlyMap<string, string> | null;
@@ -25,7 +25,7 @@ export interface SaslServerOptions {
 export interface TokenRules extends ClaimRules {
   /** `file:`, `https:`, or `http:` if that is allowed. */
   readonly keysUrl: string;
-  /** Trusted authorities for `https:`. */
+  /** The TLS options, including the trusted CAs, for an `https:` URL. */
   readonly tls: Omit<TlsClientOptions, "name">;
   readonly refreshMs: number;
   readonly retryMs: number;
@@ -34,7 +34,7 @@ export interface TokenRules extends ClaimRules {
 
 /** Required claims. */
 export interface ClaimRules {
-  /** The token must have one of these; empty: any. */
+  /** The token must have one of these audiences. If the list is empty, the token must have no audience. */
   readonly audience: readonly string[];
   readonly issuer: string | null;
   readonly clockSkewMs: number;

@@ -12,7 +12,7 @@ interface Algorithm {
   readonly isPss?: true;
 }
 
-/** Without the symmetric ones, and without `none`. */
+/** The accepted signature algorithms. Symmetric algorithms and `none` are excluded. */
 const ALGORITHMS: ReadonlyMap<string, Algorithm> = new Map<string, Algorithm>([
   ["RS256", { hash: "sha256", keyType: "rsa" }],
   ["RS384", { hash: "sha384", keyType: "rsa" }],
@@ -26,7 +26,7 @@ const ALGORITHMS: ReadonlyMap<string, Algorithm> = new Map<string, Algorithm>([
   ["EdDSA", { hash: null, keyType: "ed25519" }],
 ]);
 
-/** The least of RFC 7518, section 3.3, and a bound on the cost of verification. */
+/** RFC 7518, section 3.3, sets the minimum. The maximum bounds the cost of verification. */
 const RSA_BITS = { min: 2_048, max: 8_192 };
 const RSA_PKCS1_PADDING = 1;
 const RSA_PSS_PADDING = 6;
@@ -62,7 +62,7 @@ export function readToken(token: string): SignedToken | { readonly wrong: string
   };
 }
 
-/** The keys that may have signed it. */
+/** Returns the keys that may have signed the token. */
 export function keysFor({ algorithm, keyId }: SignedToken, keys: readonly TokenKey[]): readonly TokenKey[] {
   const fit = keys.filter(
     (one) => (one.algorithm === null || one.algorithm === algorithm) && fits(one.key, ALGORITHMS.get(algorithm)),
@@ -77,7 +77,7 @@ function fits(key: KeyObject, algorithm: Algorithm | undefined): boolean {
   return algorithm.curve === undefined || algorithm.curve === namedCurve;
 }
 
-/** @param keys  from `keysFor`. @param nowMs  by the wall clock */
+/** @param keys the result of `keysFor` @param nowMs the wall-clock time */
 export function validateToken(
   token: SignedToken,
   keys: readonly TokenKey[],

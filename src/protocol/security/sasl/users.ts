@@ -1,6 +1,6 @@
 /**
- * Credentials of users: from the metadata, then the administrator from the settings. Unknown users get one that looks
- * the same to clients.
+ * Looks up user credentials in the metadata, falling back to the administrator in the node's settings. Unknown users
+ * get a decoy credential that clients cannot distinguish from a real one.
  */
 import { createHmac } from "node:crypto";
 import {
@@ -17,12 +17,12 @@ import {
 import type { KnownCredential } from "./scram-server.js";
 import type { SaslServerOptions } from "./server-options.js";
 
-/** A user's settings in the metadata, by Kafka's names: `SCRAM-SHA-256` and `-512` beside quotas. */
+/** Returns a user's settings from the metadata, which contain `SCRAM-SHA-256`, `SCRAM-SHA-512` and quotas. */
 export type StoredUser = (name: string) => ReadonlyMap<string, string>;
 
 /**
- * A setting of the user with the empty name: the secret for the salts of unknown users, so that all nodes derive the
- * same. Drawn when the first user is created.
+ * The setting that holds the secret from which all nodes derive the same salt for an unknown user. It is stored under
+ * the empty user name, and generated when the first user is created.
  */
 export const SALT_SECRET = "salt-secret";
 
@@ -30,7 +30,7 @@ export class Users {
   /** The administrator's credentials by mechanism and salt, so that each is hashed once. */
   readonly #administrator = new Map<string, KnownCredential>();
 
-  /** @param ownSecret  used until the metadata has one */
+  /** @param ownSecret a node-local salt secret, used until the metadata has a shared secret */
   constructor(
     readonly kept: StoredUser,
     readonly ownSecret: Uint8Array,
@@ -51,7 +51,7 @@ export class Users {
       : decoy;
   }
 
-  /** The credential for PLAIN, which can be checked with that of any mechanism. */
+  /** Returns a credential for checking a PLAIN password. The credential of either SCRAM mechanism works. */
   anyCredential(
     name: string,
     administrator: SaslServerOptions["administrator"],
@@ -82,7 +82,7 @@ export class Users {
   }
 }
 
-/** Whether the metadata has a password of that user. An entry may also exist only for quotas. */
+/** Whether a user's settings contain a SCRAM credential. They may contain only quotas. */
 export function hasPassword(kept: ReadonlyMap<string, string>): boolean {
   return [...kept.keys()].some(isScram);
 }

@@ -1,6 +1,7 @@
 /**
- * CallRegistry, an API of Kontiki: one request of the schema registry's REST API. It is not listed in ApiVersions, and a broker that does not know it closes the
- * connection. So a client first looks at `registry` in the state that the broker reports in ApiVersions.
+ * CallRegistry, a Kontiki API: carries one schema registry REST request. It is not listed in ApiVersions, and a broker
+ * that does not support it closes the connection. Clients therefore first check the `registry` field of the ApiVersions
+ * response.
  */
 import { array, bool, bytes, defaults, int16, int32, nullable, request, response, string, struct, type Infer } from "../schema.js";
 
@@ -10,7 +11,7 @@ export const CallRegistryRequest = request(CALL_REGISTRY, {
   method: string(),
   target: string(), // path and query, percent-encoded
   body: bytes(), // UTF-8
-  forwarded: array(struct({ // one, from a broker of this cluster to the leader: who asks. Clients send none
+  forwarded: array(struct({ // the original caller, if a broker forwards to the registry leader; otherwise empty
     principalType: string(),
     principalName: string(),
     formerName: defaults(null, nullable(string())),
@@ -21,10 +22,11 @@ export type CallRegistryRequest = Infer<typeof CallRegistryRequest>;
 
 export const CallRegistryResponse = response(CALL_REGISTRY, {
   throttleTimeMs: int32(),
-  errorCode: int16(), // only if `forwarded` was set. After REQUEST_TIMED_OUT the call may have run, after the others it has not
+  // Used only for forwarded calls. After REQUEST_TIMED_OUT the call may have run; after any other error it has not.
+  errorCode: int16(),
   errorMessage: defaults(null, nullable(string())),
-  isOff: bool(), // the registry is off on this broker; nothing was done
-  status: int16(), // as in HTTP
+  isOff: bool(), // the registry is disabled on this broker, so the call did not run
+  status: int16(), // the HTTP status code
   body: bytes(), // UTF-8
 });
 export type CallRegistryResponse = Infer<typeof CallRegistryResponse>;

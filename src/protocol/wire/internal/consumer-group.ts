@@ -1,6 +1,7 @@
 /**
- * Records of `__consumer_offsets` that hold a group of the consumer protocol (KIP-848): key types 3 to 8, and 16. A group has one record of types 3 and 6, each of
- * its members one of types 5, 7 and 8, and each regular expression one of type 16. Kafka before 4.1 wrote type 4, which a tombstone deletes.
+ * The `__consumer_offsets` records of a KIP-848 consumer group: key types 3 to 8, and 16. There is one record of types
+ * 3 and 6 per group, of types 5, 7 and 8 per member, and of type 16 per regular expression. Kafka before 4.1 also wrote
+ * type 4, which is deleted with a tombstone.
  */
 import { array, bytes, data, defaults, ignorable, int32, int64, int8, nullable, string, struct, tagged, uuid, type Infer } from "../schema.js";
 
@@ -10,10 +11,11 @@ const ofMember = { groupId: string(), memberId: string() };
 export const ConsumerGroupMetadataKey = data({ versions: [0, 0], flexibleSince: null }, ofGroup);
 export const ConsumerGroupMetadataValue = data({ versions: [0, 0], flexibleSince: 0 }, {
   epoch: int32(),
-  metadataHash: tagged(0, int64()), // of the subscribed topics: a different hash means that they have changed
+  metadataHash: tagged(0, int64()), // a hash of the subscribed topics' metadata, to detect changes
 });
 
-export const ConsumerGroupPartitionMetadataKey = data({ versions: [0, 0], flexibleSince: null }, ofGroup); // of records that Kafka wrote before 4.1: their values are not read
+// Kafka before 4.1 wrote these records. Their values are ignored.
+export const ConsumerGroupPartitionMetadataKey = data({ versions: [0, 0], flexibleSince: null }, ofGroup);
 
 export const ConsumerGroupMemberMetadataKey = data({ versions: [0, 0], flexibleSince: null }, ofMember);
 export const ConsumerGroupMemberMetadataValue = data({ versions: [0, 0], flexibleSince: 0 }, {
@@ -25,7 +27,7 @@ export const ConsumerGroupMemberMetadataValue = data({ versions: [0, 0], flexibl
   subscribedTopicRegex: nullable(string()),
   rebalanceTimeoutMs: defaults(-1, int32()),
   serverAssignor: nullable(string()),
-  classicMemberMetadata: tagged(0, nullable(struct({ // of members that use the classic protocol; null for all others, and then written too
+  classicMemberMetadata: tagged(0, nullable(struct({ // for classic protocol members; others get an explicit null
     sessionTimeoutMs: int32(),
     supportedProtocols: array(struct({
       name: string(),
@@ -37,7 +39,7 @@ export const ConsumerGroupMemberMetadataValue = data({ versions: [0, 0], flexibl
 export const ConsumerGroupTargetAssignmentMetadataKey = data({ versions: [0, 0], flexibleSince: null }, ofGroup);
 export const ConsumerGroupTargetAssignmentMetadataValue = data({ versions: [0, 0], flexibleSince: 0 }, {
   assignmentEpoch: int32(), // the group epoch of the target assignment
-  assignmentTimestamp: ignorable(tagged(0, int64())), // ms of wall time
+  assignmentTimestamp: ignorable(tagged(0, int64())), // wall-clock time in ms
 });
 
 export const ConsumerGroupTargetAssignmentMemberKey = data({ versions: [0, 0], flexibleSince: null }, ofMember);
@@ -51,7 +53,8 @@ export const ConsumerGroupTargetAssignmentMemberValue = data({ versions: [0, 0],
 const held = array(struct({
   topicId: uuid(),
   partitions: array(int32()),
-  assignmentEpochs: tagged(0, nullable(array(int32()))), // the member epoch in which each was assigned (KIP-1251); absent before Kafka 4.3
+  // The member epoch in which each partition was assigned (KIP-1251); absent before Kafka 4.3.
+  assignmentEpochs: tagged(0, nullable(array(int32()))),
 }));
 
 export const ConsumerGroupCurrentMemberAssignmentKey = data({ versions: [0, 0], flexibleSince: null }, ofMember);
@@ -69,7 +72,7 @@ export const ConsumerGroupRegularExpressionKey = data({ versions: [0, 0], flexib
   regularExpression: string(),
 });
 export const ConsumerGroupRegularExpressionValue = data({ versions: [0, 0], flexibleSince: 0 }, {
-  topics: array(string()), // that it matched
-  version: int64(), // of the metadata that it was matched against
-  timestamp: int64(), // ms of wall time
+  topics: array(string()), // the topics that matched
+  version: int64(), // the metadata version at which the expression was evaluated
+  timestamp: int64(), // wall-clock time in ms
 });

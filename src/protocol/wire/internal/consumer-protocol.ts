@@ -1,4 +1,7 @@
-/** Subscriptions and assignments in JoinGroup and SyncGroup, after their version (int16, see prefix.ts). Unknown newer versions are read as the last known one. */
+/**
+ * The subscriptions and assignments in JoinGroup and SyncGroup. Each is prefixed with an int16 version (see prefix.ts).
+ * Unknown newer versions are read as the latest known version.
+ */
 import { array, bytes, data, defaults, ignorable, int32, nullable, since, string, struct } from "../schema.js";
 
 export const ConsumerProtocolSubscription = data({ versions: [0, 3], flexibleSince: null }, {
@@ -8,7 +11,7 @@ export const ConsumerProtocolSubscription = data({ versions: [0, 3], flexibleSin
     topic: string(),
     partitions: array(int32()),
   })))),
-  generationId: ignorable(since(2, defaults(-1, int32()))), // in which it owned them (KIP-792)
+  generationId: ignorable(since(2, defaults(-1, int32()))), // the generation of `ownedPartitions` (KIP-792)
   rackId: ignorable(since(3, defaults(null, nullable(string())))), // KIP-881
 });
 

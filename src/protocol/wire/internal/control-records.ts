@@ -1,4 +1,7 @@
-/** Records of control batches, after their version (int16, see prefix.ts). Of the values only that of an end marker is read. */
+/**
+ * Control record schemas, each prefixed with an int16 version (see prefix.ts). Only transaction markers have their
+ * value decoded.
+ */
 import { data, int16, int32 } from "../schema.js";
 
 export const ControlRecordTypeSchema = data({ versions: [0, 0], flexibleSince: null }, {

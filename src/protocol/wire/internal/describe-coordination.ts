@@ -1,13 +1,14 @@
 /**
- * DescribeCoordination, an API of Kontiki for the console's pictures: roles, terms, votes and log positions of the quorum, or what a broker sees of ZooKeeper. It is not listed in
- * ApiVersions, and a broker that does not know it closes the connection.
+ * DescribeCoordination, a Kontiki API for the console's diagrams: the quorum's roles, terms, votes and log positions,
+ * or a broker's view of ZooKeeper. It is not listed in ApiVersions, and a broker that does not support it closes the
+ * connection.
  */
 import { bool, bytes, defaults, int16, int32, nullable, request, response, string } from "../schema.js";
 
 const DESCRIBE_COORDINATION = { key: 31_013, versions: [0, 0], flexibleSince: null } as const;
 
 export const DescribeCoordinationRequest = request(DESCRIBE_COORDINATION, {
-  asksCoordinator: bool(), // false: only what this broker knows of itself
+  asksCoordinator: bool(), // if false, the broker reports only its local state
 });
 
 export const DescribeCoordinationResponse = response(DESCRIBE_COORDINATION, {

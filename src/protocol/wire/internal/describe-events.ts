@@ -1,4 +1,7 @@
-/** DescribeEvents, an API of Kontiki: what has happened to nodes and partitions, and why. Like TraceSlow, it is not listed in ApiVersions. */
+/**
+ * DescribeEvents, a Kontiki API: the event history of nodes and partitions, with causes. It is not listed in
+ * ApiVersions.
+ */
 import { bool, bytes, defaults, int16, int32, int64, nullable, request, response, string, type Infer } from "../schema.js";
 
 const DESCRIBE_EVENTS = { key: 31_030, versions: [0, 0], flexibleSince: null } as const;
@@ -11,12 +14,12 @@ export const DescribeEventsRequest = request(DESCRIBE_EVENTS, {
   ofPartitions: defaults(true, bool()),
   sinceMs: int64(), // ms since 1970
   limit: defaults(200, int32()),
-  ownOnly: bool(), // between brokers: what this one has noted itself
+  ownOnly: bool(), // used between brokers to request only the locally recorded events
 });
 export type DescribeEventsRequest = Infer<typeof DescribeEventsRequest>;
 
 export const DescribeEventsResponse = response(DESCRIBE_EVENTS, {
   errorCode: int16(),
   errorMessage: defaults(null, nullable(string())),
-  json: bytes(), // platform/base/events.ts: each kind of event has fields of its own, and builds add kinds
+  json: bytes(), // see platform/base/events.ts; JSON because each event kind has its own fields, and new kinds appear
 });

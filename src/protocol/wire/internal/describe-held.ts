@@ -1,6 +1,6 @@
 /**
- * DescribeHeld, an API of Kontiki for `kontiki groups describe`: the in-flight records of a share group, in the partitions that one broker leads. It is not listed in
- * ApiVersions, and a broker that does not know it closes the connection.
+ * DescribeHeld, a Kontiki API for `kontiki groups describe`: a share group's in-flight records in the partitions that
+ * one broker leads. It is not listed in ApiVersions, and a broker that does not support it closes the connection.
  */
 import { array, defaults, int16, int32, int64, nullable, request, response, string, struct, uuid, type Infer } from "../schema.js";
 
@@ -14,24 +14,24 @@ export const DescribeHeldResponse = response(DESCRIBE_HELD, {
   throttleTimeMs: int32(),
   errorCode: int16(),
   errorMessage: defaults(null, nullable(string())),
-  partitions: array(struct({ // those that are in memory: in one that is left out nothing is held
+  partitions: array(struct({ // only share partitions in memory; the others have no acquired records
     topic: string(),
     topicId: uuid(),
     partition: int32(),
-    startOffset: int64(), // everything below is done
-    endOffset: int64(), // nothing from here on was delivered
-    lag: int64(), // offsets up to the end of the log that are not done
+    startOffset: int64(), // all earlier records are completed
+    endOffset: int64(), // no record at or above this offset has been delivered
+    lag: int64(), // the number of uncompleted offsets up to the log end
     deliveryLimit: int16(),
-    deadLetterObstacle: defaults(null, nullable(string())), // why the letters of archiving records cannot be written now
-    ranges: array(struct({ // ascending; what is done or was never delivered is left out
+    deadLetterObstacle: defaults(null, nullable(string())), // why dead letters currently cannot be written
+    ranges: array(struct({ // in offset order, without completed or never delivered records
       firstOffset: int64(),
       lastOffset: int64(),
-      state: string(), // held; waiting: to be delivered again; archiving: its dead letter is being written
-      deliveryCount: int16(), // a held record has failed once less than that, any other that often
-      memberId: string(), // the fields from here on: "" or 0 unless it is held
+      state: string(), // "held" (acquired), "waiting" for redelivery, or "archiving" to the dead-letter topic
+      deliveryCount: int16(), // the number of failed deliveries, plus one if the records are held
+      memberId: string(), // this and the following fields are "" or 0 unless the records are held
       clientId: string(),
       host: string(),
-      heldMs: int32(), // since it was acquired, renewals included
+      heldMs: int32(), // the time since the records were acquired, including lock renewals
       lockLeftMs: int32(),
     })),
   })),

@@ -1,6 +1,8 @@
 /**
- * DescribeRebalances, an API of Kontiki for `kontiki explain`: what only the coordinator of a group knows. It is not listed in ApiVersions, and a broker that does not know it
- * closes the connection. The fields are those of protocol/reports/rebalances.ts; times and durations are milliseconds, and -1 where there is none.
+ * DescribeRebalances, a Kontiki API for `kontiki explain`: a group's rebalance history and member activity. It is not
+ * listed in ApiVersions, and a broker that does not support it closes the connection.
+ *
+ * protocol/reports/rebalances.ts documents the fields. Times and durations are in milliseconds, and -1 means null.
  */
 import { array, defaults, float64, int16, int32, nullable, request, response, string, struct, type Infer } from "../schema.js";
 
@@ -10,7 +12,8 @@ export const DescribeRebalancesRequest = request(DESCRIBE_REBALANCES, {
   groupId: string(),
 });
 
-const member = () => array(struct({ memberId: string(), clientId: string(), clientHost: string() })); // one or none
+// An optional member, encoded as an array of at most one element.
+const member = () => array(struct({ memberId: string(), clientId: string(), clientHost: string() }));
 
 export const DescribeRebalancesResponse = response(DESCRIBE_REBALANCES, {
   throttleTimeMs: int32(),
@@ -38,7 +41,7 @@ export const DescribeRebalancesResponse = response(DESCRIBE_REBALANCES, {
     memberId: string(),
     clientId: string(),
     clientHost: string(),
-    awaited: string(), // "" if it is not
+    awaited: string(), // empty unless a rebalance is waiting for this member
     removedInMs: float64(),
     dueInMs: float64(),
     sinceMs: float64(),

@@ -1,6 +1,6 @@
 /**
- * DescribeReplication, an API of Kontiki: stalled partitions and the progress of followers that are catching up. It is
- * not listed in ApiVersions. Clients send it only to brokers whose state there has `hasReplicationReport`.
+ * DescribeReplication, a Kontiki API: stalled partitions, and the progress of followers that are catching up. It is not
+ * listed in ApiVersions. Clients send it only if the broker's ApiVersions response sets `hasReplicationReport`.
  */
 import { array, float64, int32, request, response, string, struct, type Infer } from "../schema.js";
 
@@ -10,22 +10,22 @@ export const DescribeReplicationRequest = request(DESCRIBE_REPLICATION, {});
 
 export const DescribeReplicationResponse = response(DESCRIBE_REPLICATION, {
   throttleTimeMs: int32(),
-  stalled: array(struct({ // partitions led here
+  stalled: array(struct({ // only partitions that this broker leads
     topic: string(),
     partition: int32(),
     stalledMs: float64(), // for how long records have waited without the high watermark advancing
-    records: float64(), // above the high watermark
-    waitsFor: array(int32()), // ISR members that have not stored the first of them
+    records: float64(), // the number of records above the high watermark
+    waitsFor: array(int32()), // the ISR members that lack the first uncommitted record
   })),
-  catchUps: array(struct({ // summed over the partitions led here in which the follower is outside the ISR
+  catchUps: array(struct({ // per follower, totals over the partitions that this broker leads and it is out of sync in
     follower: int32(),
     partitions: int32(),
     lagBytes: float64(), // an estimate, without partitions that the follower has not fetched yet
     bytesPerSecond: float64(),
     remainingMs: float64(), // -1: the lag is not shrinking
-    idleMs: float64(), // since its fetch offset last advanced in any of them
+    idleMs: float64(), // the time since the follower's fetch offset last advanced in any of these partitions
   })),
-  incoming: array(struct({ // responses of leaders that have been arriving here for seconds
+  incoming: array(struct({ // leaders' responses that this broker has been receiving for seconds
     leader: int32(),
     receivingMs: float64(),
   })),

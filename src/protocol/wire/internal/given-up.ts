@@ -1,22 +1,24 @@
 /**
- * The records that a share group has given up on in one partition. The numbers travel and are stored in a tagged field of ours, which Kafka and older builds skip.
+ * Per-partition counts of the records that a share group has stopped trying to deliver. They are sent and stored in a
+ * Kontiki-specific tagged field, which Kafka and older versions skip.
  *
- * DismissGivenUp, an API of Kontiki for `kontiki dead-letters`, marks them as dealt with. It is not listed in ApiVersions, and a broker that does not know it closes the connection.
+ * DismissGivenUp, a Kontiki API for `kontiki dead-letters`, marks such records as handled. It is not listed in
+ * ApiVersions, and a broker that does not support it closes the connection.
  */
 import { array, defaults, int16, int32, int64, nullable, OWN_TAGS, request, response, string, struct, tagged, type Infer } from "../schema.js";
 
-/** Every number only rises, so of two reports the higher is right, in whatever order they come. */
+/** All fields only increase, so reports can be merged in any order by taking the maximum. */
 export interface GivenUp {
-  /** With a dead letter. */
+  /** The number of records written to the dead-letter topic. */
   readonly lettered: number;
-  /** Without one. */
+  /** The number of records discarded without a dead letter. */
   readonly dropped: number;
-  /** So many of each were put back, or dismissed. */
+  /** The number of records of each kind that were redriven or dismissed. */
   readonly letteredDismissed: number;
   readonly droppedDismissed: number;
   /** The highest offset of a dropped record; -1: none. */
   readonly droppedOffset: number;
-  /** Wall time of the last record of either kind. */
+  /** The wall-clock time at which a record was last dead-lettered or dropped. */
   readonly lastMs: number;
 }
 
@@ -31,7 +33,7 @@ const each = <T>(of: (name: keyof GivenUp) => T) => ({
   lastMs: of("lastMs"),
 });
 
-/** One, or none. */
+/** An optional `GivenUp`, encoded as an array of at most one element. */
 export const givenUpField = tagged(OWN_TAGS, array(struct(each(() => int64()))));
 type Wire = readonly { readonly [name in keyof GivenUp]: bigint }[];
 
@@ -41,7 +43,7 @@ export const givenUpFromWire = ([one]: Wire = []): GivenUp | undefined => one &&
 
 export const mergeGivenUp = (a: GivenUp | undefined, b: GivenUp | undefined): GivenUp | undefined => (a && b ? each((name) => Math.max(a[name], b[name])) : (a ?? b));
 
-/** Those that nobody has dealt with. */
+/** Counts the records that have been neither redriven nor dismissed. */
 export function openGivenUp(one: GivenUp = NONE_GIVEN_UP): { readonly lettered: number; readonly dropped: number; readonly count: number } {
   const [lettered, dropped] = [Math.max(0, one.lettered - one.letteredDismissed), Math.max(0, one.dropped - one.droppedDismissed)];
   return { lettered, dropped, count: lettered + dropped };
@@ -54,7 +56,8 @@ export const DismissGivenUpRequest = request(DISMISS_GIVEN_UP, {
   partitions: array(struct({
     topic: string(),
     partition: int32(),
-    letteredDismissed: int64(), // totals and not differences: a retry changes nothing, and what is given up meanwhile stays
+    // Totals instead of deltas, so that retries are idempotent and newer failures are not dismissed.
+    letteredDismissed: int64(),
     droppedDismissed: int64(),
   })),
 });
@@ -62,6 +65,6 @@ export type DismissGivenUpRequest = Infer<typeof DismissGivenUpRequest>;
 
 export const DismissGivenUpResponse = response(DISMISS_GIVEN_UP, {
   throttleTimeMs: int32(),
-  errorCode: int16(), // the first; the partitions before it are done
+  errorCode: int16(), // the first error; the preceding partitions succeeded
   errorMessage: defaults(null, nullable(string())),
 });

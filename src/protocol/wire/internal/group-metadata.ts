@@ -1,4 +1,7 @@
-/** Records of `__consumer_offsets` that hold a classic group with its members, key type 2. Kafka 4.3 writes values of version 3. */
+/**
+ * Records of `__consumer_offsets` that hold a classic group with its members, key type 2. Kafka 4.3 writes values of
+ * version 3.
+ */
 import { array, bytes, data, defaults, ignorable, int32, int64, nullable, since, string, struct } from "../schema.js";
 
 export const GroupMetadataKey = data({ versions: [0, 0], flexibleSince: null }, {
@@ -10,10 +13,10 @@ export const GroupMetadataValue = data({ versions: [0, 4], flexibleSince: 4 }, {
   generation: int32(),
   protocol: nullable(string()), // null: no generation is complete
   leader: nullable(string()),
-  currentStateTimestamp: ignorable(since(2, defaults(-1n, int64()))), // ms of wall time; -1: unknown
+  currentStateTimestamp: ignorable(since(2, defaults(-1n, int64()))), // wall-clock time in ms; -1: unknown
   members: array(struct({
     memberId: string(),
-    groupInstanceId: ignorable(since(3, defaults(null, nullable(string())))), // a static member
+    groupInstanceId: ignorable(since(3, defaults(null, nullable(string())))), // set for a static member
     clientId: string(),
     clientHost: string(),
     rebalanceTimeout: ignorable(since(1, defaults(-1, int32()))),

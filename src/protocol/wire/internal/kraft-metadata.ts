@@ -1,8 +1,8 @@
-/** Those records of Kafka's `__cluster_metadata` that a takeover reads. No node reads or writes them. */
+/** The `__cluster_metadata` records needed for an in-place migration from Kafka. Running nodes never use them. */
 import { array, bool, bytes, data, defaults, float64, int16, int32, int64, int8, nullable, since, string, struct, tagged, uint16, uuid } from "../schema.js";
 
 const V0 = { versions: [0, 0], flexibleSince: 0 } as const;
-/** Null where a change leaves the list as it is. */
+/** A list of broker ids, or null if the record leaves the list unchanged. */
 const optionalBrokers = () => defaults(null, nullable(array(int32())));
 
 export const RegisterBrokerRecord = data({ versions: [0, 4], flexibleSince: 0 }, {
@@ -71,7 +71,7 @@ export const ConfigRecord = data(V0, {
   resourceType: int8(),
   resourceName: string(),
   name: string(),
-  value: nullable(string()), // null removes it
+  value: nullable(string()), // null deletes the setting
 });
 
 export const UserScramCredentialRecord = data(V0, {
@@ -126,7 +126,7 @@ export const RemoveDelegationTokenRecord = data(V0, {
 
 export const FeatureLevelRecord = data(V0, {
   name: string(),
-  featureLevel: int16(), // 0 removes it
+  featureLevel: int16(), // 0 removes the feature
 });
 
 export const ProducerIdsRecord = data(V0, {

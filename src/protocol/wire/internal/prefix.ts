@@ -1,6 +1,6 @@
 /**
- * Records of internal topics begin with two bytes that select the schema: a key with its record type, a value with its version. So do
- * subscriptions and assignments of consumers.
+ * The int16 prefix that selects the schema of an internal topic's record: the record type for a key, and the version
+ * for a value. Consumer subscriptions and assignments also have a version prefix.
  */
 import { joined, ProtocolError, Reader, Writer, type Message } from "../schema.js";
 
@@ -32,7 +32,7 @@ export function prefixOf(bytes: Uint8Array): number {
   return new Reader(bytes).int16();
 }
 
-/** A key's fields, after its type. Keys have one version, 0. @throws ProtocolError */
+/** Decodes a key, skipping its type prefix. Keys always have version 0. @throws ProtocolError */
 export function decodeKey<T, In>(message: Message<T, In>, bytes: Uint8Array): T {
   const reader = new Reader(bytes);
   reader.int16();
@@ -44,8 +44,9 @@ export function encodeKey<T, In>(message: Message<T, In>, type: number, value: I
 }
 
 /**
- * A value, or anything else with its version in front.
- * @param above  how to treat an unknown newer version: in our own topics it is corruption, from consumers it has more fields at the end
+ * Decodes a value that is prefixed with its version.
+ * @param above how to treat an unknown newer version. In internal topics it indicates corruption, while newer consumers
+ *   only append fields.
  * @throws ProtocolError
  */
 export function decodeVersioned<T, In>(message: Message<T, In>, bytes: Uint8Array, above: "refuse" | "read-last"): T {

@@ -1,4 +1,4 @@
-/** Schema of `<offset>.snapshot` in a partition's folder, after its version (int16, see prefix.ts). */
+/** The schema of `<offset>.snapshot` in a partition directory, after the int16 version (see prefix.ts). */
 import { array, data, int16, int32, int64, struct, uint32 } from "../schema.js";
 
 export const ProducerSnapshot = data({ versions: [1, 1], flexibleSince: null }, {
@@ -7,7 +7,7 @@ export const ProducerSnapshot = data({ versions: [1, 1], flexibleSince: null }, 
     producerId: int64(),
     epoch: int16(),
     lastSequence: int32(),
-    lastOffset: int64(), // of the last batch, -1: none
+    lastOffset: int64(), // the last offset of the producer's last batch; -1: none
     offsetDelta: int32(), // last offset of that batch minus its first
     timestamp: int64(),
     coordinatorEpoch: int32(),

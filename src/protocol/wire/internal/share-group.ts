@@ -1,4 +1,7 @@
-/** Records of `__consumer_offsets` that hold a share group (KIP-932): key types 10 to 15. Its progress is in share-state.ts. */
+/**
+ * Records of `__consumer_offsets` that hold a share group (KIP-932): key types 10 to 15. Its progress is in
+ * share-state.ts.
+ */
 import { array, data, ignorable, int32, int64, int8, nullable, string, struct, tagged, uuid, type Infer } from "../schema.js";
 
 const ofGroup = { groupId: string() };
@@ -10,7 +13,7 @@ const namedPartitions = struct({ topicId: uuid(), topicName: string(), partition
 export const ShareGroupMetadataKey = data({ versions: [0, 0], flexibleSince: null }, ofGroup);
 export const ShareGroupMetadataValue = data({ versions: [0, 0], flexibleSince: 0 }, {
   epoch: int32(),
-  metadataHash: int64(), // of the subscribed topics: a different hash means that they have changed
+  metadataHash: int64(), // a hash of the subscribed topics' metadata, to detect changes
 });
 export type ShareGroupMetadataValue = Infer<typeof ShareGroupMetadataValue>;
 
@@ -26,7 +29,7 @@ export type ShareGroupMemberMetadataValue = Infer<typeof ShareGroupMemberMetadat
 export const ShareGroupTargetAssignmentMetadataKey = data({ versions: [0, 0], flexibleSince: null }, ofGroup);
 export const ShareGroupTargetAssignmentMetadataValue = data({ versions: [0, 0], flexibleSince: 0 }, {
   assignmentEpoch: int32(), // the group epoch of the target assignment
-  assignmentTimestamp: ignorable(tagged(0, int64())), // ms of wall time
+  assignmentTimestamp: ignorable(tagged(0, int64())), // wall-clock time in ms
 });
 export type ShareGroupTargetAssignmentMetadataValue = Infer<typeof ShareGroupTargetAssignmentMetadataValue>;
 

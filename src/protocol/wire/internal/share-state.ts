@@ -1,4 +1,7 @@
-/** Records of `__share_group_state` (KIP-932): key type 0 has the whole state of a share partition, key type 1 a change since the snapshot of that epoch. */
+/**
+ * Records of `__share_group_state` (KIP-932). Key type 0 is a snapshot of a share partition's state. Key type 1 is an
+ * update to the snapshot with the same `snapshotEpoch`.
+ */
 import { array, data, defaults, int32, int64, string, tagged, uuid, type Infer } from "../schema.js";
 import { stateBatch } from "../messages/84-read-share-group-state.js";
 import { givenUpField } from "./given-up.js";
@@ -11,11 +14,12 @@ export const ShareSnapshotValue = data({ versions: [0, 0], flexibleSince: 0 }, {
   stateEpoch: int32(),
   leaderEpoch: int32(),
   startOffset: int64(),
-  deliveryCompleteCount: tagged(0, defaults(-1, int32())), // acknowledged and archived records above the start offset; -1: unknown
-  createTimestamp: int64(), // ms of wall time
+  // Acknowledged and archived records above the start offset; -1: unknown.
+  deliveryCompleteCount: tagged(0, defaults(-1, int32())),
+  createTimestamp: int64(), // wall-clock time in ms
   writeTimestamp: int64(),
   stateBatches: array(stateBatch),
-  givenUp: givenUpField, // ours
+  givenUp: givenUpField, // Kontiki extension
 });
 export type ShareSnapshotValue = Infer<typeof ShareSnapshotValue>;
 
@@ -24,8 +28,9 @@ export const ShareUpdateValue = data({ versions: [0, 0], flexibleSince: 0 }, {
   snapshotEpoch: int32(),
   leaderEpoch: int32(),
   startOffset: int64(),
-  deliveryCompleteCount: tagged(0, defaults(-1, int32())), // acknowledged and archived records above the start offset; -1: unknown
+  // Acknowledged and archived records above the start offset; -1: unknown.
+  deliveryCompleteCount: tagged(0, defaults(-1, int32())),
   stateBatches: array(stateBatch),
-  givenUp: givenUpField, // ours
+  givenUp: givenUpField, // Kontiki extension
 });
 export type ShareUpdateValue = Infer<typeof ShareUpdateValue>;

@@ -8,13 +8,13 @@ const ofMember = { groupId: string(), memberId: string() };
 const heldTasks = struct({
   subtopologyId: string(),
   partitions: array(int32()),
-  assignmentEpochs: tagged(0, nullable(array(int32()))), // the member epoch in which each was assigned
+  assignmentEpochs: tagged(0, nullable(array(int32()))), // the member epoch in which each task was assigned
 });
 
 export const StreamsGroupMetadataKey = data({ versions: [0, 0], flexibleSince: null }, ofGroup);
 export const StreamsGroupMetadataValue = data({ versions: [0, 0], flexibleSince: 0 }, {
   epoch: int32(),
-  metadataHash: int64(), // of the subscribed topics: a different hash means that they have changed
+  metadataHash: int64(), // a hash of the subscribed topics' metadata, to detect changes
   validatedTopologyEpoch: tagged(0, defaults(-1, int32())),
   lastAssignmentConfigs: tagged(1, nullable(array(keyValue))),
 });
@@ -37,7 +37,7 @@ export type StreamsGroupMemberMetadataValue = Infer<typeof StreamsGroupMemberMet
 export const StreamsGroupTargetAssignmentMetadataKey = data({ versions: [0, 0], flexibleSince: null }, ofGroup);
 export const StreamsGroupTargetAssignmentMetadataValue = data({ versions: [0, 0], flexibleSince: 0 }, {
   assignmentEpoch: int32(), // the group epoch of the target assignment
-  assignmentTimestamp: ignorable(tagged(0, int64())), // ms of wall time
+  assignmentTimestamp: ignorable(tagged(0, int64())), // wall-clock time in ms
 });
 export type StreamsGroupTargetAssignmentMetadataValue = Infer<typeof StreamsGroupTargetAssignmentMetadataValue>;
 

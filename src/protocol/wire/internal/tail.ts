@@ -1,23 +1,31 @@
 /**
- * The frames by which followers that are in sync pull records, from feature level 5 on (docs/internals/architecture.md). They share the connection of the follower's Fetch, but are
- * no requests and responses: neither waits for the other, or for a Fetch. A report begins with a key that no API has, and a delivery with a correlation id that no request has.
+ * The frames of tail replication, by which in-sync followers receive new records from feature level 5 on
+ * (docs/internals/architecture.md). They share the follower's Fetch connection, but are not requests and responses: no
+ * frame waits for another frame or for a Fetch. A report starts with an unused API key, and a delivery with an unused
+ * correlation id.
  *
- * A slot is a number that the follower gives to one partition in one leader epoch, and never again. Offsets are doubles, which hold them exactly.
+ * A slot is a number that the follower assigns to one partition in one leader epoch, and never reuses. Offsets are
+ * encoded as doubles, which represent them exactly.
  */
 import { array, data, float64, int32, int64, records, since, struct, uuid, type Infer, type Input, type Message } from "../schema.js";
 import { Reader } from "../reader.js";
 import { Writer } from "../writer.js";
 
-/** Where a request has its key and version. */
+/** Identifies a report. It occupies the position of a request's API key and version. */
 const REPORT = 31_040 << 16;
-/** Where a response has its correlation id. */
+/** Identifies a delivery. It occupies the position of a response's correlation id. */
 const DELIVERY = -31_040;
 const MARK_BYTES = 4;
 
-/** The version of the report from feature level 6 on. It has a window, and an end may lie below what was delivered. */
+/**
+ * The report version from feature level 6 on. It adds a flow control window, and a reported end offset may lag behind
+ * the delivered records.
+ */
 export const WINDOW_VERSION = 1;
 
-/** From a follower. Each entry of `attached` and `synced` asks for the records from there on. */
+/**
+ * A follower's progress report. Each entry in `attached` and `synced` requests the records from its `end` offset on.
+ */
 export const TailReport = data({ versions: [0, WINDOW_VERSION], flexibleSince: null }, {
   detached: array(int32()),
   attached: array(struct({
@@ -27,8 +35,8 @@ export const TailReport = data({ versions: [0, WINDOW_VERSION], flexibleSince: n
     topicId: uuid(),
     partition: int32(),
     leaderEpoch: int32(),
-    end: float64(), // synced
-    lastEpoch: int32(), // of the record before it
+    end: float64(), // the follower's synced end offset
+    lastEpoch: int32(), // the leader epoch of the record before `end`
     logStart: float64(),
     maxBytes: int32(),
   })),
@@ -37,19 +45,19 @@ export const TailReport = data({ versions: [0, WINDOW_VERSION], flexibleSince: n
 });
 export type TailReport = Infer<typeof TailReport>;
 
-/** From a leader. */
+/** New records and high watermarks, sent by a leader. */
 export const TailDelivery = data({ versions: [0, 0], flexibleSince: null }, {
   partitions: array(struct({ slot: int32(), highWatermark: float64(), records: records() })),
-  detached: array(int32()), // a Fetch will tell why
+  detached: array(int32()), // slots that fall back to Fetch, which will report the reason
 });
 export type TailDelivery = Infer<typeof TailDelivery>;
 
 export const encodeReport = (report: Input<typeof TailReport>, version = 0) => encode(REPORT, TailReport, report, version);
 export const encodeDelivery = (delivery: Input<typeof TailDelivery>) => encode(DELIVERY, TailDelivery, delivery);
 
-/** @param frame without its length. @returns null for a request. @throws ProtocolError */
+/** @param frame the frame without its length prefix @returns null if it is an ordinary request @throws ProtocolError */
 export const decodeReport = (frame: Uint8Array) => decode(REPORT, TailReport, frame, WINDOW_VERSION);
-/** The same. @returns null for a response */
+/** Like `decodeReport`. @returns null if the frame is an ordinary response */
 export const decodeDelivery = (frame: Uint8Array) => decode(DELIVERY, TailDelivery, frame);
 
 function encode<T, In>(mark: number, message: Message<T, In>, value: In, version = 0): readonly Uint8Array[] {

@@ -1,24 +1,26 @@
 /**
- * TraceSlow, an API of Kontiki: for a while, a broker records where its slowest requests spend their time, and returns them. Its key lies far above Kafka's. It is not
- * listed in ApiVersions, since some clients index arrays by key. A broker that does not know it closes the connection, as for every unknown key.
+ * TraceSlow, a Kontiki API: the broker traces requests for a given period, and returns a time breakdown of the slowest.
+ * Its key is far above Kafka's, and is not listed in ApiVersions because some clients index arrays by API key. A broker
+ * that does not support it closes the connection, as for any unknown key.
  */
 import { array, bool, defaults, float64, int16, int32, int64, nullable, request, response, string, struct, type Infer } from "../schema.js";
 
 const TRACE_SLOW = { key: 31_000, versions: [0, 0], flexibleSince: null } as const;
 
 export const TraceSlowRequest = request(TRACE_SLOW, {
-  forMs: int32(), // 0: record nothing, and respond at once
-  overMs: float64(), // the least duration of a slow request
+  forMs: int32(), // how long to trace; 0 responds immediately
+  overMs: float64(), // the minimum duration of a slow request
 });
 
-/** In ms. Syncs of the leader and of its followers run at the same time: both are counted from the write. */
+/** The duration of each stage. The leader and its followers sync concurrently, so both times start at the write. */
 const stages = {
-  queueMs: float64(), // waiting for earlier requests of its connection, before processing or before sending the response
-  logMs: float64(), // produce: checked and written; fetch: read
+  // Waiting for earlier requests of its connection, before processing or before sending the response.
+  queueMs: float64(),
+  logMs: float64(), // validating and writing for Produce, or reading for Fetch
   syncMs: float64(),
-  followersMs: float64(), // until the last in-sync replica had synced it
-  answerMs: float64(), // from there to the response
-  sendMs: float64(), // until the kernel had accepted all of it
+  followersMs: float64(), // until the last in-sync replica had synced the records
+  answerMs: float64(), // from the last sync until the response was ready
+  sendMs: float64(), // until the kernel had accepted the whole response
 };
 
 export const TraceSlowResponse = response(TRACE_SLOW, {
@@ -31,23 +33,23 @@ export const TraceSlowResponse = response(TRACE_SLOW, {
     p99Ms: float64(),
     maxMs: float64(),
     slow: int64(),
-    held: struct(stages), // sum of all slow requests; of concurrent syncs, only the later one
+    held: struct(stages), // totals over all slow requests; only the slower of the concurrent syncs counts
   })),
-  requests: array(struct({ // the slowest, slowest first
+  requests: array(struct({ // the slowest requests, slowest first
     apiKey: int16(),
-    atMs: int64(), // ms since 1970, when it was received
+    atMs: int64(), // when the request was received, in ms since 1970
     clientId: nullable(string()),
     host: string(),
-    topic: string(), // of the slowest partition, or the one with the most bytes; "" if there was none
+    topic: string(), // the topic of the slowest partition or the one with the most bytes; "" if there was none
     partition: int32(),
     partitions: int32(), // number of partitions in the request
     bytes: int64(),
     totalMs: float64(),
     isOpen: bool(), // still in progress
     stages: struct(stages),
-    follower: defaults(-1, int32()), // the slowest one; -1 if it did not wait for any
-    pausedMs: float64(), // garbage collection meanwhile
-    busyMs: float64(), // other work of the event loop meanwhile
+    follower: defaults(-1, int32()), // the slowest follower; -1 if the request waited for none
+    pausedMs: float64(), // the time spent in garbage collection during the request
+    busyMs: float64(), // the time that the event loop spent on other work during the request
   })),
 });
 export type TraceSlowResponse = Infer<typeof TraceSlowResponse>;

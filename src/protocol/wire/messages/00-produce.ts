@@ -1,7 +1,7 @@
 /**
- * Produce, Kafka protocol key 0. Record batches for partitions to append.
+ * Produce, Kafka protocol key 0. Appends record batches to partitions.
  *
- *   v3  record batches of magic 2, transactional ids (the oldest that is supported; 0 is advertised, see apis.ts)
+ *   v3  record batches of magic 2, transactional ids (the oldest supported version; 0 is advertised, see apis.ts)
  *   v4  KAFKA_STORAGE_ERROR
  *   v5  the log start offset in the response
  *   v6  throttling after the response
@@ -25,7 +25,7 @@ export const ProduceRequest = request({ key: 0, versions: [3, 13], flexibleSince
     topicId: ignorable(since(13, uuid())),
     partitionData: array(struct({
       index: int32(),
-      records: nullable(records()), // one batch each
+      records: nullable(records()), // exactly one batch
     })),
   })),
 });
@@ -42,7 +42,7 @@ export const ProduceResponse = response({ key: 0, versions: [3, 13], flexibleSin
       logAppendTimeMs: defaults(-1n, int64()), // -1 unless the topic uses LogAppendTime
       logStartOffset: ignorable(since(5, defaults(-1n, int64()))),
       recordErrors: ignorable(since(8, array(struct({ // invalid records of the batch
-        batchIndex: int32(), // place in the batch
+        batchIndex: int32(), // the record's index in the batch
         batchIndexErrorMessage: defaults(null, nullable(string())),
       })))),
       errorMessage: ignorable(since(8, defaults(null, nullable(string())))),

@@ -1,7 +1,7 @@
 /**
- * Fetch, Kafka protocol key 1. Reads batches of partitions, and waits for some; followers replicate with it.
+ * Fetch, Kafka protocol key 1. Reads record batches for consumers and followers, waiting if necessary.
  *
- *   v4  isolation level and aborted transactions (the oldest that is supported)
+ *   v4  isolation level and aborted transactions (the oldest supported version)
  *   v5  log start offsets
  *   v6  KAFKA_STORAGE_ERROR
  *   v7  fetch sessions (KIP-227)
@@ -27,11 +27,11 @@ export const FetchRequest = request({ key: 1, versions: [4, 18], flexibleSince: 
     replicaEpoch: defaults(-1n, int64()),
   }))),
   maxWaitMs: int32(),
-  minBytes: int32(), // wait until there is this much
+  minBytes: int32(), // wait until this many bytes are available
   maxBytes: defaults(2147483647, int32()), // the first batch may exceed it (KIP-74)
   isolationLevel: int8(), // 0: read uncommitted, 1: read committed
   sessionId: ignorable(since(7, int32())), // 0: none
-  sessionEpoch: ignorable(since(7, defaults(-1, int32()))), // 0: begin a session, -1: none or end it
+  sessionEpoch: ignorable(since(7, defaults(-1, int32()))), // 0 opens a session; -1 uses none or closes it
   topics: array(struct({
     topic: ignorable(between(0, 12, string())),
     topicId: ignorable(since(13, uuid())),
@@ -39,14 +39,15 @@ export const FetchRequest = request({ key: 1, versions: [4, 18], flexibleSince: 
       partition: int32(),
       currentLeaderEpoch: ignorable(since(9, defaults(-1, int32()))), // -1: no fencing
       fetchOffset: int64(),
-      lastFetchedEpoch: since(12, defaults(-1, int32())), // of the follower's last batch, to find where it diverged
-      logStartOffset: ignorable(since(5, defaults(-1n, int64()))), // a follower's; -1 from consumers
+      lastFetchedEpoch: since(12, defaults(-1, int32())), // the follower's last epoch, to detect divergence
+      logStartOffset: ignorable(since(5, defaults(-1n, int64()))), // sent by followers; -1 from consumers
       partitionMaxBytes: int32(),
       replicaDirectoryId: ignorable(since(17, tagged(0, uuid()))),
-      highWatermark: ignorable(since(18, tagged(1, defaults(9223372036854775807n, int64())))), // the follower's; the largest number: unknown
+      // The follower's high watermark; the maximum int64 means unknown.
+      highWatermark: ignorable(since(18, tagged(1, defaults(9223372036854775807n, int64())))),
     })),
   })),
-  forgottenTopicsData: since(7, array(struct({ // removed from the session
+  forgottenTopicsData: since(7, array(struct({ // partitions to remove from the session
     topic: ignorable(between(7, 12, string())),
     topicId: ignorable(since(13, uuid())),
     partitions: array(int32()),
@@ -59,7 +60,7 @@ export const currentLeader = struct({
   leaderId: defaults(-1, int32()),
   leaderEpoch: defaults(-1, int32()),
 });
-export const nodeEndpoints = array(struct({ // addresses of those leaders
+export const nodeEndpoints = array(struct({ // the addresses of the brokers in `currentLeader`
   nodeId: int32(),
   host: string(),
   port: int32(),
@@ -79,7 +80,7 @@ export const FetchResponse = response({ key: 1, versions: [4, 18], flexibleSince
       highWatermark: int64(),
       lastStableOffset: defaults(-1n, int64()), // all transactions below it are completed
       logStartOffset: ignorable(since(5, defaults(-1n, int64()))),
-      divergingEpoch: since(12, tagged(0, struct({ // the follower truncates to it
+      divergingEpoch: since(12, tagged(0, struct({ // the point to which the follower must truncate
         epoch: defaults(-1, int32()),
         endOffset: defaults(-1n, int64()),
       }))),
@@ -92,7 +93,7 @@ export const FetchResponse = response({ key: 1, versions: [4, 18], flexibleSince
         producerId: int64(),
         firstOffset: int64(),
       }))),
-      preferredReadReplica: since(11, defaults(-1, int32())), // -1: read here
+      preferredReadReplica: since(11, defaults(-1, int32())), // -1: keep reading from this broker
       records: nullable(records()), // may end with a partial batch
     })),
   })),

@@ -1,15 +1,15 @@
 /**
- * ListOffsets, Kafka protocol key 2. Finds offsets by time, or a log's ends.
+ * ListOffsets, Kafka protocol key 2. Finds offsets by timestamp, or a log's start or end offset.
  *
- *   v1  one offset for each partition (the oldest that is supported)
+ *   v1  one offset for each partition (the oldest supported version)
  *   v2  isolation level
  *   v3  throttling after the response
  *   v4  leader epochs (KIP-320)
  *   v5  OFFSET_NOT_AVAILABLE
  *   v6  flexible
- *   v7  timestamp -3: the record of the largest time (KIP-734)
- *   v8  timestamp -4: the local start (KIP-405)
- *   v9  timestamp -5: the end of what is tiered (KIP-1005)
+ *   v7  timestamp -3: the record with the largest timestamp (KIP-734)
+ *   v8  timestamp -4: the local log start offset (KIP-405)
+ *   v9  timestamp -5: the last tiered offset (KIP-1005)
  *   v10 a timeout, for tiered storage (KIP-1075)
  *   v11 timestamp -6: the first offset not yet tiered (KIP-1023)
  */
@@ -23,7 +23,7 @@ export const ListOffsetsRequest = request({ key: 2, versions: [1, 11], flexibleS
     partitions: array(struct({
       partitionIndex: int32(),
       currentLeaderEpoch: ignorable(since(4, defaults(-1, int32()))),
-      timestamp: int64(), // below 0: see above, and -1 latest, -2 earliest
+      timestamp: int64(), // -1: latest, -2: earliest; see above for other negative values
     })),
   })),
   timeoutMs: ignorable(since(10, int32())),
@@ -37,7 +37,7 @@ export const ListOffsetsResponse = response({ key: 2, versions: [1, 11], flexibl
       partitionIndex: int32(),
       errorCode: int16(),
       timestamp: defaults(-1n, int64()),
-      offset: defaults(-1n, int64()), // -1: no record is that late
+      offset: defaults(-1n, int64()), // -1: no record at or after the timestamp
       leaderEpoch: since(4, defaults(-1, int32())),
     })),
   })),

@@ -1,5 +1,5 @@
 /**
- * Metadata, Kafka protocol key 3. Who leads which partition, and where the brokers are.
+ * Metadata, Kafka protocol key 3. Returns partition leaders and broker addresses.
  *
  *   v0  an empty list of topics means all
  *   v1  null means all; racks, the controller, internal topics
@@ -38,7 +38,7 @@ export const MetadataResponse = response({ key: 3, versions: [0, 13], flexibleSi
     rack: ignorable(since(1, defaults(null, nullable(string())))),
   })),
   clusterId: ignorable(since(2, defaults(null, nullable(string())))),
-  controllerId: ignorable(since(1, defaults(-1, int32()))), // any broker: it forwards what controllers do
+  controllerId: ignorable(since(1, defaults(-1, int32()))), // may be any broker, since all forward admin requests
   topics: array(struct({
     errorCode: int16(),
     name: nullableSince(12, string()),
@@ -53,7 +53,8 @@ export const MetadataResponse = response({ key: 3, versions: [0, 13], flexibleSi
       isrNodes: array(int32()),
       offlineReplicas: ignorable(since(5, array(int32()))),
     })),
-    topicAuthorizedOperations: since(8, defaults(-2147483648, int32())), // bit n: operation n; the smallest number: not asked for
+    // A bit field of ACL operations; the minimum int32 means not requested.
+    topicAuthorizedOperations: since(8, defaults(-2147483648, int32())),
   })),
   clusterAuthorizedOperations: between(8, 10, defaults(-2147483648, int32())),
   errorCode: ignorable(since(13, int16())),

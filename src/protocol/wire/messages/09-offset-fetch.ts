@@ -1,7 +1,7 @@
 /**
  * OffsetFetch, Kafka protocol key 9. Reads a group's committed offsets.
  *
- *   v1  offsets kept in the log (the oldest that is supported)
+ *   v1  offsets kept in the log (the oldest supported version)
  *   v2  null topics mean all; an error for the group
  *   v3  throttle time
  *   v4  throttling after the response
@@ -16,7 +16,7 @@ import { array, between, bool, defaults, ignorable, int16, int32, int64, nullabl
 
 export const OffsetFetchRequest = request({ key: 9, versions: [1, 10], flexibleSince: 6 }, {
   groupId: between(0, 7, string()),
-  topics: between(0, 7, nullableSince(2, array(struct({ // null: all that the group has
+  topics: between(0, 7, nullableSince(2, array(struct({ // null: all topics with committed offsets
     name: string(),
     partitionIndexes: array(int32()),
   })))),
@@ -24,13 +24,13 @@ export const OffsetFetchRequest = request({ key: 9, versions: [1, 10], flexibleS
     groupId: string(),
     memberId: ignorable(since(9, defaults(null, nullable(string())))),
     memberEpoch: ignorable(since(9, defaults(-1, int32()))),
-    topics: nullable(array(struct({ // null: all that the group has
+    topics: nullable(array(struct({ // null: all topics with committed offsets
       name: ignorable(between(8, 9, string())),
       topicId: ignorable(since(10, uuid())),
       partitionIndexes: array(int32()),
     }))),
   }))),
-  requireStable: since(7, bool()), // refuse while a transaction on the offset is open
+  requireStable: since(7, bool()), // return an error while a transactional offset commit is pending
 });
 export type OffsetFetchRequest = Infer<typeof OffsetFetchRequest>;
 
@@ -40,13 +40,13 @@ export const OffsetFetchResponse = response({ key: 9, versions: [1, 10], flexibl
     name: string(),
     partitions: array(struct({
       partitionIndex: int32(),
-      committedOffset: int64(), // -1: none, and no error
+      committedOffset: int64(), // -1: no committed offset, which is not an error
       committedLeaderEpoch: ignorable(since(5, defaults(-1, int32()))),
       metadata: nullable(string()),
       errorCode: int16(),
     })),
   }))),
-  errorCode: ignorable(between(2, 7, int16())), // of the group
+  errorCode: ignorable(between(2, 7, int16())), // the group-level error
   groups: since(8, array(struct({
     groupId: string(),
     topics: array(struct({

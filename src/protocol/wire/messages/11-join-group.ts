@@ -1,10 +1,10 @@
 /**
- * JoinGroup, Kafka protocol key 11. Enters a group's next generation; answered when the generation is complete.
+ * JoinGroup, Kafka protocol key 11. Joins a group's next generation. The response waits for the other members.
  *
- *   v1  a rebalance timeout of its own
+ *   v1  a separate rebalance timeout
  *   v2  throttle time
  *   v3  throttling after the response
- *   v4  a new member first gets its id and asks again (KIP-394)
+ *   v4  a new member first gets its id and rejoins (KIP-394)
  *   v5  static members (KIP-345)
  *   v6  flexible
  *   v7  protocol type and a nullable protocol in the response
@@ -18,7 +18,7 @@ export const JoinGroupRequest = request({ key: 11, versions: [0, 9], flexibleSin
   sessionTimeoutMs: int32(),
   rebalanceTimeoutMs: ignorable(since(1, defaults(-1, int32()))),
   memberId: string(), // empty: a new member
-  groupInstanceId: since(5, defaults(null, nullable(string()))), // makes it a static member
+  groupInstanceId: since(5, defaults(null, nullable(string()))), // set for a static member
   protocolType: string(),
   protocols: array(struct({ // in order of preference
     name: string(),
@@ -34,8 +34,8 @@ export const JoinGroupResponse = response({ key: 11, versions: [0, 9], flexibleS
   generationId: defaults(-1, int32()),
   protocolType: ignorable(since(7, defaults(null, nullable(string())))),
   protocolName: nullableSince(7, string()),
-  leader: string(), // member that assigns
-  skipAssignment: since(9, bool()), // a static leader came back and nothing changed
+  leader: string(), // the member that computes the assignment
+  skipAssignment: since(9, bool()), // a static leader rejoined and the assignment is unchanged
   memberId: string(),
   members: array(struct({ // for the leader only
     memberId: string(),

@@ -10,7 +10,7 @@ import { defaults, ignorable, int16, int32, nullable, request, response, since, 
 
 export const HeartbeatRequest = request({ key: 12, versions: [0, 4], flexibleSince: 4 }, {
   groupId: string(),
-  generationId: int32(), // the rebalance it took part in
+  generationId: int32(), // the generation that the member joined
   memberId: string(),
   groupInstanceId: since(3, defaults(null, nullable(string()))), // static membership
 });

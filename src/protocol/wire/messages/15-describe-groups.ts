@@ -23,7 +23,7 @@ export const DescribeGroupsResponse = response({ key: 15, versions: [0, 6], flex
     groupId: string(),
     groupState: string(),
     protocolType: string(), // "consumer" for consumers
-    protocolData: string(), // the protocol that was chosen; consumers: the assignor
+    protocolData: string(), // the selected protocol; for consumers, the assignor
     members: array(struct({
       memberId: string(),
       groupInstanceId: ignorable(since(4, defaults(null, nullable(string())))),

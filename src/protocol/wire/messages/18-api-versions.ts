@@ -1,13 +1,14 @@
 /**
- * ApiVersions, Kafka protocol key 18. Which versions of which APIs this broker speaks; the first request of a connection. The response's header
- * is always version 0.
+ * ApiVersions, Kafka protocol key 18. Lists the API versions that the broker supports, and is the first request on a
+ * connection. The response header always has version 0.
  *
  *   v1  throttle time
  *   v2  throttling after the response
  *   v3  flexible; the client's name, features (KIP-511, KIP-584)
  *   v4  features whose minimum is 0 (KAFKA-17011)
  *
- * In a tagged field, which other brokers skip, our commands ask for the broker's state. This is the only request that is answered before it serves clients.
+ * Kontiki's commands request the broker's status in a tagged field, which other brokers skip. This is the only request
+ * that a broker handles before it is ready to serve clients.
  */
 import { array, bool, defaults, float64, ignorable, int16, int32, int64, OWN_TAGS, request, response, since, string, struct, tagged, type Infer } from "../schema.js";
 
@@ -37,12 +38,12 @@ export const ApiVersionsResponse = response({ key: 18, versions: [0, 4], flexibl
     minVersionLevel: int16(),
   }))))),
   zkMigrationReady: ignorable(since(3, tagged(3, bool()))),
-  standing: ignorable(since(3, tagged(OWN_TAGS, array(struct({ // one, if requested
+  standing: ignorable(since(3, tagged(OWN_TAGS, array(struct({ // the broker's status: one element, if requested
     nodeId: int32(),
-    isServing: bool(), // false: requests wait
-    controllerId: int32(), // as this broker knows it; -1: none
-    troubles: array(string()), // what keeps it from its cluster, each in a sentence
-    registry: tagged(0, string()), // the schema registry on this broker: "on" or "off"; empty from a build that has none
+    isServing: bool(), // if false, other requests wait until the broker is ready
+    controllerId: int32(), // the active controller known to this broker; -1: none
+    troubles: array(string()), // messages that explain why the broker cannot join its cluster
+    registry: tagged(0, string()), // the schema registry's state: "on", "off", or empty if this version has none
     hasReplicationReport: tagged(1, bool()), // DescribeReplication is supported and may have something to report
     memory: tagged(2, array(struct({ // shares of the memory budget that are full or nearly full
       share: string(),
@@ -52,7 +53,7 @@ export const ApiVersionsResponse = response({ key: 18, versions: [0, 4], flexibl
       detail: string(),
       advice: string(),
     }))),
-    hasSlowDisk: tagged(3, bool()), // its replicas may be outside the ISR for that reason
+    hasSlowDisk: tagged(3, bool()), // a slow disk may keep this broker's replicas out of the ISR
     certificates: tagged(4, array(struct({ // findings about this broker's and the controllers' certificates
       nodeId: int32(),
       listener: string(),

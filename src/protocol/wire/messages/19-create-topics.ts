@@ -1,7 +1,7 @@
 /**
  * CreateTopics, Kafka protocol key 19. Creates topics.
  *
- *   v2  throttle time (the oldest that is supported)
+ *   v2  throttle time (the oldest supported version)
  *   v3  throttling after the response
  *   v4  -1 for the defaults of partitions and replication (KIP-464)
  *   v5  flexible; the settings in the response (KIP-525)
@@ -13,9 +13,9 @@ import { array, bool, defaults, ignorable, int16, int32, int8, nullable, request
 export const CreateTopicsRequest = request({ key: 19, versions: [2, 7], flexibleSince: 5 }, {
   topics: array(struct({
     name: string(),
-    numPartitions: int32(), // -1: the default, or by the assignments
-    replicationFactor: int16(), // likewise
-    assignments: array(struct({ // chosen by hand; empty: the controller chooses
+    numPartitions: int32(), // -1: use the default, or derive it from `assignments`
+    replicationFactor: int16(), // -1: use the default, or derive it from `assignments`
+    assignments: array(struct({ // a manual replica assignment; if empty, the controller assigns replicas
       partitionIndex: int32(),
       brokerIds: array(int32()),
     })),

@@ -1,7 +1,7 @@
 /**
  * DeleteTopics, Kafka protocol key 20. Deletes topics.
  *
- *   v1  throttle time (the oldest that is supported)
+ *   v1  throttle time (the oldest supported version)
  *   v2  throttling after the response
  *   v3  TOPIC_DELETION_DISABLED
  *   v4  flexible

@@ -12,7 +12,7 @@ import { defaults, int16, int32, int64, nullable, request, response, since, stri
 export const InitProducerIdRequest = request({ key: 22, versions: [0, 5], flexibleSince: 2 }, {
   transactionalId: nullable(string()), // null: idempotent only
   transactionTimeoutMs: int32(),
-  producerId: since(3, defaults(-1n, int64())), // -1: a new one
+  producerId: since(3, defaults(-1n, int64())), // -1: allocate a new id
   producerEpoch: since(3, defaults(-1, int16())),
 });
 export type InitProducerIdRequest = Infer<typeof InitProducerIdRequest>;

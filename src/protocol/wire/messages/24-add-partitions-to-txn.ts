@@ -1,5 +1,6 @@
 /**
- * AddPartitionsToTxn, Kafka protocol key 24. Adds partitions to a producer's transaction, or verifies that they are in it.
+ * AddPartitionsToTxn, Kafka protocol key 24. Adds partitions to a producer's transaction, or verifies that they are in
+ * it.
  *
  *   v2  PRODUCER_FENCED
  *   v3  flexible

@@ -17,7 +17,8 @@ export const WriteTxnMarkersRequest = request({ key: 27, versions: [1, 2], flexi
     })),
     coordinatorEpoch: int32(),
     transactionVersion: ignorable(since(2, int8())),
-    decidedMs: tagged(OWN_TAGS, defaults(-1n, int64())), // ours: the timestamp of the markers; -1: the leader's time
+    // Kontiki extension: the markers' timestamp, or -1 to use the leader's clock.
+    decidedMs: tagged(OWN_TAGS, defaults(-1n, int64())),
   })),
 });
 

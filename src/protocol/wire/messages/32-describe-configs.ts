@@ -1,7 +1,7 @@
 /**
  * DescribeConfigs, Kafka protocol key 32. Settings with their sources and documentation.
  *
- *   v1  sources and synonyms (the oldest that is supported)
+ *   v1  sources and synonyms (the oldest supported version)
  *   v2  throttling after the response
  *   v3  types and documentation (KIP-569)
  *   v4  flexible
@@ -32,7 +32,7 @@ export const DescribeConfigsResponse = response({ key: 32, versions: [1, 4], fle
       readOnly: bool(),
       configSource: defaults(-1, int8()), // 1: topic, 2: broker, 3: all brokers, 4: the broker's file, 5: default
       isSensitive: bool(),
-      synonyms: array(struct({ // settings it falls back to, the strongest first
+      synonyms: array(struct({ // the fallback settings, in order of precedence
         name: string(),
         value: nullable(string()),
         source: int8(),

@@ -1,5 +1,5 @@
 /**
- * AlterConfigs, Kafka protocol key 33. Replaces all settings of a resource; IncrementalAlterConfigs came after it.
+ * AlterConfigs, Kafka protocol key 33. Replaces all settings of a resource; superseded by IncrementalAlterConfigs.
  *
  *   v1  throttling after the response
  *   v2  flexible

@@ -1,13 +1,14 @@
 /**
  * DescribeLogDirs, Kafka protocol key 35. Describes log directories and the replicas in them.
  *
- *   v1  throttling after the response (the oldest that is supported)
+ *   v1  throttling after the response (the oldest supported version)
  *   v2  flexible
  *   v3  an error for the whole response
  *   v4  the volume's size (KIP-827)
- *   v5  whether a directory takes no new partitions (KIP-1066)
+ *   v5  cordoned directories, which get no new partitions (KIP-1066)
  *
- * Kontiki adds tagged fields, which other clients skip: the state of a log's compaction, corrupt records, a failed move, and a disk's reserve, failure and early deletions.
+ * Kontiki adds tagged fields, which other clients skip. For a replica: its compaction state, corrupt records and a
+ * failed move. For a directory: its reserved space, its failure, and records deleted early to free disk space.
  */
 import { array, bool, defaults, ignorable, int16, int32, int64, nullable, OWN_TAGS, request, response, since, string, struct, tagged, type Infer } from "../schema.js";
 
@@ -29,26 +30,28 @@ export const DescribeLogDirsResponse = response({ key: 35, versions: [1, 5], fle
       partitions: array(struct({
         partitionIndex: int32(),
         partitionSize: int64(),
-        offsetLag: int64(), // behind the high watermark, or behind the replica that it will replace
-        isFutureKey: bool(), // it will replace the replica in another directory
-        compaction: since(2, tagged(OWN_TAGS, array(struct({ // one, if the topic is compacted
+        offsetLag: int64(), // relative to the high watermark or, for a future replica, to the current replica
+        isFutureKey: bool(), // a future replica, which will replace the replica in another directory
+        compaction: since(2, tagged(OWN_TAGS, array(struct({ // one element if the topic is compacted
           cleanBytes: int64(), // already compacted
           dirtyBytes: int64(), // to be compacted
-          heldBytes: int64(), // not eligible yet
+          heldBytes: int64(), // not yet eligible for compaction
           heldBy: string(),
           failed: defaults(null, nullable(string())), // why the last compaction failed
         })))),
-        damagedFrom: since(2, tagged(OWN_TAGS + 1, defaults(-1n, int64()))), // the first offset with a corrupt record; -1: none known
-        moveFailure: since(2, tagged(OWN_TAGS + 2, defaults(null, nullable(string())))), // why its last move to another directory failed
+        // The first offset with a corrupt record; -1: none known.
+        damagedFrom: since(2, tagged(OWN_TAGS + 1, defaults(-1n, int64()))),
+        // Why the replica's last move to another directory failed.
+        moveFailure: since(2, tagged(OWN_TAGS + 2, defaults(null, nullable(string())))),
       })),
     })),
     totalBytes: ignorable(since(4, defaults(-1n, int64()))), // -1: unknown
     usableBytes: ignorable(since(4, defaults(-1n, int64()))),
     isCordoned: ignorable(since(5, bool())),
-    level: since(2, tagged(OWN_TAGS, string())), // of room: ample, near, reserve or none; "": unknown
+    level: since(2, tagged(OWN_TAGS, string())), // free disk space: ample, near, reserve or none; "": unknown
     reserveBytes: since(2, tagged(OWN_TAGS + 1, defaults(-1n, int64()))),
-    failure: since(2, tagged(OWN_TAGS + 2, defaults(null, nullable(string())))), // why it is offline
-    deletedEarly: since(2, tagged(OWN_TAGS + 3, array(struct({ // partitions that have lost records under pressure within a day
+    failure: since(2, tagged(OWN_TAGS + 2, defaults(null, nullable(string())))), // why the directory is offline
+    deletedEarly: since(2, tagged(OWN_TAGS + 3, array(struct({ // records deleted in the last day to free disk space
       topic: string(),
       partition: int32(),
       from: int64(),
@@ -58,7 +61,7 @@ export const DescribeLogDirsResponse = response({ key: 35, versions: [1, 5], fle
       firstAgeMs: int64(),
       lastAgeMs: int64(),
     })))),
-    keepsKafkaFiles: since(2, tagged(OWN_TAGS + 4, bool())), // it was taken over, and that is not finished
+    keepsKafkaFiles: since(2, tagged(OWN_TAGS + 4, bool())), // an in-place migration from Kafka is not yet finalized
   })),
 });
 export type DescribeLogDirsResponse = Infer<typeof DescribeLogDirsResponse>;

@@ -10,8 +10,8 @@ import { array, bool, defaults, int16, int32, nullable, request, response, strin
 export const CreatePartitionsRequest = request({ key: 37, versions: [0, 3], flexibleSince: 2 }, {
   topics: array(struct({
     name: string(),
-    count: int32(), // afterwards
-    assignments: nullable(array(struct({ // of the new ones; null: the controller chooses
+    count: int32(), // the new total number of partitions
+    assignments: nullable(array(struct({ // replicas for the new partitions; null: the controller assigns them
       brokerIds: array(int32()),
     }))),
   })),

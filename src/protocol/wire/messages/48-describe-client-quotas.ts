@@ -8,10 +8,10 @@ import { array, bool, float64, int16, int32, int8, nullable, request, response, 
 export const DescribeClientQuotasRequest = request({ key: 48, versions: [0, 1], flexibleSince: 1 }, {
   components: array(struct({ // all of them must match
     entityType: string(), // user, client-id or ip
-    matchType: int8(), // 0: that name, 1: the default, 2: any
+    matchType: int8(), // 0: exact name, 1: the default entity, 2: any name
     match: nullable(string()),
   })),
-  strict: bool(), // entities with further types do not match
+  strict: bool(), // excludes entities that have additional entity types
 });
 
 export const DescribeClientQuotasResponse = response({ key: 48, versions: [0, 1], flexibleSince: 1 }, {

@@ -1,8 +1,11 @@
-/** DescribeUserScramCredentials, Kafka protocol key 50. Which users have a password, and how it is hashed; never the hash (KIP-554). */
+/**
+ * DescribeUserScramCredentials, Kafka protocol key 50. Lists users' SCRAM mechanisms and iteration counts, but never
+ * the hashes (KIP-554).
+ */
 import { array, int16, int32, int8, nullable, request, response, string, struct } from "../schema.js";
 
 export const DescribeUserScramCredentialsRequest = request({ key: 50, versions: [0, 0], flexibleSince: 0 }, {
-  users: nullable(array(struct({ name: string() }))), // null or none: all
+  users: nullable(array(struct({ name: string() }))), // null or empty: all users
 });
 
 export const DescribeUserScramCredentialsResponse = response({ key: 50, versions: [0, 0], flexibleSince: 0 }, {

@@ -19,7 +19,7 @@ const replicas = array(struct({
   replicaId: int32(),
   replicaDirectoryId: since(2, uuid()),
   logEndOffset: int64(),
-  lastFetchTimestamp: ignorable(since(1, defaults(-1n, int64()))), // ms of wall time; -1: unknown
+  lastFetchTimestamp: ignorable(since(1, defaults(-1n, int64()))), // wall-clock time in ms; -1: unknown
   lastCaughtUpTimestamp: ignorable(since(1, defaults(-1n, int64()))),
 }));
 

@@ -1,7 +1,7 @@
 /**
  * DescribeCluster, Kafka protocol key 60. The cluster's id, controller and brokers (KIP-700).
  *
- *   v1  can ask a controller (KIP-919)
+ *   v1  can be sent to a controller (KIP-919)
  *   v2  can list fenced brokers (KIP-1073)
  */
 import { array, bool, defaults, int16, int32, int8, nullable, request, response, since, string, struct, type Infer } from "../schema.js";
@@ -26,6 +26,7 @@ export const DescribeClusterResponse = response({ key: 60, versions: [0, 2], fle
     rack: defaults(null, nullable(string())),
     isFenced: since(2, bool()),
   })),
-  clusterAuthorizedOperations: defaults(-2147483648, int32()), // bit n: operation n; the smallest number: not asked for
+  // A bit field of ACL operations; the minimum int32 means not requested.
+  clusterAuthorizedOperations: defaults(-2147483648, int32()),
 });
 export type DescribeClusterResponse = Infer<typeof DescribeClusterResponse>;

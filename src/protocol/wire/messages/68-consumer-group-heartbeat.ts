@@ -1,7 +1,8 @@
 /**
- * ConsumerGroupHeartbeat, Kafka protocol key 68. A member of the consumer protocol joins, stays, acknowledges and leaves (KIP-848).
+ * ConsumerGroupHeartbeat, Kafka protocol key 68. A member uses it to join a consumer group, keep its session alive,
+ * acknowledge assignments and leave (KIP-848).
  *
- *   v1  subscription by regular expression; the client makes its member id (KIP-1082)
+ *   v1  subscription by regular expression; the client generates its member id (KIP-1082)
  */
 import { array, defaults, int16, int32, nullable, request, response, since, string, struct, uuid, type Infer } from "../schema.js";
 

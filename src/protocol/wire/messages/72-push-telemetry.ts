@@ -4,9 +4,9 @@ import { bool, bytes, int16, int32, int8, request, response, uuid, type Infer } 
 export const PushTelemetryRequest = request({ key: 72, versions: [0, 0], flexibleSince: 0 }, {
   clientInstanceId: uuid(),
   subscriptionId: int32(),
-  terminating: bool(), // its last push, which may come early
+  terminating: bool(), // the client's final push, which may be sent before the push interval has elapsed
   compressionType: int8(),
-  metrics: bytes(), // MetricsData of OpenTelemetry
+  metrics: bytes(), // an OpenTelemetry MetricsData message
 });
 export type PushTelemetryRequest = Infer<typeof PushTelemetryRequest>;
 

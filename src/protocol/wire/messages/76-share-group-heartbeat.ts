@@ -1,5 +1,6 @@
 /**
- * ShareGroupHeartbeat, Kafka protocol key 76. A member of a share group joins, stays and leaves (KIP-932).
+ * ShareGroupHeartbeat, Kafka protocol key 76. A member uses it to join a share group, keep its session alive and leave
+ * (KIP-932).
  *
  *   v1  the first stable version
  */

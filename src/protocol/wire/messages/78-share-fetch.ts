@@ -4,19 +4,21 @@
  *   v1  the first stable version
  *   v2  a strict limit of records (KIP-1206); renewed locks (KIP-1222)
  *
- * Kontiki adds tagged fields, which other brokers skip: the reason of a rejection, and the delay of a release.
+ * Kontiki adds tagged fields, which other brokers skip: a rejection reason, and a redelivery delay for releases.
  */
 import { array, bool, defaults, ignorable, int16, int32, int64, int8, nullable, OWN_TAGS, records, request, response, since, string, struct, tagged, uuid, type Infer } from "../schema.js";
 
-/** A longer delay of a release counts as this. */
+/** The maximum redelivery delay of a release. Longer delays are clamped. */
 export const DELAY_MAX_MS = 3_600_000;
 
 export const acknowledgementBatch = struct({
   firstOffset: int64(),
   lastOffset: int64(), // inclusive
-  acknowledgeTypes: array(int8()), // one for all offsets, or one for each: 0 gap, 1 accept, 2 release, 3 reject, 4 renew
-  reason: tagged(OWN_TAGS, defaults(null, nullable(string()))), // ours: why these records are rejected, for their dead letters
-  delayMs: tagged(OWN_TAGS + 1, int32()), // ours: for so long no member gets the records that are released
+  // One for all offsets, or one for each: 0 gap, 1 accept, 2 release, 3 reject, 4 renew.
+  acknowledgeTypes: array(int8()),
+  // Kontiki extension: the rejection reason for dead letters.
+  reason: tagged(OWN_TAGS, defaults(null, nullable(string()))),
+  delayMs: tagged(OWN_TAGS + 1, int32()), // Kontiki extension: the delay before released records are redelivered
 });
 
 export const leaderIdAndEpoch = struct({
@@ -53,7 +55,7 @@ export const ShareFetchRequest = request({ key: 78, versions: [1, 2], flexibleSi
     topicId: uuid(),
     partitions: array(int32()),
   })),
-  asksDelays: tagged(OWN_TAGS, bool()), // ours: the response is to say whether releases can be delayed
+  asksDelays: tagged(OWN_TAGS, bool()), // Kontiki extension: requests `hasDelays` in the response
 });
 export type ShareFetchRequest = Infer<typeof ShareFetchRequest>;
 
@@ -80,6 +82,6 @@ export const ShareFetchResponse = response({ key: 78, versions: [1, 2], flexible
     })),
   })),
   nodeEndpoints: array(nodeEndpoint),
-  hasDelays: tagged(OWN_TAGS, bool()), // ours, if asked: this broker obeys `delayMs`
+  hasDelays: tagged(OWN_TAGS, bool()), // Kontiki extension, if requested: this broker supports `delayMs`
 });
 export type ShareFetchResponse = Infer<typeof ShareFetchResponse>;

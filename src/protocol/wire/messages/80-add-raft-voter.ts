@@ -1,7 +1,7 @@
 /**
  * AddRaftVoter, Kafka protocol key 80. Makes a controller a voter of the metadata quorum (KIP-853).
  *
- *   v1  can be answered before the change is committed (KIP-1186)
+ *   v1  the response can be sent before the change is committed (KIP-1186)
  */
 import { array, bool, defaults, ignorable, int16, int32, nullable, request, response, since, string, struct, uint16, uuid } from "../schema.js";
 

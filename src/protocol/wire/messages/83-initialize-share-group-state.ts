@@ -1,4 +1,7 @@
-/** InitializeShareGroupState, Kafka protocol key 83. A group coordinator has the share coordinator begin the state of share partitions anew (KIP-932). */
+/**
+ * InitializeShareGroupState, Kafka protocol key 83. A group coordinator asks the share coordinator to initialize or
+ * reset the state of share partitions (KIP-932).
+ */
 import { array, defaults, int16, int32, int64, nullable, request, response, string, struct, uuid, type Infer } from "../schema.js";
 
 export const InitializeShareGroupStateRequest = request({ key: 83, versions: [0, 0], flexibleSince: 0 }, {
@@ -8,7 +11,7 @@ export const InitializeShareGroupStateRequest = request({ key: 83, versions: [0,
     partitions: array(struct({
       partition: int32(),
       stateEpoch: int32(),
-      startOffset: int64(), // -1: the leader chooses it
+      startOffset: int64(), // -1: the partition leader chooses the start offset
     })),
   })),
 });

@@ -1,4 +1,7 @@
-/** ReadShareGroupState, Kafka protocol key 84. A partition's leader reads the state of its share partitions, and fences earlier leaders (KIP-932). */
+/**
+ * ReadShareGroupState, Kafka protocol key 84. A partition's leader reads the state of its share partitions, and fences
+ * earlier leaders (KIP-932).
+ */
 import { givenUpField } from "../internal/given-up.js";
 import { array, defaults, int16, int32, int64, int8, nullable, request, response, string, struct, uuid, type Infer } from "../schema.js";
 
@@ -31,7 +34,7 @@ export const ReadShareGroupStateResponse = response({ key: 84, versions: [0, 0],
       stateEpoch: int32(),
       startOffset: int64(),
       stateBatches: array(stateBatch),
-      givenUp: givenUpField, // ours
+      givenUp: givenUpField, // Kontiki extension
     })),
   })),
 });

@@ -1,5 +1,6 @@
 /**
- * WriteShareGroupState, Kafka protocol key 85. A partition's leader stores what has changed in its share partitions (KIP-932).
+ * WriteShareGroupState, Kafka protocol key 85. A partition's leader persists state changes of its share partitions
+ * (KIP-932).
  *
  *   v1  the number of completed records above the start offset, for the lag (KIP-1226)
  */
@@ -18,7 +19,7 @@ export const WriteShareGroupStateRequest = request({ key: 85, versions: [0, 1], 
       startOffset: int64(), // -1: unchanged
       deliveryCompleteCount: ignorable(since(1, defaults(-1, int32()))),
       stateBatches: array(stateBatch),
-      givenUp: givenUpField, // ours
+      givenUp: givenUpField, // Kontiki extension
     })),
   })),
 });

@@ -1,4 +1,7 @@
-/** DeleteShareGroupState, Kafka protocol key 86. A group coordinator has the share coordinator forget share partitions (KIP-932). */
+/**
+ * DeleteShareGroupState, Kafka protocol key 86. A group coordinator asks the share coordinator to delete the state of
+ * share partitions (KIP-932).
+ */
 import { array, defaults, int16, int32, nullable, OWN_TAGS, request, response, string, struct, tagged, uuid, type Infer } from "../schema.js";
 
 export const DeleteShareGroupStateRequest = request({ key: 86, versions: [0, 0], flexibleSince: 0 }, {
@@ -7,7 +10,8 @@ export const DeleteShareGroupStateRequest = request({ key: 86, versions: [0, 0],
     topicId: uuid(),
     partitions: array(struct({
       partition: int32(),
-      stateEpoch: tagged(OWN_TAGS, defaults(-1, int32())), // ours: state of a higher epoch stays; -1: any is deleted
+      // Kontiki extension: state with a higher epoch is kept; -1 deletes unconditionally.
+      stateEpoch: tagged(OWN_TAGS, defaults(-1, int32())),
     })),
   })),
 });

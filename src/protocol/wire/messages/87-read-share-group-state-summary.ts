@@ -29,7 +29,7 @@ export const ReadShareGroupStateSummaryResponse = response({ key: 87, versions: 
       leaderEpoch: int32(),
       startOffset: int64(),
       deliveryCompleteCount: ignorable(since(1, defaults(-1, int32()))),
-      givenUp: givenUpField, // ours
+      givenUp: givenUpField, // Kontiki extension
     })),
   })),
 });

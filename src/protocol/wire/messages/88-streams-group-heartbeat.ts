@@ -1,4 +1,7 @@
-/** StreamsGroupHeartbeat, Kafka protocol key 88. A member of a streams group joins with its topology, stays, reports its tasks and leaves (KIP-1071). */
+/**
+ * StreamsGroupHeartbeat, Kafka protocol key 88. A member uses it to join a streams group with its topology, keep its
+ * session alive, report its tasks and leave (KIP-1071).
+ */
 import { array, bool, defaults, int16, int32, int64, int8, nullable, request, response, string, struct, uint16, type Infer } from "../schema.js";
 
 export const keyValue = struct({

@@ -14,7 +14,7 @@ export const DescribeShareGroupOffsetsRequest = request({ key: 90, versions: [0,
       partitions: array(int32()),
     }))),
   })),
-  asksGivenUp: tagged(OWN_TAGS, bool()), // ours
+  asksGivenUp: tagged(OWN_TAGS, bool()), // Kontiki extension: requests `givenUp` in the response
 });
 export type DescribeShareGroupOffsetsRequest = Infer<typeof DescribeShareGroupOffsetsRequest>;
 
@@ -32,7 +32,7 @@ export const DescribeShareGroupOffsetsResponse = response({ key: 90, versions: [
         lag: ignorable(since(1, defaults(-1n, int64()))), // -1: unknown
         errorCode: int16(),
         errorMessage: defaults(null, nullable(string())),
-        givenUp: givenUpField, // ours, if asked
+        givenUp: givenUpField, // Kontiki extension, if requested
       })),
     })),
     errorCode: int16(),

@@ -1,4 +1,4 @@
-/** DeleteShareGroupOffsets, Kafka protocol key 92. A share group that has no members forgets its progress in topics (KIP-932). */
+/** DeleteShareGroupOffsets, Kafka protocol key 92. Deletes an empty share group's offsets for topics (KIP-932). */
 import { array, defaults, int16, int32, nullable, request, response, string, struct, uuid, type Infer } from "../schema.js";
 
 export const DeleteShareGroupOffsetsRequest = request({ key: 92, versions: [0, 0], flexibleSince: 0 }, {
