@@ -27,7 +27,7 @@ export async function addAcls(client: KafkaClient, rules: readonly Acl[]): Promi
   return { text: `added ${counted(rules.length, "ACL")}:\n${rulesTable(rules)}`, data: rules };
 }
 
-/** Deletes the rules that were shown, and none that were added since. @param ask before several are deleted */
+/** Deletes exactly the ACLs that were listed, not ones added since. @param ask confirms the deletion of several ACLs */
 export async function deleteAcls(client: KafkaClient, filters: readonly AclFilter[], ask: Ask): Promise<CommandResult> {
   const rules = await rulesThatMatch(client, filters);
   if (rules.length === 0)
@@ -45,7 +45,7 @@ export async function deleteAcls(client: KafkaClient, filters: readonly AclFilte
   return { text: `deleted ${several}:\n${rulesTable(rules)}`, data: rules };
 }
 
-/** Each rule once, by resource, then by principal. */
+/** Returns the ACLs that match any filter, without duplicates, sorted by resource and then by principal. */
 export async function rulesThatMatch(
   client: KafkaClient,
   filters: readonly Partial<AclFilter>[],
@@ -64,7 +64,7 @@ export function orderOf({ type, pattern, name, principal, permission, host, oper
   return [type, name, pattern, principal, permission, host, operation].join("\0");
 }
 
-/** Rules that differ only in the operation share a line. */
+/** Groups ACLs that differ only in their operation into one output row. */
 export function byLine(rules: readonly Acl[]): readonly { readonly rule: Acl; readonly operations: string[] }[] {
   const rows = new Map<string, { readonly rule: Acl; readonly operations: string[] }>();
   for (const rule of rules) {

@@ -1,9 +1,9 @@
-/** The kinds of quotas, by Kafka's names: how each is typed and shown. */
+/** The quota types, keyed by their Kafka names, with functions to parse and format their values. */
 import { exactSizeText, sizeText } from "../../platform/format/sizes.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { byteCount } from "../common/input-values.js";
 
-/** In place of an amount, it removes the quota. */
+/** The value that removes a quota. */
 export const NONE = "none";
 
 const BYTES = {
@@ -14,7 +14,7 @@ const BYTES = {
 const RATE = { read: orNone(rate), show: (count: number) => `${count}/s`, exact: String };
 const PERCENT = { ...RATE, show: (percent: number) => `${percent} %` };
 
-/** `field` is the name of the option's value in the command, and of the field in the console. */
+/** `field` names both the command's parsed option and the console's form field. */
 export const QUOTAS = {
   producer_byte_rate: { field: "produce", option: "--produce", title: "produce", ...BYTES },
   consumer_byte_rate: { field: "fetch", option: "--fetch", title: "fetch", ...BYTES },
@@ -24,11 +24,11 @@ export const QUOTAS = {
 } as const;
 
 export type QuotaName = keyof typeof QUOTAS;
-export const QUOTA_NAMES = Object.keys(QUOTAS) as readonly QuotaName[]; // its own keys
+export const QUOTA_NAMES = Object.keys(QUOTAS) as readonly QuotaName[]; // `QUOTAS` has no other keys
 
 export type TypedQuotas = { readonly [name in QuotaName as (typeof QUOTAS)[name]["field"]]?: number | typeof NONE };
 
-/** Null removes a quota, and one that is left out stays. */
+/** Null removes a quota. Omitted quotas are unchanged. */
 export type QuotaValues = { readonly [name in QuotaName]?: number | null };
 
 export function quotaValues(typed: TypedQuotas): QuotaValues {

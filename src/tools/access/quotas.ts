@@ -65,7 +65,7 @@ export async function quotasOf(client: KafkaClient): Promise<readonly Quota[]> {
   );
 }
 
-/** `user alice, client-id shop`, `each user`. */
+/** Formats a quota entity, such as `user alice, client-id shop` or `each user`. */
 export function entityText(entity: QuotaEntity): string {
   return ENTITY_TYPES.flatMap((type) => {
     const name = entity[type];

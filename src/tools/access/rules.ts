@@ -1,4 +1,7 @@
-/** Access rules from the options of a command line, which are those of kafka-acls.sh, with its shortcuts for producers and consumers. */
+/**
+ * Builds ACLs and ACL filters from command-line options. The options follow kafka-acls.sh, including its producer and
+ * consumer shortcuts.
+ */
 import { type Acl, type AclFilter, ANY } from "../../protocol/security/acl/acl.js";
 import {
   CLUSTER,
@@ -9,11 +12,11 @@ import {
 } from "../../protocol/security/acl/operation.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
-/** Options may be repeated: each combination is a rule. */
+/** Options may be repeated. Each combination of values yields one ACL. */
 export interface RuleWords {
   readonly allow?: readonly string[];
   readonly deny?: readonly string[];
-  /** Rules that allow or deny. */
+  /** Matches both the ALLOW and the DENY entries of these principals. */
   readonly principal?: readonly string[];
   readonly operation?: readonly AclOperation[];
   readonly topic?: readonly string[];
@@ -26,7 +29,10 @@ export interface RuleWords {
   readonly consumer?: boolean;
 }
 
-/** `read`, `AlterConfigs`, `ALTER_CONFIGS` or `alter-configs`. Several are separated by commas. @throws UsageError */
+/**
+ * Parses comma-separated operations, spelled like `read`, `AlterConfigs`, `ALTER_CONFIGS` or `alter-configs`.
+ * @throws UsageError
+ */
 export function operations(text: string): readonly AclOperation[] {
   return text.split(",").map((part) => {
     const bare = (name: string) => name.replace(/[-_\s]/g, "").toLowerCase();
@@ -48,7 +54,7 @@ interface Grant {
   readonly operation: AclOperation | null;
 }
 
-/** @throws UsageError where something is missing */
+/** @throws UsageError if a required option is missing */
 export function rulesOf(words: RuleWords): readonly Acl[] {
   const principals = principalsOf(words);
   if (principals.some(({ permission }) => permission === null))
@@ -67,7 +73,10 @@ export function rulesOf(words: RuleWords): readonly Acl[] {
   );
 }
 
-/** `*` alone matches every name. Within a name it is an ordinary character, which no topic has. @throws UsageError */
+/**
+ * `*` alone matches every name. Within a name it is a literal character, which is illegal in topic names.
+ * @throws UsageError
+ */
 function refuseWildcard(type: AclResourceType, name: string): void {
   if (type !== "topic" || name === ANY || !name.includes("*")) return;
   const start = name.slice(0, name.indexOf("*"));
@@ -78,7 +87,10 @@ function refuseWildcard(type: AclResourceType, name: string): void {
   );
 }
 
-/** An option that is left out matches everything. @param pattern for names without `--prefixed`: "match" finds all rules that apply to the resource */
+/**
+ * An omitted option matches everything.
+ * @param pattern the pattern type without `--prefixed`: "match" finds all ACLs that apply to the resource
+ */
 export function filtersOf(words: RuleWords, pattern: "literal" | "match"): readonly AclFilter[] {
   return combined(words, grantsOf(words), principalsOf(words)).map((one) => ({
     ...one,
@@ -107,7 +119,7 @@ function principalsOf({ allow = [], deny = [], principal = [] }: RuleWords): rea
   return all.length > 0 ? all : [{ permission: null, principal: null }];
 }
 
-/** @throws UsageError where a shortcut lacks its topic or group */
+/** @throws UsageError if `--producer` or `--consumer` lacks a required topic or group */
 function grantsOf(words: RuleWords): readonly Grant[] {
   const { topic = [], group = [], transactionalId = [] } = words;
   const on = (type: AclResourceType, names: readonly string[], ...allowed: readonly (AclOperation | null)[]) =>
@@ -121,7 +133,8 @@ function grantsOf(words: RuleWords): readonly Grant[] {
       throw new UsageError(
         "--cluster has no effect with --consumer: run a separate command with --cluster and --operation",
       );
-    // A transactional copier writes under an id and commits offsets for a group, so either shortcut covers ids and groups too.
+    // A consume-transform-produce application needs both a transactional id and a group, so either shortcut covers both
+    // resource types.
     const all = [
       ...(words.producer === true ? on("topic", topic, "write", "describe", "create") : []),
       ...(words.consumer === true ? on("topic", topic, "read", "describe") : []),

@@ -1,6 +1,7 @@
 /**
- * Users with the hashes of their passwords, as a cluster stores them. AlterUserScramCredentials takes a salted
- * password, which cannot be made from those, so they enter a cluster by a request of Kontiki's own, as in a restore.
+ * Imports users from stored SCRAM credentials (password hashes). AlterUserScramCredentials requires the salted
+ * password, which cannot be derived from stored credentials, so the import uses the same Kontiki-specific request as a
+ * restore.
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -19,16 +20,17 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 const PER_REQUEST = 500;
 
 export interface StoredUsers {
-  /** For messages. */
+  /** The location of the metadata, for messages. */
   readonly where: string;
   readonly clusterId: string;
   readonly credentials: readonly StoredCredential[];
 }
 
 /**
- * Makes sure that the metadata is that of this cluster and current, as far as the cluster shows it: an old copy would
- * bring back users that were deleted.
- * @returns the credentials that Kontiki accepts. @throws UserError
+ * Verifies that the stored metadata belongs to this cluster and, if the cluster lists its users, is current. A stale
+ * copy would restore deleted users.
+ * @returns the credentials that Kontiki accepts
+ * @throws UserError
  */
 export async function checkedCredentials(
   client: KafkaClient,
@@ -67,10 +69,10 @@ export function usersOf(credentials: readonly { readonly user: string }[]): read
   return [...new Set(credentials.map(({ user }) => user))];
 }
 
-/** Only Kontiki has the requests for hashes. Apache Kafka closes a connection that sends one. */
+/** Only Kontiki can import and export password hashes. Apache Kafka closes the connection on such a request. */
 export const takesHashes = (client: KafkaClient): boolean => client.broker.greeting.state !== null;
 
-/** @returns the users of whom the cluster has another hash than a given one; null if it does not show its hashes */
+/** @returns the users whose hash in the cluster differs from `credentials`, or null if hashes cannot be exported */
 export async function usersWithOtherHashes(
   client: KafkaClient,
   credentials: readonly StoredCredential[],
@@ -82,7 +84,7 @@ export async function usersWithOtherHashes(
   return usersOf(credentials.filter((one) => stored.get(keyOf(one)) !== one.credential));
 }
 
-/** The credentials of one user go in one request. @returns the first error */
+/** Imports credentials in batches, never splitting a user across requests. @returns the first error */
 export async function storeHashes(client: KafkaClient, credentials: readonly StoredCredential[]): Promise<Result> {
   const users = [...groupBy(credentials, ({ user }) => user).values()];
   for (let i = 0; i < users.length; i += PER_REQUEST) {

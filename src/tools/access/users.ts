@@ -1,4 +1,7 @@
-/** `kontiki users`: users that log in with a password. The cluster gets only salted hashes, and never returns them. */
+/**
+ * `kontiki users`: manages SCRAM users. The cluster receives only salted password hashes, and
+ * DescribeUserScramCredentials never returns them.
+ */
 import { counted } from "../../platform/base/counted.js";
 import { didYouMean } from "../../platform/base/similar-names.js";
 import { table } from "../../platform/base/table.js";
@@ -21,10 +24,13 @@ const ADMIN_OVERRIDDEN =
   "note: this password overrides kontiki.admin.password. Update that setting on every node, because commands that read a node's configuration authenticate with it";
 export const ADMIN_REMAINS = "can still authenticate with the kontiki.admin.password that each node read at startup";
 
-/** This user exists even without stored credentials. False if the caller may not describe a broker's settings. */
+/**
+ * Whether `name` is the `kontiki.admin.user`, who exists even without stored credentials. Returns false if the caller
+ * is not authorized to describe broker configs.
+ */
 export async function isConfiguredAdmin(client: KafkaClient, name: string): Promise<boolean> {
   if (!(await client.may("describe-configs"))) return false;
-  // The id of the connected broker is unknown. It describes itself, and rejects the other ids.
+  // The connected broker's id is unknown, so request all ids. The broker describes itself and rejects the others.
   const ids = (await client.metadata([])).brokers.map(({ nodeId }) => String(nodeId));
   const brokers = await describeConfigs(client, "broker", ids, { keys: [ADMIN_USER] });
   return brokers.some(({ configs }) => configs.some((one) => one.name === ADMIN_USER && one.value === name));
@@ -40,12 +46,12 @@ export async function listUsers(client: KafkaClient): Promise<CommandResult> {
 }
 
 interface PasswordOptions {
-  /** "new": there must be no such user; "known": there must be one. */
+  /** "new": the user must not exist. "known": the user must exist. */
   readonly user: "new" | "known" | "any";
-  /** Null: those that the user has, or both for a new user. */
+  /** Null selects the user's existing mechanisms, or both SCRAM mechanisms for a new user. */
   readonly mechanism: ScramMechanism | null;
   readonly iterations: number;
-  /** Called once the user is known to exist, or not to. */
+  /** Supplies the password. Called only after the check for the user's existence has passed. */
   readonly password: () => Promise<string>;
 }
 
@@ -110,7 +116,7 @@ function credentialText({ mechanism, iterations }: User["credentials"][number]):
   return `${mechanism} (${counted(iterations, "iteration")})`;
 }
 
-/** Sends one request for each mechanism of a user. @throws UserError that says what was changed before */
+/** Sends one request per SCRAM mechanism. @throws UserError that lists the mechanisms already changed */
 async function alterEach(client: KafkaClient, changes: readonly CredentialChange[]): Promise<void> {
   const changed: string[] = [];
   for (const change of changes) {

@@ -1,4 +1,7 @@
-/** `kontiki apply`: observes the cluster, plans, has the plan checked, shows it, carries it out, and waits until the cluster shows the result. */
+/**
+ * `kontiki apply`: reads the cluster state, then plans, validates, prints and executes the changes, and waits until
+ * they are visible.
+ */
 import { counted } from "../../platform/base/counted.js";
 import { someNames } from "../../platform/format/lists.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
@@ -31,7 +34,7 @@ import { compareHashes, comparePasswords } from "./passwords.js";
 import { lossesOf, misspellings, schemaLossOf, splitKeyWarnings, withRecordCounts } from "./records-at-risk.js";
 import type { SchemaChanges } from "./schemas.js";
 
-/** How long a broker may take to show what the controller has done. */
+/** How long to wait for the controller's changes to become visible on the broker. */
 const SETTLE_MS = 5_000;
 const LOOK_MS = 50;
 const DEAD_LETTERS = "errors.deadletterqueue";
@@ -41,21 +44,23 @@ export interface ApplyOptions extends ReassignOptions, SchemaConsent {
   readonly deleteTopics?: boolean;
   readonly deleteRecords?: boolean;
   readonly setPasswords?: boolean;
-  /** Settings that the file leaves out go back to their defaults. */
+  /** Resets settings that the file omits to their defaults. */
   readonly resetSettings?: boolean;
-  /** With `dryRun`: the cluster is about to be upgraded, and will have so many brokers, and an authorizer. */
+  /**
+   * With `dryRun`: validates for a pending upgrade, after which the cluster has this many brokers and an authorizer.
+   */
   readonly plannedBrokers?: number;
-  /** Left out: the cluster's. */
+  /** Defaults to the cluster's built-in registry. */
   readonly schemaRegistry?: RegistryClient;
-  /** Before topics are deleted. Left out: they are not. */
+  /** Asks the user to confirm topic deletions. If omitted, a plan that deletes topics is rejected. */
   readonly ask?: Ask;
   /** Called before the first change. */
   readonly onPlan?: (changes: readonly Change[], notes: readonly string[]) => void;
 }
 
-/** What `--json` prints. */
+/** The output of `--json`. */
 export interface Report {
-  /** refused: nothing was changed. failed: the status of each change says what was. */
+  /** "refused": nothing was changed. "failed": each change's `status` shows whether it was applied. */
   readonly outcome: "unchanged" | "planned" | "applied" | "refused" | "failed";
   readonly changes: readonly (Change & { readonly status: Status; readonly file?: string })[];
   readonly problems: readonly Problem[];
@@ -95,7 +100,8 @@ function planAndCarryOut(client: KafkaClient, loaded: LoadedFile, options: Apply
         { line: null, message: `deleting ${counted(deleted.length, "topic")} was not confirmed` },
       ]);
 
-    // Schemas come first, so that a topic that demands one has it from the start. The first would create their own topic.
+    // Register schemas first, so that a topic that requires a schema has one from the start. The exception is a plan
+    // that creates `_schemas`, because registering a schema would auto-create that topic.
     const steps = [
       () => schemas.carryOut(),
       () => carryOut(cluster, plan.changes, { ...options, ...secrets, topicIds }),
@@ -166,7 +172,7 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
   const { changes, deleted } = await withRecordCounts(cluster, plan.changes);
   const doomed = new Set(deleted.map(({ topic }) => topic));
   const schemaLoss = await schemaLossOf(cluster, file, state);
-  if (schemaLoss !== null) doomed.add(SCHEMAS_TOPIC); // its loss is reported once, with its own option
+  if (schemaLoss !== null) doomed.add(SCHEMAS_TOPIC); // schema loss is reported separately, with its own option
   const risks = risksOf(file, state).filter(({ topic }) => !doomed.has(topic));
   const losses = await lossesOf(cluster, risks);
   const unenforced = state.hasAuthorizer || plannedBrokers !== null ? [] : file.acls.slice(0, 1);
@@ -206,7 +212,7 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
   return { file, changes, deleted, topicIds: state.topicIds, problems, notes };
 }
 
-/** Of a cluster that is no Kontiki. */
+/** Returns errors for users defined by password hashes. Called only for clusters other than Kontiki. */
 function hashProblems({ users }: ClusterFile, changes: readonly Change[]): readonly Problem[] {
   const hashed = new Set(usersOf(users.flatMap(hashesOf)));
   return changes
@@ -217,7 +223,7 @@ function hashProblems({ users }: ClusterFile, changes: readonly Change[]): reado
     }));
 }
 
-/** An option that removes what is not named needs all that may name it. */
+/** Options that remove everything the files do not list are rejected if any input file was skipped. */
 function unreadProblems({ unread }: LoadedFile, { deleteTopics, resetSettings }: ApplyOptions): readonly Problem[] {
   const option = deleteTopics === true ? "--delete-topics" : resetSettings === true ? "--reset-settings" : null;
   if (option === null || unread.length === 0) return [];
@@ -273,7 +279,10 @@ function notesOf(file: ClusterFile, state: Observed, uncompared: readonly string
   ];
 }
 
-/** Brokers accept any name, and then keep the records whose letters they cannot write. */
+/**
+ * Warns about unusable dead-letter topics. Brokers accept any topic name in the setting, and then retain the records
+ * that they cannot dead-letter.
+ */
 function deadLetterNotes({ name: group, config }: WantedGroup, file: ClusterFile, state: Observed): readonly string[] {
   const valueOf = (all: readonly WantedSetting[], key: string) => all.find(({ name }) => name === key)?.value ?? null;
   const topic = valueOf(config, `${DEAD_LETTERS}.topic.name`);
@@ -289,7 +298,7 @@ function deadLetterNotes({ name: group, config }: WantedGroup, file: ClusterFile
   return [`${about} until that topic exists with ${DEAD_LETTERS}.group.enable: true`];
 }
 
-/** So that the next command, and the next client, finds what this one has made. */
+/** Waits until the changes are visible, so that subsequent commands and clients see them. Returns false on timeout. */
 async function settled(
   client: KafkaClient,
   file: ClusterFile,

@@ -1,17 +1,20 @@
-/** The order of changes, and how many go into one request. */
+/** Orders the planned changes and splits them into requests. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { RETENTION } from "../cluster-file/data-loss.js";
 import type { Change, Difference } from "../cluster-file/plan.js";
 
 const CHANGES_MAX = 500;
-/** Apache Kafka refuses a request that makes more than 10,000 records of metadata. */
+/** Apache Kafka rejects a request that generates more than 10,000 metadata records. */
 const RECORDS_MAX = 5_000;
-/** Taken for a topic that leaves the number to the cluster. */
+/** The partition count assumed for a topic that uses the cluster's default. */
 const USUAL_PARTITIONS = 12;
 
 /**
- * A topic gets its own retention before the default is lowered, and returns to the default after that is raised: in between none keeps less than the file or the cluster
- * said. ACLs that deny are there before those that allow and before their users, and topics are deleted only if all that came before is done.
+ * The execution order:
+ * - A topic's retention override is set before the cluster default is lowered, and removed after the default is raised.
+ *   No topic temporarily retains less than under both the old and the new configuration.
+ * - DENY ACLs are added before ALLOW ACLs, and before their users are created.
+ * - Topics are deleted only after all preceding steps have succeeded.
  */
 const ORDER = [
   ...[
@@ -27,7 +30,9 @@ const ORDER = [
   ...["create-user", "set-password", "delete-topic", "add-replicas", "own-password"],
 ] as const;
 
-/** @param ownUser of the command: its password changes last, since a move opens new connections */
+/**
+ * @param ownUser the user running the command, whose password changes last because reassignments open new connections
+ */
 export function batchesOf(changes: readonly Change[], ownUser: string | null): readonly (readonly Change[])[] {
   const denies = (change: Change) => Number(change.kind === "add-acl" && change.acl.permission === "deny");
   const steps = groupBy(
@@ -40,7 +45,10 @@ export function batchesOf(changes: readonly Change[], ownUser: string | null): r
   return ORDER.flatMap((step) => split(steps.get(step) ?? []));
 }
 
-/** Whether a default of retention begins to count for the topic. It does not for one that is only compacted. */
+/**
+ * Whether this change makes the topic subject to a cluster-wide retention default. These defaults do not affect
+ * compact-only topics.
+ */
 export function leansOnDefault({ name, from, to }: Difference<string>): boolean {
   if (to === null) return RETENTION.some((one) => one === name);
   return name === "cleanup.policy" && from !== null && !from.includes("delete");

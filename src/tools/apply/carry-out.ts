@@ -1,6 +1,6 @@
 /**
- * Has the cluster check a plan, and carries it out. Kafka has no transaction for metadata, so all that can be refused
- * is refused before the first change.
+ * Validates a plan against the cluster and executes it. Kafka has no metadata transactions, so every foreseeable error
+ * is detected before the first change.
  */
 import { counted } from "../../platform/base/counted.js";
 import { hasFailed, type Result, resultOf } from "../../client/admin/results.js";
@@ -29,7 +29,7 @@ const PATIENCE_MS = 60_000;
 const RETRY_MS = 500;
 const METADATA_MS = 10_000;
 
-/** unknown: the request was sent, and no answer came. */
+/** "unknown": the request was sent, but no response arrived. */
 export type Status = "planned" | "done" | "moving" | "failed" | "unknown" | "skipped";
 
 const APIS: { readonly [kind in Change["kind"]]?: keyof typeof API_PERMISSIONS } = {
@@ -42,17 +42,17 @@ const APIS: { readonly [kind in Change["kind"]]?: keyof typeof API_PERMISSIONS }
 const NEED_ALTER: readonly Change["kind"][] = ["add-acl", "create-user", "set-password", "add-replicas"];
 
 interface Circumstances {
-  /** Brokers now, and once the changes are made, if that is another number. */
+  /** `up` is the number of live brokers. `planned` is the broker count after a pending upgrade, if any. */
   readonly up: number;
   readonly planned: number | null;
-  /** Needed where the cluster's defaults change. */
+  /** Required if the plan changes cluster-wide defaults. */
   readonly topics?: ClusterState["topics"];
   readonly isThrottled?: boolean;
-  /** With it, each setting that the cluster does not know is named at its own line. */
+  /** If given, each setting that the cluster does not recognize is reported with its own line number. */
   readonly file?: ClusterFile;
 }
 
-/** @returns why the cluster would refuse changes */
+/** @returns the reasons why the cluster would reject the changes */
 export async function validate(
   cluster: ClusterClient,
   changes: readonly Change[],
@@ -130,8 +130,8 @@ export async function carryOut(
 }
 
 /**
- * Sends again what was certainly not carried out. With ZooKeeper, Apache Kafka takes changes of topics only at its
- * controller.
+ * Sends a batch, and retries the changes that were definitely not applied. In ZooKeeper mode, Apache Kafka accepts
+ * topic changes only on the controller.
  */
 async function sendPatiently(cluster: ClusterClient, batch: readonly Change[], how: SendOptions) {
   const { clock } = cluster;
@@ -162,8 +162,8 @@ function problemOf(cluster: ClusterClient, change: Change, result: Result): Prob
 }
 
 /**
- * New partitions begin with as many replicas as the others have, so they move too. A broker shows them a moment after
- * the controller has made them.
+ * Waits until newly added partitions appear in a broker's metadata. They start with the old replication factor, so the
+ * reassignment must include them.
  */
 async function waitForPartitions(cluster: ClusterClient, changes: readonly Change[]): Promise<void> {
   const counts = new Map(
@@ -177,7 +177,10 @@ async function waitForPartitions(cluster: ClusterClient, changes: readonly Chang
   }, METADATA_MS);
 }
 
-/** The moves that give topics more replicas. `stuck` has the changes that cannot be made in full, and why. */
+/**
+ * Plans the reassignments that increase replication factors. `stuck` maps each change that cannot be completed to the
+ * reason.
+ */
 async function movesFor(cluster: ClusterClient, changes: readonly Change[]) {
   const wanted = changes.filter((change) => change.kind === "add-replicas");
   const stuck = new Map<Change, string>();

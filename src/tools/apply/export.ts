@@ -1,4 +1,4 @@
-/** `kontiki export`: the file that describes a running cluster. */
+/** `kontiki export`: describes a running cluster in the file format of `kontiki apply`. */
 import { someNames } from "../../platform/format/lists.js";
 import { canDescribeAcls } from "../../client/admin/acls.js";
 import { canDescribeQuotas } from "../../client/admin/quotas.js";
@@ -12,7 +12,10 @@ import type { CommandResult } from "../common/result.js";
 import { configuredGroups, ownSettings } from "../groups/settings.js";
 import { observe } from "./observe.js";
 
-/** @param note says what is left out. @param stored users whose hashes the file gets */
+/**
+ * @param note reports anything that is not exported
+ * @param stored users whose password hashes are included in the file
+ */
 export async function exportCluster(
   client: KafkaClient,
   note: (text: string) => void,
@@ -49,7 +52,7 @@ export async function exportCluster(
     );
   const level = (await registry?.defaultLevel()) ?? "BACKWARD";
   if (level !== "BACKWARD") note(`not exported: the registry's default compatibility, ${level}`);
-  // A registry creates its topic, with as many replicas as its own cluster should have.
+  // Omit `_schemas`: the target's registry creates it with a replication factor that suits that cluster.
   const topics = new Map([...state.topics].filter(([name]) => registry === null || name !== SCHEMAS_TOPIC));
   const { text, data, leftOut } = describeCluster({ ...state, topics, groups: groups.settings }, schemas, hashes);
   for (const item of leftOut) note(`not exported: ${item}`);

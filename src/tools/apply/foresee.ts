@@ -1,4 +1,7 @@
-/** Refusals that `validateOnly` does not find: it checks each change alone, against the cluster as it is before the first, and deletions have no such option. */
+/**
+ * Detects errors that `validateOnly` misses: it checks each change in isolation against the current cluster state, and
+ * DeleteTopics does not support it.
+ */
 import { describeTopics } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -8,11 +11,14 @@ import type { Change } from "../cluster-file/plan.js";
 import { brokerSettings } from "../cluster/settings.js";
 import { leansOnDefault } from "./batches.js";
 
-/** Settings of a topic that limit each other; `log.cleaner.` in front gives the default of all. */
+/** Topic settings that constrain each other. Their cluster-wide defaults have the prefix `log.cleaner.`. */
 const LAGS = ["min.compaction.lag.ms", "max.compaction.lag.ms"] as const;
 const DELETION = "delete.topic.enable";
 
-/** The changes to validate: a topic that is changed after the cluster's defaults gets their new values as its own, so that it is checked against those. */
+/**
+ * Returns the changes to validate. If a topic is changed after the cluster defaults, the new defaults are added as
+ * overrides, so that the topic is validated against them.
+ */
 export function withNewDefaults(changes: readonly Change[], hasOwn: (topic: string, setting: string) => boolean) {
   const defaults = changes.flatMap((one) => (one.kind === "configure-cluster" ? one.config : []));
   const lags = LAGS.flatMap((name) => {
@@ -45,7 +51,7 @@ export async function deletionProblems(client: KafkaClient, changes: readonly Ch
     }));
 }
 
-/** A throttle is a setting of the brokers, and of each topic that moves. */
+/** Checks the permissions for `--throttle`, which alters the configs of the brokers and of each reassigned topic. */
 export async function throttleProblems(client: KafkaClient, changes: readonly Change[]): Promise<readonly Problem[]> {
   const moved = changes.filter(({ kind }) => kind === "add-replicas");
   if (moved.length === 0) return [];

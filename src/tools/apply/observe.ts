@@ -1,4 +1,7 @@
-/** Asks a cluster for what a file describes, and for no more: a file of topics needs no rights on the cluster. */
+/**
+ * Reads only the parts of the cluster state that the file describes, so a file with only topics requires no
+ * cluster-level permissions.
+ */
 import type { Uuid } from "../../platform/base/ids.js";
 import { describeConfigs, valuesOf } from "../../client/admin/configs.js";
 import { listPartitionReassignments, mayListReassignments } from "../../client/admin/reassignments.js";
@@ -15,11 +18,11 @@ import type { ClusterState, TopicState } from "../cluster-file/cluster-file.js";
 import { ownSettings } from "../groups/settings.js";
 
 export interface Interest {
-  /** Whose settings are wanted. */
+  /** Selects the topics whose configs are required. */
   readonly configsOf: (topic: string) => boolean;
-  /** Whose settings are wanted too, where this user may read them. */
+  /** Selects additional topics whose configs are read if the user is authorized. */
   readonly readableConfigsOf?: (topic: string) => boolean;
-  /** Whose settings are wanted. Left out: none. */
+  /** The groups whose configs are read. Defaults to none. */
   readonly groups?: readonly string[];
   readonly users: boolean;
   readonly acls: boolean;
@@ -29,9 +32,9 @@ export interface Interest {
 
 export interface Observed extends ClusterState {
   readonly topicIds: ReadonlyMap<string, Uuid>;
-  /** That are up. */
+  /** The number of live brokers. */
   readonly brokers: number;
-  /** False: it was asked for its ACLs, and has no authorizer. */
+  /** False only if ACLs were requested and the cluster has no authorizer. */
   readonly hasAuthorizer: boolean;
 }
 
@@ -75,7 +78,7 @@ function withoutAuthorizer(error: unknown): null {
   throw error;
 }
 
-/** Brokers that each moving partition leaves. Empty where the cluster does not tell this user. */
+/** Returns the replicas being removed by each ongoing reassignment. Empty if this user cannot list reassignments. */
 async function movesOf(client: KafkaClient): Promise<ReadonlyMap<string, readonly number[]>> {
   if (!(await mayListReassignments(client))) return new Map();
   const { reassignments } = await listPartitionReassignments(client);
@@ -86,7 +89,7 @@ async function topicConfigs(client: KafkaClient, all: readonly string[], interes
   const found = new Map<string, TopicState["config"]>();
   const names = all.filter((name) => interest.configsOf(name) || interest.readableConfigsOf?.(name) === true);
   for (const topic of await describeConfigs(client, "topic", names)) {
-    if (topic.error === "UNKNOWN_TOPIC_OR_PARTITION") continue; // it was deleted meanwhile
+    if (topic.error === "UNKNOWN_TOPIC_OR_PARTITION") continue; // the topic was deleted after it was listed
     if (hasFailed(topic)) {
       if (!interest.configsOf(topic.name)) continue;
       const right = permissionFor(client, "DescribeTopicConfigs", topic.name);

@@ -1,4 +1,7 @@
-/** `kontiki topics delete` and `topics alter`: what the change of one topic destroys is shown first, by the same rules as for a file. */
+/**
+ * `kontiki topics delete` and `topics alter`: previews the data loss and asks for confirmation, using the same rules as
+ * `kontiki apply`.
+ */
 import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 import { configValues } from "../../client/admin/configs.js";
 import { describeTopic } from "../../client/admin/topics.js";
@@ -53,7 +56,7 @@ export function deleteAfterAsking(client: KafkaClient, name: string, caution: Ca
   });
 }
 
-/** The same, and a topic that does not exist is no error. */
+/** Like `deleteAfterAsking`, but succeeds if the topic does not exist. */
 export function deleteIfExists(client: KafkaClient, name: string, caution: Caution): Promise<CommandResult> {
   return deleteAfterAsking(client, name, caution).catch((error: unknown) => {
     if (!isRefusedWith(error, "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
@@ -87,18 +90,22 @@ export function alterAfterAsking(
     }
     if (losses.length > 0 && !(await ask(losses.join("\n"))))
       throw new UserError(`deleting records of ${name} was not confirmed; ${NOTHING}`);
-    // The request can only name the topic, so its id is compared just before.
+    // The alter request identifies the topic only by name, so check just before sending that its id is unchanged.
     if (losses.length > 0 && id !== NO_UUID && ![id, NO_UUID].includes((await describeTopic(client, name)).id))
       throw new UserError(`topic ${name} was deleted and recreated after its records were counted; ${NOTHING}`);
     const { text, data } = await alterTopic(client, name, options);
     for (const warning of warnings) caution.warn?.(warning);
-    return { text: [text, ...losses].join("\n"), data: { ...(data as object), losses } }; // alterTopic gives an object
+    // `alterTopic` returns an object.
+    return { text: [text, ...losses].join("\n"), data: { ...(data as object), losses } };
   });
 }
 
 type Settings = readonly SettingChange[];
 
-/** No records where this user may change the topic's settings and not read them: that must not keep the change from being made. */
+/**
+ * Returns the data loss that the new topic settings would cause. Reports no record loss if the user may alter the
+ * configs but not describe them, so that the change is not blocked.
+ */
 async function lossesBy(cluster: ClusterClient, name: string, settings: Settings) {
   const config = settings
     .filter(([key]) => RETENTION.some((one) => one === key))
@@ -113,7 +120,10 @@ async function lossesBy(cluster: ClusterClient, name: string, settings: Settings
   return { records: losses.map(({ message }) => message), schemas: schemas?.message ?? null };
 }
 
-/** The same for the brokers' defaults, in all topics that have no value of their own. @param broker null: all */
+/**
+ * Returns the data loss that new broker defaults would cause in topics without overrides.
+ * @param broker null for the cluster-wide defaults
+ */
 export async function lossesByDefaults(cluster: ClusterClient, changes: Settings, broker: number | null) {
   const settings = changes.map(([name, value]) => ({ line: 1, name, value }));
   const file: ClusterFile = { topics: [], groups: [], users: [], acls: [], quotas: [], settings };
@@ -122,7 +132,7 @@ export async function lossesByDefaults(cluster: ClusterClient, changes: Settings
   const state = await answered(observe(cluster.first, interest));
   if (state === null)
     return ["this change may delete records of topics whose settings this user is not authorized to read"];
-  // What is removed from one broker may have been set there, whatever the cluster has.
+  // For a single broker, assume that every setting being removed is set, regardless of the cluster-wide config.
   const before = broker === null ? state : { ...state, settings: new Map(changes) };
   const schemas = await schemaLossOf(cluster, file, before);
   if (schemas !== null)
@@ -143,8 +153,8 @@ async function alterations(client: KafkaClient, name: string, settings: Settings
 }
 
 /**
- * A broker may hear of a new topic a moment late. Other errors pass: a user may have the right to delete any topic, and
- * not that to describe it.
+ * Returns the topic's id, waiting briefly in case a new topic has not reached this broker's metadata. Other errors are
+ * ignored, because a user may be authorized to delete a topic but not to describe it.
  *
  * @throws UserError
  */

@@ -1,4 +1,7 @@
-/** A cluster never returns a password or its hash. So the file's password is compared by logging in with it, at the listener that the command uses. */
+/**
+ * Compares the file's credentials with the cluster's. Kafka's API returns neither passwords nor hashes, so a password
+ * is tested by authenticating on the listener that the command uses.
+ */
 import { errorMessage } from "../../platform/base/realm.js";
 import type { PasswordLogin } from "../../protocol/security/sasl-client.js";
 import { isScram } from "../../protocol/security/scram.js";
@@ -13,7 +16,7 @@ const LOGINS_AT_ONCE = 8;
 
 type PasswordMatch = "same" | "stale" | "unknown";
 
-/** Of the users that exist. @throws UserError */
+/** Tests the passwords of users that already exist. @throws UserError */
 export async function comparePasswords(
   client: KafkaClient,
   passwords: ReadonlyMap<string, string>,
@@ -40,7 +43,10 @@ export async function comparePasswords(
   return matches;
 }
 
-/** Of the users that exist, and of the mechanisms that they have. Only a client that may back them up gets hashes. */
+/**
+ * Compares the hashes for existing users and mechanisms. The cluster returns hashes only to clients that are authorized
+ * to back them up.
+ */
 export async function compareHashes(
   client: KafkaClient,
   hashes: readonly PasswordHash[],

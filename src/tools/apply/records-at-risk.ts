@@ -1,4 +1,4 @@
-/** What a plan destroys: the topics that it deletes, and the records that new settings would delete. */
+/** Estimates the data loss of a plan: deleted topics, and records that new settings would delete. */
 import { thousands } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { durationText } from "../../platform/format/durations.js";
@@ -24,7 +24,7 @@ export interface Loss {
 
 type Offsets = ReadonlyMap<string, number>;
 
-/** A topic that cannot be looked into counts as a loss. */
+/** A topic whose offsets or size cannot be read is reported as a possible loss. */
 export async function lossesOf(cluster: ClusterClient, risks: readonly Risk[]): Promise<readonly Loss[]> {
   if (risks.length === 0) return [];
   const partitions = await currentLeaders(cluster, [...new Set(risks.map(({ topic }) => topic))]);
@@ -96,7 +96,7 @@ async function sizesOf(cluster: ClusterClient, partitions: readonly LedPartition
   return sizes;
 }
 
-/** `deleted` has every topic that the changes delete, also one that could not be counted. */
+/** Adds record counts to topic deletions. `deleted` includes topics whose records could not be counted. */
 export async function withRecordCounts(cluster: ClusterClient, planned: readonly Change[]) {
   const names = planned.filter(({ kind }) => kind === "delete-topic").map(({ name }) => name);
   const counts = new Map((await countRecords(cluster, names)).map((one) => [one.topic, one]));
@@ -113,7 +113,7 @@ export async function withRecordCounts(cluster: ClusterClient, planned: readonly
 
 const isEmpty = ({ records, uncountedPartitions }: TopicLoss): boolean => records + uncountedPartitions === 0;
 
-/** Warns about those of the topics that have records: a key's partition depends on the number of partitions. */
+/** Warns about adding partitions to non-empty topics, because a key's partition depends on the partition count. */
 export async function splitKeyWarnings(cluster: ClusterClient, growing: readonly string[]): Promise<readonly string[]> {
   const names = (await countRecords(cluster, growing)).filter((count) => !isEmpty(count)).map(({ topic }) => topic);
   if (names.length === 0) return [];
@@ -123,8 +123,8 @@ export async function splitKeyWarnings(cluster: ClusterClient, growing: readonly
 }
 
 /**
- * A misspelled topic may exist already, by an earlier run or a client's first use. What gives it away then is that it
- * is empty, and the other is not.
+ * Warns if a topic is about to be deleted because the file misspells its name. The misspelled topic may already exist,
+ * from an earlier run or auto-creation, so the check looks for an empty topic whose name resembles a non-empty one.
  */
 export async function misspellings(
   cluster: ClusterClient,

@@ -1,4 +1,7 @@
-/** A cluster names only the first setting that it refuses in a change. So each that this build does not know is put to it alone, once for all who have it. */
+/**
+ * Finds all settings that the cluster does not recognize. A cluster reports only the first invalid setting of a change,
+ * so each setting name that this build does not know is validated in a separate request.
+ */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Result } from "../../client/admin/results.js";
 import { UNKNOWN_SETTING } from "../../platform/base/wire-phrases.js";
@@ -7,7 +10,9 @@ import type { Change } from "../cluster-file/plan.js";
 import type { Scope } from "../cluster-file/settings.js";
 import { unknownIn, unknownProblem, type UnknownSetting } from "../cluster-file/unknown-settings.js";
 
-/** Each takes a request. Any further ones are checked with the rest of their change. */
+/**
+ * The maximum number of settings validated separately. Further settings are validated with the rest of their change.
+ */
 const ASKED_MAX = 1_000;
 
 const SCOPES: { readonly [kind in Change["kind"]]?: Scope } = {
@@ -18,8 +23,8 @@ const SCOPES: { readonly [kind in Change["kind"]]?: Scope } = {
 };
 
 /**
- * @param check has the cluster validate changes
- * @returns a problem for each refused setting, and the changes without those
+ * @param check validates changes against the cluster
+ * @returns a problem for each rejected setting, and the changes with those settings removed
  */
 export async function refusedSettings(
   file: ClusterFile,
@@ -55,5 +60,8 @@ export async function refusedSettings(
   return { unknown, rest };
 }
 
-/** Whether the name itself is refused. Other refusals depend on the value or on other settings, so the whole change shows them. */
+/**
+ * Whether the error says that the setting's name is unknown. Other errors depend on the value or on other settings, so
+ * they are left to the validation of the whole change.
+ */
 const isAbout = (name: string, refusal: string): boolean => refusal.includes(name) && UNKNOWN_SETTING.test(refusal);

@@ -1,4 +1,4 @@
-/** Changes of one kind as one of Kafka's requests. */
+/** Sends a batch of changes of the same kind as a Kafka admin request. */
 import { assert } from "../../platform/base/assert.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Uuid } from "../../platform/base/ids.js";
@@ -20,13 +20,13 @@ const CONFIGURED = { "configure-topic": "topic", "configure-group": "group", "co
 export interface SendOptions {
   readonly validateOnly: boolean;
   readonly passwords: ReadonlyMap<string, string>;
-  /** Of users without a password. */
+  /** The password hashes of users that have no plaintext password. */
   readonly hashes?: readonly PasswordHash[];
   /** The id that each topic had when the plan was made. */
   readonly topicIds?: ReadonlyMap<string, Uuid>;
 }
 
-/** Kinds whose requests can be checked by the cluster without being carried out. */
+/** The kinds of change whose requests support `validateOnly`. */
 export const VALIDATED: readonly Change["kind"][] = [
   "create-topic",
   "configure-topic",
@@ -36,7 +36,7 @@ export const VALIDATED: readonly Change["kind"][] = [
   "set-quota",
 ];
 
-/** @param batch changes of one kind. @returns the result of each, in order */
+/** @param batch changes of the same kind @returns the result of each change, in order */
 export async function send(
   client: KafkaClient,
   batch: readonly Change[],

@@ -1,4 +1,4 @@
-/** The section `schemas` in `kontiki apply` and `kontiki export`. */
+/** Handles the `schemas` section for `kontiki apply` and `kontiki export`. */
 import { Retriable, UserError } from "../../client/cluster/errors.js";
 import { NoRegistry, RegistryRefusal } from "../../client/schemas/errors.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
@@ -11,7 +11,9 @@ import type { WantedSubject } from "../cluster-file/schemas/wanted.js";
 import { latestSchemas, readableText } from "../schemas/subjects.js";
 import type { Status } from "./carry-out.js";
 
-/** In characters, of up to four bytes each: a value of the file has less than 32 KiB. */
+/**
+ * Splits a long schema into chunks. At up to four bytes per character, each stays below the file's 32 KiB value limit.
+ */
 const PIECE = /[^]{1,8000}/gu;
 const VALUE_MAX_BYTES = 32_000;
 
@@ -51,7 +53,7 @@ export async function planSchemaChanges(
   };
 }
 
-/** Not every registry has modes. */
+/** Ignores an error response, because not every registry supports modes. */
 function ifRefused(error: unknown): null {
   if (error instanceof RegistryRefusal) return null;
   throw error;
@@ -84,7 +86,10 @@ async function carryOut(
   return { statuses, problems: [] };
 }
 
-/** The latest version of each subject. A reference to a latest version has no number, since another registry counts from 1. */
+/**
+ * Exports the latest version of each subject. References to a latest version omit the version number, because the
+ * target registry restarts numbering at 1.
+ */
 export async function exportSchemas(
   registry: RegistryClient,
   note?: (text: string) => void,

@@ -1,4 +1,4 @@
-/** A plan as people read it. */
+/** Formats a plan for display. */
 import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
@@ -33,7 +33,7 @@ export function subjectOf({ kind, name }: Change): string {
   return `${kind === "add-acl" ? "ACL of" : kind === "set-quota" ? "quota of" : "topic"} ${name}`;
 }
 
-/** ACLs that differ only in the operation share a line. @param statusOf adds a column */
+/** ACLs that differ only in their operation share a row. @param statusOf adds a status column */
 export function changesTable(changes: readonly Change[], statusOf?: (change: Change) => string): string {
   const lines = groupBy(changes, (one) =>
     one.kind === "add-acl" ? `${statusOf?.(one)} ${aclKey({ ...one.acl, operation: "all" })}` : one,

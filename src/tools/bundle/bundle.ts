@@ -1,4 +1,7 @@
-/** `kontiki bundle`: asks a cluster all that support would ask for, at once and within a fixed time, however sick it is. Nothing leaves here unscrubbed. */
+/**
+ * `kontiki bundle`: collects diagnostics for a support request. The sections are collected concurrently within a fixed
+ * timeout, even from an unhealthy cluster. Secrets are redacted from all output.
+ */
 import { thousands } from "../../platform/base/counted.js";
 import type { EventsView } from "../../platform/base/events.js";
 import { describeEvents } from "../../client/admin/brokers.js";
@@ -16,10 +19,10 @@ import { scrubbed, scrubbedData } from "./secrets.js";
 import { type Asking, type Content, reasonOf, type Section } from "./section.js";
 import type { Bundle } from "./text.js";
 
-/** Of nodes, and as many of partitions. */
+/** Applies separately to node events and to partition events. */
 const EVENTS_MAX = 500;
 const LINES_MAX = 50_000;
-/** After the time is over, sections put together what has come. */
+/** The grace period after the timeout, in which sections assemble their partial results. */
 const WRAP_UP_MS = 250;
 
 const ABOUT = {
@@ -77,7 +80,7 @@ export async function collect(
   return { createdAt, summary: scrubbed(said, ownSecrets(first)), sections: all };
 }
 
-/** Another broker has answered, so the address that was given is not the cause. */
+/** Omits the advice to check the bootstrap address. A broker has already responded, so that address is correct. */
 const withoutBootstrapAdvice =
   (wording: FaultFormatter = faultText): FaultFormatter =>
   (fault, aim) =>
@@ -108,7 +111,7 @@ function ask(first: KafkaClient, asking: Asking) {
   return { contents, summary };
 }
 
-/** Controllers without a broker are known from the events, which need no quorum. */
+/** Lists all nodes. Controller-only nodes are discovered from the events response, which does not require a quorum. */
 async function nodesOf({ connected }: Asking, events: Promise<EventsView | null>): Promise<readonly Node[]> {
   const [brokers, view] = await Promise.all([connected(brokersOf), events.catch(() => null)]);
   const isBroker = (id: number) =>
@@ -117,7 +120,7 @@ async function nodesOf({ connected }: Asking, events: Promise<EventsView | null>
   return [...brokers, ...controllers.map(({ node: id }) => ({ id, address: null }))].sort((a, b) => a.id - b.id);
 }
 
-/** What another command prints; its notes name what it has left out. */
+/** Uses another command's output as a section. The command's notes become the section's `missing` list. */
 async function contentOf(command: (note: (text: string) => void) => Promise<CommandResult>): Promise<Content> {
   const missing: string[] = [];
   const { text, data } = await command((note) => missing.push(note));

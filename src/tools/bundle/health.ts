@@ -1,4 +1,4 @@
-/** The status and the groups in a support bundle, and why what is wrong in them is so. */
+/** The support bundle's sections on cluster status and groups, with explanations of the problems found. */
 import { counted, thousands } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
@@ -14,7 +14,7 @@ import { groupsView } from "../overview/groups.js";
 import { scrubbed } from "./secrets.js";
 import { type Asking, bounded, type Content, eachInTime, leftOut } from "./section.js";
 
-/** Each explanation asks every broker. */
+/** Limits the number of explanations, because each one queries every broker. */
 const EXPLAINED = { partitions: 5, groups: 3 };
 const PROBLEMS_SHOWN = 3;
 
@@ -30,7 +30,7 @@ export interface Status {
 
 export async function statusOf(client: KafkaClient): Promise<Status> {
   const result = await status(client, { all: false, hasOptions: false });
-  const data = result.data as Status["data"]; // released keys of `kontiki status --json`
+  const data = result.data as Status["data"]; // the stable fields of `kontiki status --json`
   const problems = data.problems.slice(0, PROBLEMS_SHOWN).join("; ");
   const summary = problems === "" ? "the cluster is healthy" : `the cluster is not healthy: ${problems}`;
   return { text: result.text, summary, data };
@@ -54,7 +54,7 @@ export function statusContent({ text, data }: Status, { rowsMax }: Asking): Cont
 
 export interface Groups {
   readonly count: number;
-  /** Those that lag most. */
+  /** The groups with the highest lag. */
   readonly groups: readonly GroupRow[];
   readonly gaps: readonly string[];
 }
@@ -71,7 +71,7 @@ export async function groupsOf(client: KafkaClient, { rowsMax }: Asking): Promis
 
 export function groupsContent({ count, groups, gaps }: Groups): Content {
   const rows = groups.map((one) => [
-    scrubbed(one.name), // before the columns are measured
+    scrubbed(one.name), // redact before the column widths are computed
     one.type,
     one.state,
     one.coordinator,
@@ -84,7 +84,10 @@ export function groupsContent({ count, groups, gaps }: Groups): Content {
   return { text: [counted(count, "group"), ...list].join("\n"), data: { count, groups }, missing: gaps };
 }
 
-/** Partitions without a leader first, and one for each reason. Neither list waits for the other. */
+/**
+ * Explains one unhealthy partition per distinct reason, leaderless partitions first, and the lagging or unstable
+ * groups. Partitions and groups are processed concurrently.
+ */
 export async function explanationsContent(
   asking: Asking,
   status: Promise<Status | null>,

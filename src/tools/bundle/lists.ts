@@ -1,4 +1,4 @@
-/** The topics, groups and events of a support bundle. What is in trouble comes first, so that a limit cuts off what is well. */
+/** The support bundle's topic and event sections. Unhealthy topics come first, so the row limit drops healthy ones. */
 import { counted } from "../../platform/base/counted.js";
 import type { EventsView } from "../../platform/base/events.js";
 import { table } from "../../platform/base/table.js";
@@ -68,7 +68,7 @@ async function ownSettings(client: KafkaClient, topics: readonly string[]) {
   );
 }
 
-/** @param view null from a broker that keeps no events */
+/** @param view null if the broker does not record events */
 export function eventsContent(view: EventsView | null): Content {
   if (view === null) throw new UserError("the broker runs an older build or Apache Kafka, and does not record events");
   const events = view.events.map((event) => ({

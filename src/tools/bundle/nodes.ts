@@ -1,4 +1,4 @@
-/** What each node has to say itself: its build, its metrics and its settings. */
+/** The support bundle's per-node sections: versions, metrics and settings. */
 import { thousands } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
@@ -19,11 +19,11 @@ const SERIES_MAX = 25;
 
 export interface Node {
   readonly id: number;
-  /** Null for a controller without a broker. */
+  /** Null for a controller-only node. */
   readonly address: Address | null;
 }
 
-/** Those that are fenced too: they may still answer. */
+/** Includes fenced brokers, which may still respond. */
 export async function brokersOf(client: KafkaClient): Promise<readonly Node[]> {
   const state = await client.reportedState();
   if (state?.isServing === false) return [{ id: state.nodeId, address: client.address }];
@@ -33,7 +33,7 @@ export async function brokersOf(client: KafkaClient): Promise<readonly Node[]> {
   return brokers.map(({ nodeId: id, host, port }) => ({ id, address: { host, port } }));
 }
 
-/** Checked first, or each broker would log a denied request. @throws UserError */
+/** Checks the permission up front, because otherwise every broker would log a denied request. @throws UserError */
 async function requireRight(client: KafkaClient): Promise<void> {
   if (await client.may("describe-configs")) return;
   const advice = grantAdvice(permissionOn(client, "cluster", "describe", "describe-configs"));
@@ -60,7 +60,7 @@ export async function reportsOf(asking: Asking, nodes: readonly Node[]) {
   );
 }
 
-/** @param features the cluster's finalized levels */
+/** @param features the cluster's finalized feature levels */
 export function versionsContent({ found, missing }: Reports, features: ReadonlyMap<string, number>): Content {
   const nodes = found.map(({ node, version, runtime, system, cores, memoryMb }) => {
     return { node, version, runtime, system, cores, memoryMb };

@@ -1,14 +1,17 @@
 /**
- * Keeps secrets out of a support bundle. Brokers do not send the settings that they know to be secret; but a password also ends up in a URL, in a setting with a wrong
- * name, in a client id or in an error. So all text passes through here. Pure.
+ * Redacts secrets from a support bundle. Brokers withhold settings that they know to be sensitive, but a password can
+ * also appear in a URL, a misspelled setting, a client id or an error message. All bundle text therefore passes through
+ * this module, which performs no I/O.
  */
 import type { Config } from "../../client/admin/configs.js";
 
 export const HIDDEN = "[hidden]";
 
-/** Longer words are left out whole: nobody reads them, and the patterns below stay quick. */
+/** Very long tokens are omitted entirely. They are unreadable, and would slow down the patterns below. */
 const LONG_WORD = /\S{1000,}/g;
-/** Shorter passwords are ordinary words, whose gaps in the text would give them away. */
+/**
+ * Shorter passwords are not redacted: they may be ordinary words, which a reader could infer from the gaps in the text.
+ */
 const OWN_MIN_LENGTH = 8;
 
 const SECRET_NAME = String.raw`(?:pas+w?o?r?d|pas+phrase|pwd|secret|token|credentials?|jaas[._-]config|(?:api|access|private|secret|keystore)[._-]?key)`;
@@ -16,9 +19,10 @@ const SECRET_NAME = String.raw`(?:pas+w?o?r?d|pas+phrase|pwd|secret|token|creden
 const PATTERNS: readonly (readonly [RegExp, string])[] = [
   [/-----BEGIN [A-Z0-9 ]+-----(?:[^]*?-----END [A-Z0-9 ]+-----|.*(?:\n[\w+/=]{16,})*)/g, HIDDEN],
   [/[\w.$]*LoginModule\b.*/g, HIDDEN],
-  [/\b(?:required|requisite|sufficient|optional)\s+\w+\s*=\s*["'\\].*/g, HIDDEN], // JAAS with a module of any name
+  [/\b(?:required|requisite|sufficient|optional)\s+\w+\s*=\s*["'\\].*/g, HIDDEN], // JAAS options for any login module
   [/(:\/\/)\S*@/g, `$1${HIDDEN}@`],
-  [/(?<![\w.~%+-])(?!User:)[\w.~%+-]+:(?!\/\/)[^\s@,]+@(?=[\w[])/g, `${HIDDEN}@`], // without a scheme; no principal
+  // Matches `user:password@host` without a URL scheme, but not `User:` principals.
+  [/(?<![\w.~%+-])(?!User:)[\w.~%+-]+:(?!\/\/)[^\s@,]+@(?=[\w[])/g, `${HIDDEN}@`],
   [/(:\/\/[^\s?#]*[?#])[^\s"]+/g, `$1${HIDDEN}`],
   [/\b(Bearer|Basic)\s+[\w.~+/=-]{8,}/g, `$1 ${HIDDEN}`],
   [/\beyJ[\w-]{4,}\.[\w.-]+/g, HIDDEN], // a JSON Web Token
@@ -32,7 +36,7 @@ const PATTERNS: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-/** @param own secrets of the command's own login */
+/** @param own the secrets with which this command authenticates */
 export function scrubbed(text: string, own: readonly string[] = []): string {
   let rest = text;
   for (const secret of own) if (secret.length >= OWN_MIN_LENGTH) rest = rest.replaceAll(secret, HIDDEN);
@@ -41,7 +45,7 @@ export function scrubbed(text: string, own: readonly string[] = []): string {
   return rest.replace(/[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u202a-\u202e\u2066-\u2069]/g, "\ufffd");
 }
 
-/** Plain data with every string in it scrubbed, and numbers for bigints. */
+/** Returns a copy of plain data with secrets redacted from every string, and bigints converted to numbers. */
 export function scrubbedData(data: unknown, own: readonly string[] = []): unknown {
   if (typeof data === "string") return scrubbed(data, own);
   if (typeof data === "bigint") return Number(data);

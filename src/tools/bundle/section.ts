@@ -1,4 +1,7 @@
-/** The parts of a support bundle, and what they ask a cluster with. Each is collected on its own, so that one that fails or hangs costs no other. */
+/**
+ * Types and helpers for collecting the sections of a support bundle. Each section is collected independently, so one
+ * that fails or hangs does not affect the others.
+ */
 import { thousands } from "../../platform/base/counted.js";
 import { errorMessage } from "../../platform/base/realm.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -6,7 +9,7 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 export interface Content {
   readonly text: string;
   readonly data: unknown;
-  /** What could not be found out, and why: a sentence each. */
+  /** One sentence per item that could not be collected, with the reason. */
   readonly missing?: readonly string[];
 }
 
@@ -16,15 +19,15 @@ export interface Section extends Required<Content> {
 }
 
 export interface Asking {
-  /** Runs with a connection of its own, to that broker or else to any. */
+  /** Calls `run` with a new connection to the broker at `at`, or by default to the bootstrap broker. */
   readonly connected: <T>(run: (client: KafkaClient) => Promise<T>, at?: KafkaClient["address"]) => Promise<T>;
-  /** Rejects once the bundle's time is over. */
+  /** Rejects when the bundle's timeout expires. */
   readonly inTime: <T>(work: Promise<T>) => Promise<T>;
-  /** Of topics, groups and unhealthy partitions. */
+  /** The maximum number of rows in each list of topics, groups or unhealthy partitions. */
   readonly rowsMax: number;
 }
 
-/** The first rows, and a line that says how many are left out. */
+/** Truncates a list, and returns a line that reports the number of omitted rows. */
 export function bounded<T>(all: readonly T[], most: number): { rows: readonly T[]; more: readonly string[] } {
   return { rows: all.slice(0, most), more: leftOut(all.length - most) };
 }
@@ -32,7 +35,7 @@ export function bounded<T>(all: readonly T[], most: number): { rows: readonly T[
 export const leftOut = (count: number): readonly string[] =>
   count > 0 ? [`and ${thousands(count)} more: raise --limit to list them`] : [];
 
-/** What `work` finds for each in time, and for the others why not. */
+/** Runs `work` for all items concurrently. Returns the results, and a reason for each item that failed or timed out. */
 export async function eachInTime<T, R>(
   { inTime }: Pick<Asking, "inTime">,
   ones: readonly T[],
@@ -49,5 +52,5 @@ export async function eachInTime<T, R>(
   };
 }
 
-/** The message on one line. */
+/** Formats an error message as a single line. */
 export const reasonOf = (error: unknown): string => errorMessage(error).replace(/\n\s*/g, "; ");

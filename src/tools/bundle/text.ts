@@ -1,4 +1,4 @@
-/** A support bundle as one text: what is in it, what is not, and then its sections. Pure. */
+/** Formats a support bundle as text: a header that lists the included and excluded data, followed by the sections. */
 import { table } from "../../platform/base/table.js";
 import type { Section } from "./section.js";
 import { HIDDEN } from "./secrets.js";

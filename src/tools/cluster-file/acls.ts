@@ -1,4 +1,7 @@
-/** An entry under `acls`: each combination of its users, resources, operations and hosts is one ACL. `produce` and `consume` are the shortcuts of kafka-acls.sh. */
+/**
+ * Parses an entry of the `acls` section. Each combination of its users, resources, operations and hosts yields one ACL.
+ * `produce` and `consume` are the shortcuts of kafka-acls.sh.
+ */
 import { topicNameFault } from "../../controller/metadata/topic-name.js";
 import { ANY, type Acl, entryText, type Resource, resourceText } from "../../protocol/security/acl/acl.js";
 import { type AclOperation, CLUSTER, OPERATIONS, type ResourceType } from "../../protocol/security/acl/operation.js";
@@ -13,7 +16,7 @@ const FIELDS = [
 ] as const;
 const SYNONYMS = { operation: "operations", topics: "topic", groups: "group", hosts: "host" } as const;
 const COMBINATIONS_MAX = 10_000;
-/** `User:alice`, `Group:admins`. */
+/** Matches a principal with a type prefix, such as `User:alice` or `Group:admins`. */
 export const TYPED_PRINCIPAL = /^[A-Z][A-Za-z]*:/;
 
 type Fields = { readonly [name in (typeof FIELDS)[number]]?: Entry };
@@ -21,10 +24,13 @@ type Grant = Resource & { readonly operation: AclOperation };
 
 export const aclKey = (acl: Acl): string => `${resourceText(acl)}\0${entryText(acl)}`;
 
-/** Several users in one text, or `user:bob`. Such a name needs `User:` in front; those of certificates have `=`. */
+/**
+ * Detects likely mistakes: a comma-separated list of users, or lowercase `user:bob`. Such a name requires an explicit
+ * `User:` prefix. Certificate DNs, which have `=` before the first comma, are accepted.
+ */
 export const isDoubtfulUser = (name: string): boolean => !TYPED_PRINCIPAL.test(name) && /^user:|^[^=]*,/i.test(name);
 
-/** A name or a range is stored, and matches no client. */
+/** Brokers store ACLs with a host name or an address range, but those never match a client. */
 export const canMatchHost = (host: string): boolean => host === ANY || plainAddress(host) !== null;
 
 /** @throws Mistake */
@@ -38,7 +44,7 @@ export function readAcls(tree: Tree): readonly WantedAcl[] {
   if (principals.some((one) => one.endsWith("*") && !one.endsWith(":*")))
     throw new Mistake(who.line, `${who.key}: users cannot be matched by prefix: list them, or use "*" for all users`);
   const hosts = fields.host ? textsOf(fields.host) : [ANY];
-  // An entry that denies nobody would go unnoticed.
+  // A DENY entry that matches no client would go unnoticed.
   if (fields.deny && textsOf(who).some(isDoubtfulUser))
     throw new Mistake(who.line, "deny: write one user as bob or User:bob, and several as [bob, eve]");
   if (fields.deny && !hosts.every(canMatchHost))
@@ -61,7 +67,7 @@ function shortcuts(line: number, fields: Fields): readonly Grant[] {
   if (fields.consume && !fields.group) throw new Mistake(line, 'consume also requires a group; "*" matches any group');
   const on = (type: ResourceType, entry: Entry | undefined, ...operations: readonly AclOperation[]) =>
     resourcesOf(type, entry, fields).flatMap((one) => operations.map((operation) => ({ ...one, operation })));
-  // Denying describe would also end what the user may still do with the topic.
+  // Denying Describe would also break the user's remaining permitted operations on the topic.
   const describe = fields.deny ? [] : (["describe"] as const);
   return [
     ...on("topic", fields.produce, "write", ...describe, "create"),
@@ -93,7 +99,7 @@ function spelledOut(line: number, fields: Fields): readonly Grant[] {
   );
 }
 
-/** `shop-*` is a prefix, unless `pattern` says how names are meant. */
+/** A trailing `*`, as in `shop-*`, denotes a prefix, unless `pattern` is set explicitly. */
 function resourcesOf(type: ResourceType, entry: Entry | undefined, fields: Fields): readonly Resource[] {
   if (entry === undefined) return [];
   const pattern = fields.pattern && textOf(fields.pattern).toLowerCase();

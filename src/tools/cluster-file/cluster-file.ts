@@ -1,11 +1,15 @@
 /**
- * A file that describes topics, groups, users, ACLs, quotas, schemas and settings of a cluster. What it does not name is left alone. docs/operate/apply.md is the manual.
+ * A cluster file declares a cluster's topics, groups, users, ACLs, quotas, schemas and settings. Resources that it does
+ * not mention are left unchanged. See docs/operate/apply.md.
  *
- *     sources.ts ─▶ yaml.ts ─┬─▶ read.ts ────────────────────┬─▶ merge.ts ─▶ ClusterFile ─┬─▶ plan.ts ─▶ changes ─▶ data-loss.ts
- *                            └─▶ kubernetes.ts ─▶ strimzi.ts ┘              ClusterState ─┴─▶ write.ts ─▶ text
+ *     sources.ts ─▶ yaml.ts ─┬─▶ read.ts ─────────────────────┬─▶ merge.ts ─▶ ClusterFile
+ *                            └─▶ kubernetes.ts ─▶ strimzi.ts ─┘
+ *     ClusterFile + ClusterState ─▶ plan.ts ─▶ changes ─▶ data-loss.ts
+ *     ClusterState ─▶ write.ts ─▶ text
  *
- * Several files and documents make one ClusterFile; places.ts says how a `line` names its file. All of it is pure but sources.ts, load.ts and schemas/.
- * `tools/apply` observes and changes a cluster by Kafka's protocol, `testing/kit/from.ts` one inside a test.
+ * Several files and documents merge into one `ClusterFile`. places.ts explains how a `line` also encodes its file. Only
+ * sources.ts, load.ts and schemas/ perform I/O. `tools/apply` applies the file over the Kafka protocol, and
+ * `testing/kit/from.ts` applies it to a test cluster.
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Acl } from "../../protocol/security/acl/acl.js";
@@ -18,10 +22,10 @@ export interface ClusterFile {
   readonly users: readonly WantedUser[];
   readonly acls: readonly WantedAcl[];
   readonly quotas: readonly WantedQuota[];
-  /** Defaults of all brokers. */
+  /** Cluster-wide broker defaults. */
   readonly settings: readonly WantedSetting[];
   readonly schemas?: readonly SchemaEntry[];
-  /** Named, but neither created, changed nor deleted. */
+  /** Topics that the file mentions, but that are never created, changed or deleted. */
   readonly unmanagedTopics?: readonly string[];
 }
 
@@ -30,13 +34,13 @@ export const NOTHING: ClusterFile = { topics: [], groups: [], users: [], acls: [
 export interface WantedTopic {
   readonly line: number;
   readonly name: string;
-  /** Null: as it is, or the cluster's default for a new topic. */
+  /** Null keeps the current value, or uses the cluster's default for a new topic. */
   readonly partitions: number | null;
   readonly replicas: number | null;
   readonly config: readonly WantedSetting[];
 }
 
-/** Only its settings: a group comes into being when a member joins. */
+/** Declares only a group's settings. The group itself is created when a member joins. */
 export interface WantedGroup {
   readonly line: number;
   readonly name: string;
@@ -46,31 +50,31 @@ export interface WantedGroup {
 export interface WantedSetting {
   readonly line: number;
   readonly name: string;
-  /** As Kafka takes it, without a unit. Null: back to the default. */
+  /** The value in Kafka's format, without a unit suffix. Null resets the setting to its default. */
   readonly value: string | null;
 }
 
 export interface WantedUser {
   readonly line: number;
   readonly name: string;
-  /** Null: the user has to exist, or to have `hashes`. */
+  /** If null, the user must already exist or have `hashes`. */
   readonly password: { readonly from: "text" | "file" | "env"; readonly text: string } | null;
-  /** In place of a password; one from another file takes precedence. */
+  /** An alternative to `password`. A password from another file takes precedence. */
   readonly hashes?: readonly PasswordHash[];
-  /** Null: those that the user has, or both for a new one. */
+  /** Null selects the user's existing mechanisms, or both SCRAM mechanisms for a new user. */
   readonly mechanisms: readonly ScramMechanism[] | null;
-  /** Where Kubernetes has the password of a KafkaUser. */
+  /** The Kubernetes Secret that holds a KafkaUser's password. */
   readonly secret?: SecretKey;
 }
 
 export interface PasswordHash {
   readonly user: string;
   readonly mechanism: string;
-  /** As a cluster stores it: salt=…,stored_key=…,server_key=…,iterations=… */
+  /** The stored SCRAM format: salt=…,stored_key=…,server_key=…,iterations=… */
   readonly credential: string;
 }
 
-/** Those that count: none where the user has a password. */
+/** Returns the hashes to apply. They are ignored if the user also has a password. */
 export function hashesOf({ password, hashes = [] }: WantedUser): readonly PasswordHash[] {
   return password === null ? hashes : [];
 }
@@ -86,37 +90,37 @@ export interface WantedAcl {
   readonly acl: Acl;
 }
 
-/** By the protocol's types of entities; null: the default, for all without a quota of their own. */
+/** Entity names by entity type. Null is the default entity, which applies when no specific quota is set. */
 export type QuotaEntity = { readonly [type in (typeof ENTITY_TYPES)[number]]?: string | null };
 export const ENTITY_TYPES = ["user", "client-id", "ip"] as const;
-/** How Kafka's tools write the default entity. */
+/** The name of the default entity in Kafka's tools. */
 export const DEFAULT_ENTITY = "<default>";
 
 export interface WantedQuota {
   readonly line: number;
   readonly entity: QuotaEntity;
-  /** Null removes one. */
+  /** Quota values by name. Null removes the quota. */
   readonly values: ReadonlyMap<string, number | null>;
 }
 
 /** The part of a cluster that a file can describe. */
 export interface ClusterState {
   readonly topics: ReadonlyMap<string, TopicState>;
-  /** Their own settings. */
+  /** Each group's config overrides. */
   readonly groups: ReadonlyMap<string, ReadonlyMap<string, string>>;
   readonly users: ReadonlyMap<string, readonly Credential[]>;
   readonly acls: readonly Acl[];
   readonly quotas: readonly { readonly entity: QuotaEntity; readonly values: { readonly [name: string]: number } }[];
-  /** Null: the cluster does not show the value. */
+  /** Cluster-wide broker defaults. A value is null if the cluster does not return it. */
   readonly settings: ReadonlyMap<string, string | null>;
 }
 
 export interface TopicState {
   readonly isInternal: boolean;
-  /** The number of replicas of each partition, once moves in progress are complete. */
+  /** Each partition's replica count after ongoing reassignments complete. */
   readonly replicas: readonly number[];
   readonly isMoving: boolean;
-  /** In force; empty where they were not asked for. */
+  /** The effective configs. Empty if they were not requested for this topic. */
   readonly config: ReadonlyMap<string, { readonly value: string | null; readonly isOwn: boolean }>;
 }
 
@@ -126,18 +130,21 @@ export interface Credential {
 }
 
 export interface Problem {
-  /** Null: of the whole file. */
+  /** Null if the problem concerns the whole file. */
   readonly line: number | null;
   readonly message: string;
-  /** Of the line, where a folder or several files were read. */
+  /** The file that contains `line`, if a directory or several files were read. */
   readonly file?: string;
-  /** The setting whose name is refused. */
+  /** The name of the setting, if it was rejected as unknown. */
   readonly setting?: string;
 }
 
 const SHOWN_MAX = 20;
 
-/** One line each, as compilers write them, in the order of the files. However many there are, each refused setting is named once. */
+/**
+ * Formats problems as `file:line: message`, in file order. Long lists are truncated, but each rejected setting appears
+ * at least once.
+ */
 export function problemsText(path: string, problems: readonly Problem[]): string {
   const sorted = [...groupBy(problems, ({ file }) => file).values()].flatMap((ofFile) =>
     [...ofFile].sort((a, b) => (a.line ?? 0) - (b.line ?? 0)),
@@ -150,14 +157,17 @@ export function problemsText(path: string, problems: readonly Problem[]): string
   return [...lines, ...(more > 0 ? [`and ${more} more`] : [])].join("\n");
 }
 
-/** Unique for each entity: `user shop, client-id web`. */
+/** Formats a quota entity as a unique string, such as `user shop, client-id web`. */
 export function entityText(entity: QuotaEntity): string {
   return ENTITY_TYPES.flatMap((type) =>
     entity[type] === undefined ? [] : [`${type} ${entity[type] ?? DEFAULT_ENTITY}`],
   ).join(", ");
 }
 
-/** The file of a production cluster, for one on a developer's machine: no more replicas than nodes, and no users and ACLs where clients do not log in. */
+/**
+ * Adapts a production cluster file to a development cluster: caps replication factors at the node count, and drops
+ * users and ACLs if authentication is disabled.
+ */
 export function forDevelopment(file: ClusterFile, cluster: { nodes: number; hasLogins: boolean }): ClusterFile {
   const topics = file.topics.map((one) => ({
     ...one,

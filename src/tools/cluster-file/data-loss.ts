@@ -1,10 +1,13 @@
-/** Which topics would lose records at once by the settings of a file. Whether they hold such records is for the caller to find out. */
+/**
+ * Finds the topics that could immediately lose records under a file's settings. The caller checks whether they actually
+ * contain such records.
+ */
 import { listOf } from "../../controller/metadata/setting-value.js";
 import type { ClusterFile, ClusterState, TopicState, WantedSetting } from "./cluster-file.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 import { amountText } from "../../platform/format/amounts.js";
 
-/** Settings of a topic; `log.` in front gives the default of all. */
+/** Topic-level names. The corresponding broker defaults have the prefix `log.`. */
 export const RETENTION = ["cleanup.policy", "retention.ms", "retention.bytes"] as const;
 
 export interface Risk {
@@ -15,13 +18,13 @@ export interface Risk {
   readonly loses:
     | { readonly kind: "older"; readonly ms: number }
     | { readonly kind: "beyond"; readonly bytes: number }
-    /** All but the last record of each key. */
+    /** Compaction removes all but the last record of each key. */
     | { readonly kind: "superseded" }
-    /** The default that a setting returns to is not described by all brokers. */
+    /** A setting is reset to a default whose value is unknown, because not all brokers report it. */
     | { readonly kind: "unknown" };
 }
 
-/** Then the settings of all topics have to be observed, not only of those in the file. */
+/** If true, the caller must read the configs of all topics, not only of those in the file. */
 export function changesDefaultRetention({ settings }: ClusterFile): boolean {
   return settings.some(({ name }) => RETENTION.some((one) => name === `log.${one}`));
 }

@@ -1,4 +1,7 @@
-/** Reads all documents of all files as one description. A mistake ends the reading of its entry only, so that one run reports all of them. */
+/**
+ * Parses and merges the documents of all input files. An error skips only the affected entry, so one run reports all
+ * errors.
+ */
 import { groupBy } from "../../platform/base/group-by.js";
 import { someNames } from "../../platform/format/lists.js";
 import type { ClusterFile, Problem, WantedUser } from "./cluster-file.js";
@@ -11,22 +14,22 @@ import type { SchemaEntry } from "./schemas/wanted.js";
 import { attempt, Mistake, parseDocuments } from "./yaml.js";
 
 export interface Source {
-  /** For messages. */
+  /** The file name shown in messages. */
   readonly name: string;
-  /** Where it was read, which in a mounted folder is not its name. */
+  /** The path that was actually read, which can differ from `name` in a mounted volume. */
   readonly path?: string;
   readonly content: Uint8Array | { readonly wrong: string };
-  /** Where a path in the file leads. Left out: paths stay as they are written. */
+  /** Resolves paths that appear in the file. If omitted, paths are used as written. */
   readonly resolve?: (path: string) => string;
 }
 
 export interface Reading {
-  /** It lacks the entries that have problems. */
+  /** Excludes the entries that have errors. */
   readonly file: ClusterFile;
   readonly problems: readonly Problem[];
-  /** What was skipped. */
+  /** Messages about skipped documents. */
   readonly notes: readonly string[];
-  /** Those of the skipped documents that may describe topics. */
+  /** The skipped documents that might declare topics. */
   readonly unread: readonly string[];
 }
 
@@ -91,7 +94,7 @@ function readSource({ name, content, resolve = (path) => path }: Source, start: 
   return trees.flatMap((tree) =>
     collect("", (): readonly Finding[] => {
       if (isResource(tree)) return readResource(tree, collect);
-      // Its kind may be left out, and it may name files elsewhere.
+      // A Kustomization may omit `kind`, and may reference files in other directories.
       if (/(^|[\\/])kustomization\.ya?ml$/.test(name))
         return [{ is: "skipped", line: tree.line, what: "Kustomization", why: ONLY_STRIMZI, mayHaveTopics: true }];
       const file = readSections(tree, collect);

@@ -1,24 +1,29 @@
-/** Takes a tree apart, and says what was expected where it has another shape. All functions throw a Mistake. */
+/**
+ * Accessors for the parsed YAML tree. If a node has the wrong shape, they throw a `Mistake` that describes the expected
+ * shape.
+ */
 import { didYouMean } from "../../platform/base/similar-names.js";
 import { lineInFile } from "./places.js";
 import { type Entry, Mistake, type Tree } from "./yaml.js";
 
-/** Reads one entry. A mistake in it is kept, with the subject in front, and gives no result. */
+/**
+ * Parses one entry with `read`. On a `Mistake`, records the message prefixed with `subject` and returns an empty list.
+ */
 export type Collect = <T>(subject: string, read: () => readonly T[]) => readonly T[];
 
 const QUOTE_NULL = 'YAML reads null as an empty value; to use it as a name, write "null" in quotes';
 
-/** `client-id`, `clientId` and `CLIENT_ID` are one word. */
+/** Normalizes a key, so that `client-id`, `clientId` and `CLIENT_ID` compare equal. */
 export const bare = (word: string): string => word.replace(/[-_.\s]/g, "").toLowerCase();
 
-/** @param example of the whole value */
+/** @param example a valid mapping to show in the error message */
 export function entriesOf(tree: Tree, example: string): readonly Entry[] {
   if (tree.kind === "map") return tree.entries;
   if (tree.kind === "empty") return [];
   throw new Mistake(tree.line, `expected a mapping, as in ${example}`);
 }
 
-/** A single value is a list of one. */
+/** Treats a single value as a one-element list. */
 export function itemsOf(tree: Tree): readonly Tree[] {
   return tree.kind === "list" ? tree.items : tree.kind === "empty" ? [] : [tree];
 }
@@ -29,7 +34,7 @@ export function textOf({ key, value, line }: Entry): string {
   throw new Mistake(line, value.kind === "empty" ? `${key} has no value` : `${key} requires a single value`);
 }
 
-/** At least one, and none is empty. */
+/** Returns the entry's strings. Rejects an empty list and empty strings. */
 export function textsOf(entry: Entry): readonly string[] {
   const texts = itemsOf(entry.value).map((value) => textOf({ ...entry, value }));
   if (texts.length === 0 || texts.includes("")) throw new Mistake(entry.line, `${entry.key} has no value`);
@@ -38,7 +43,7 @@ export function textsOf(entry: Entry): readonly string[] {
   return texts;
 }
 
-/** @param synonyms other spellings, bare */
+/** @param synonyms alternative key spellings, normalized with `bare` */
 export function fieldsOf<const Name extends string>(
   entries: readonly Entry[],
   names: readonly Name[],
@@ -57,7 +62,7 @@ export function fieldsOf<const Name extends string>(
   return fields;
 }
 
-/** As Kubernetes reads a map: a name without a value is left out. */
+/** Like `fieldsOf`, but treats a key without a value as absent, as Kubernetes does. */
 export function fieldsIn<const Name extends string>(tree: Tree, names: readonly Name[]) {
   const entries = entriesOf(tree, `{${names[0] ?? ""}: …}`);
   const isLeftOut = ({ key, value }: Entry) => value.kind === "empty" && names.some((one) => bare(one) === bare(key));
@@ -75,14 +80,15 @@ export function required(entry: Entry | undefined, name: string, line: number): 
 function unknownText({ key, value }: Entry, names: readonly string[]): string {
   const [, before] = /^([\w.-]+)\s*[:=]/.exec(key) ?? [];
   if (before !== undefined) return `expected a colon and a space after ${before}`;
+  // Do not print the key, which may be part of the password.
   if (value.kind === "empty" && names.includes("password"))
-    return "found a key without a value: a password that contains a comma must be quoted"; // the name may be a part of it
+    return "found a key without a value: a password that contains a comma must be quoted";
   const isSetting = key.includes(".") && names.includes("config");
   const advice = isSetting ? "settings belong under config" : `expected ${names.join(", ")}`;
   return `unknown key ${key}${didYouMean(key, names) || `; ${advice}`}`;
 }
 
-/** Of `{orders: {…}}`, and of the list `[{name: orders, …}, prices]`. */
+/** Accepts both the mapping form `{orders: {…}}` and the list form `[{name: orders, …}, prices]`. */
 export function namedEntries(tree: Tree, example: string): readonly Entry[] {
   if (tree.kind !== "list") return entriesOf(tree, example);
   return tree.items.map((item): Entry => {

@@ -1,4 +1,7 @@
-/** Documents with `apiVersion` and `kind`, as people write them and as kubectl prints them: which are read, which are skipped, and which are refused. */
+/**
+ * Handles Kubernetes resources (documents with `apiVersion` and `kind`), from manifests or kubectl output. Decides
+ * whether each resource is parsed, skipped or rejected.
+ */
 import { nearestOf } from "../../platform/base/similar-names.js";
 import { decodeText } from "../../platform/base/text-file.js";
 import { isInternalTopic } from "../../controller/metadata/topic-name.js";
@@ -17,7 +20,7 @@ const SECRET_FIELDS = ["apiVersion", "kind", "metadata", "data", "stringData", "
 
 export type Finding = { readonly line: number } & (
   | { readonly is: "wanted"; readonly file: ClusterFile }
-  /** The label that says which of Strimzi's clusters a resource is for. */
+  /** The resource's `strimzi.io/cluster` label. */
   | { readonly is: "cluster"; readonly value: string }
   | { readonly is: "secret"; readonly name: string; readonly namespace: string | null; readonly tree: Tree }
   | { readonly is: "skipped"; readonly what: string; readonly why: string; readonly mayHaveTopics: boolean }
@@ -93,7 +96,7 @@ function readStrimzi(kind: string, tree: Tree, resource: Spec, collect: Collect)
   ];
 }
 
-/** Strimzi does not carry out what such a resource says, so it may be far from what is wanted. */
+/** Returns why Strimzi does not reconcile the resource, or null. The spec of such a resource may be outdated. */
 function whyUnmanaged(tree: Tree): string | null {
   const annotation = (name: string) => textAt(tree, "metadata", "annotations", name)?.toLowerCase();
   if (annotation("strimzi.io/managed") === "false") return "it has strimzi.io/managed: false";

@@ -1,4 +1,4 @@
-/** Reads a cluster's files and the passwords and schemas that they name from this machine. */
+/** Loads cluster files, and the passwords and schemas that they reference, from the local machine. */
 import { counted } from "../../platform/base/counted.js";
 import { decodeText } from "../../platform/base/text-file.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -17,28 +17,28 @@ const PASSWORD_MAX_BYTES = 4_096;
 
 export interface LoadedFile extends Origin {
   readonly file: ClusterFile;
-  /** By user. */
+  /** Passwords by user name. */
   readonly passwords: ReadonlyMap<string, string>;
-  /** Those of the file, and of the files that they import. */
+  /** The subjects that the file declares, plus the subjects for their imports. */
   readonly subjects: readonly WantedSubject[];
-  /** Nothing may be applied unless this is empty. They are `located`. */
+  /** Nothing may be applied unless this is empty. Line numbers are already resolved by `located`. */
   readonly problems: readonly Problem[];
-  /** What was skipped. */
+  /** Messages about skipped inputs. */
   readonly notes: readonly string[];
-  /** Files, folders and documents that were skipped, and may describe topics. */
+  /** Skipped files, directories and documents that might declare topics. */
   readonly unread: readonly string[];
 }
 
 export interface LoadOptions {
-  /** Also the folders inside a folder. */
+  /** Whether to read subdirectories. */
   readonly recursive?: boolean;
-  /** The cluster is of this build, so it need not be asked whether it knows a setting. */
+  /** The cluster runs this build, so unknown settings can be rejected without querying it. */
   readonly isForThisBuild?: boolean;
-  /** Leaves out what the caller has no use for, before passwords are read. */
+  /** Removes the parts of the file that the caller does not need, before passwords are read. */
   readonly select?: (file: ClusterFile) => ClusterFile;
 }
 
-/** @param bytes in place of the file's content */
+/** @param bytes the content to use instead of reading `path` */
 export function loadClusterFile(path: string, { bytes }: { readonly bytes?: Uint8Array } = {}): LoadedFile {
   return loadClusterFiles([bytes === undefined ? path : { name: path, bytes }]);
 }
@@ -60,7 +60,7 @@ export function loadClusterFiles(inputs: readonly Input[], options: LoadOptions 
     if (typeof found === "string") passwords.set(name, found);
     else problems.push({ line, message: `user ${name}: ${found.wrong}` });
   }
-  // A run that ends before the cluster is asked still names all that it would probably refuse.
+  // If errors stop the run before it contacts the cluster, also report the settings that would probably be rejected.
   const unknown = isForThisBuild || problems.length > 0 ? unknownSettings(file) : [];
   const passwordFiles = new Set(read.file.users.map(({ password }) => password?.from === "file" && password.text));
   const unread = leftOut.filter((name) => !passwordFiles.has(absolutePath(name)) && !isAmong(schemas.paths, name));
@@ -75,7 +75,10 @@ export function loadClusterFiles(inputs: readonly Input[], options: LoadOptions 
   };
 }
 
-/** A folder may hold schemas that end with .json, which are no descriptions. That is known once the others are read. */
+/**
+ * A .json file in an input directory may be a schema rather than a cluster file. This is only known after parsing the
+ * files that reference it, so the sources are then parsed again without it.
+ */
 function readWithSchemas(sources: readonly Source[]) {
   const readAll = (some: readonly Source[]) => {
     const read = readSources(some);
@@ -106,7 +109,7 @@ function passwordOf(source: NonNullable<WantedUser["password"]>): string | { rea
     if ("wrong" in bytes) return bytes;
     text = decodeText(bytes).text;
   }
-  const password = text.replace(/\r?\n$/, ""); // editors and `echo` add it
+  const password = text.replace(/\r?\n$/, ""); // editors and `echo` append a newline
   const what = source.from === "text" ? "the password" : source.text;
   if (password === "") return { wrong: `${what} is empty; a password must have at least one character` };
   if (password.length > PASSWORD_MAX_BYTES) return { wrong: `${what} exceeds the maximum password length` };

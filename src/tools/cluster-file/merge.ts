@@ -1,4 +1,4 @@
-/** Joins what several documents say. One may add to what another leaves out; where both give a value, it has to be the same. */
+/** Merges several documents. Documents may supplement each other, but a value that is given twice must be identical. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { foldedTopicName } from "../../controller/metadata/topic-name.js";
 import { aclKey } from "./acls.js";
@@ -25,11 +25,11 @@ interface Statement<Value> {
 
 interface Comparison<Value> {
   readonly isSame?: (a: Value, b: Value) => boolean;
-  /** Null: the value is not shown. */
+  /** Formats a value for the error message. Null omits the value. */
   readonly text?: ((value: Value) => string) | null;
 }
 
-/** The first of the statements, of which each that differs from it becomes a problem. */
+/** Returns the first declared value, and records a problem for each later declaration that conflicts with it. */
 export type Agree = <Value>(
   subject: string,
   statements: readonly Statement<Value>[],
@@ -85,7 +85,7 @@ function joined<T>(all: readonly T[], keyOf: (one: T) => string, merge: (same: S
   );
 }
 
-/** Those that give a value. */
+/** Returns the non-null values with their line numbers. */
 function stated<T extends { readonly line: number }, Value>(all: readonly T[], valueOf: (one: T) => Value | null) {
   return all.flatMap((one): Statement<Value>[] => {
     const value = valueOf(one);
@@ -178,7 +178,10 @@ function mergeQuota(same: Some<WantedQuota>, agree: Agree): WantedQuota {
   return { ...same[0], values: new Map(values.map(({ name, value }) => [name, value])) };
 }
 
-/** A cluster takes the first of them, and refuses the others only once that one exists. */
+/**
+ * Finds topic names that differ only in `.` and `_`. A cluster would detect the collision only after creating the first
+ * topic.
+ */
 export function collisions(topics: readonly WantedTopic[], files: readonly string[]): readonly Problem[] {
   const firsts = new Map<string, WantedTopic>();
   return topics.flatMap((topic) => {

@@ -1,30 +1,30 @@
 /**
- * Where something was written. Inside this folder a `line` names its file too: the lines of each further file are
- * counted on from the next multiple of ten million. `located` takes the two apart for people and for `--json`.
+ * Source locations for error messages. Within this directory, a `line` also encodes its file, as file index ×
+ * 10,000,000 + line number. `located` separates the two for text and `--json` output.
  */
 
-/** The parser refuses a file long before it has so many. */
+/** The parser's size limits reject a file long before it reaches this many lines. */
 const LINES_MAX = 10_000_000;
 
-/** What is added to the lines of the file with this index. As a line, it stands for the whole file. */
+/** The base added to the line numbers of the file with this index. As a `line`, it denotes the whole file. */
 export const startOf = (index: number): number => index * LINES_MAX;
 
 export const fileIndexOf = (line: number): number => Math.floor(line / LINES_MAX);
 
-/** As an editor counts it. */
+/** The 1-based line number within the file. */
 export const lineInFile = (line: number): number => line % LINES_MAX;
 
-/** `team-a.yaml:3`. */
+/** Formats a location, such as `team-a.yaml:3`. */
 export const placeText = (files: readonly string[], line: number): string =>
   `${files[fileIndexOf(line)] ?? ""}:${lineInFile(line)}`;
 
 export interface Origin {
-  /** Of all that was read, for messages: the file, the folder, or the first of several. */
+  /** Names the whole input in messages: the file, the directory, or the first of several paths. */
   readonly path: string;
   readonly files: readonly string[];
 }
 
-/** With the line as an editor counts it, and with its `file` unless that is `path`. */
+/** Decodes `line` into a line number within its file, and adds `file` if it differs from `path`. */
 export function located<T extends { readonly line: number | null }>(
   { path, files }: Origin,
   one: T,

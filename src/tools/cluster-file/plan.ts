@@ -1,4 +1,4 @@
-/** What has to change so that a cluster is as its file says. */
+/** Computes the changes that make a cluster match its cluster file. */
 import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { nearestOf } from "../../platform/base/similar-names.js";
@@ -23,14 +23,14 @@ import {
 import { bare } from "./fields.js";
 import { isSameValue, type Scope } from "./settings.js";
 
-/** Null: the default. */
+/** Null means the default value. */
 export interface Difference<Value> {
   readonly name: string;
   readonly from: Value | null;
   readonly to: Value | null;
 }
 
-/** Plain data without passwords: `--json` prints it. */
+/** Printed by `--json`, so it must be plain data without passwords. */
 export type Change = { readonly line: number | null; readonly name: string } & (
   | {
       readonly kind: "create-topic";
@@ -44,7 +44,7 @@ export type Change = { readonly line: number | null; readonly name: string } & (
   | {
       readonly kind: "delete-topic";
       readonly partitions: number;
-      /** Added by the caller, which can ask the leaders. */
+      /** Filled in by the caller, which queries the partition leaders. */
       readonly records?: number;
       readonly uncountedPartitions?: number;
     }
@@ -52,7 +52,7 @@ export type Change = { readonly line: number | null; readonly name: string } & (
   | { readonly kind: "create-user" | "set-password"; readonly credentials: readonly NewCredential[] }
   | { readonly kind: "add-acl"; readonly acl: Acl }
   | { readonly kind: "set-quota"; readonly entity: QuotaEntity; readonly values: readonly Difference<number>[] }
-  /** Planned by schemas/plan.ts, which has to ask the registry. `latest` is null for a new subject. */
+  /** Planned by schemas/plan.ts, which queries the registry. `latest` is null for a new subject. */
   | { readonly kind: "add-schema"; readonly type: SchemaType; readonly latest: number | null }
   | { readonly kind: "configure-subject"; readonly config: readonly Difference<string>[] }
 );
@@ -72,7 +72,7 @@ export interface Plan {
 
 export interface PlanOptions {
   readonly deleteTopics: boolean;
-  /** Users whose password is not the file's, or is to be set in any case. */
+  /** Users whose password differs from the file's, or must be set unconditionally. */
   readonly stalePasswords: ReadonlySet<string>;
 }
 
@@ -100,7 +100,10 @@ function clusterFindings(wanted: readonly WantedSetting[], { settings }: Cluster
   return line === undefined ? [] : [{ kind: "configure-cluster", line, name: "", config }];
 }
 
-/** @param own undefined: it is not set. Null: the cluster does not show the value, so it counts as the same */
+/**
+ * @param own returns the current override: undefined if unset, or null if the cluster hides the value, which then
+ *   counts as unchanged
+ */
 function differences(scope: Scope, wanted: readonly WantedSetting[], own: (name: string) => string | null | undefined) {
   return wanted.flatMap(({ name, value: to }): Difference<string>[] => {
     const from = own(name);
@@ -141,7 +144,7 @@ function groupFindings({ line, name, config: wanted }: WantedGroup, { groups }: 
   return config.length === 0 ? [] : [{ kind: "configure-group", line, name, config }];
 }
 
-/** Names that begin with `_` belong to brokers and tools, as `_schemas` does. */
+/** Never deletes topics whose names begin with `_`, such as `_schemas`, because they belong to brokers and tools. */
 function deletions(file: ClusterFile, { topics }: ClusterState): readonly Finding[] {
   if (file.topics.length === 0)
     return [
@@ -165,16 +168,22 @@ function deletions(file: ClusterFile, { topics }: ClusterState): readonly Findin
     });
 }
 
-/** From both sides, since a short name is similar to fewer names than a long one. */
+/** Compares in both directions, because the tolerated difference depends on a name's length. */
 const areSimilar = (a: string, b: string): boolean => (nearestOf(a, [b]) ?? nearestOf(b, [a])) !== null;
 
-/** Also with other punctuation, or its letters or words in another order. A false match costs only an option, so this is wider than `areSimilar`. */
+/**
+ * Like `areSimilar`, but also matches different punctuation and reordered letters or words. The looser match is
+ * acceptable because a false positive is cheap.
+ */
 export function mayBeMisspelled(typed: string, name: string): boolean {
   const letters = (text: string) => [...bare(text)].sort().join("");
   return areSimilar(bare(typed), bare(name)) || letters(typed) === letters(name);
 }
 
-/** New topics that differ in letter case alone, a request for each set: only the cluster knows whether its disks keep them apart. */
+/**
+ * Groups new topics whose names differ only in case into one validation request per set. Only the cluster knows whether
+ * its file systems are case-sensitive.
+ */
 export function sameButForCase(changes: readonly Change[]): readonly (readonly Change[])[] {
   const created = changes.filter((one): one is ChangeOf<"create-topic"> => one.kind === "create-topic");
   return [...groupBy(created, ({ name }) => foldedTopicName(name, true)).values()]

@@ -1,4 +1,4 @@
-/** Reads one document with the sections of a cluster's file. */
+/** Parses the sections of one cluster file document. */
 import { isInternalTopic, topicNameFault } from "../../controller/metadata/topic-name.js";
 import { CLIENT_QUOTAS, CONNECTION_RATE, readOwner } from "../../protocol/security/quotas/alteration.js";
 import { NAME_MAX_LENGTH } from "../../protocol/security/sasl/exchange.js";
@@ -28,7 +28,7 @@ const GROUP_EXAMPLE = "{config: {share.auto.offset.reset: earliest}}";
 const PARTITIONS_MAX = 1_000_000;
 const REPLICAS_MAX = 32_767;
 
-/** The result lacks the entries that have mistakes. @throws Mistake */
+/** Entries with errors are omitted from the result. @throws Mistake */
 export function readSections(document: Tree, collect: Collect): ClusterFile {
   const sections = sectionsOf(document);
   const within =
@@ -69,7 +69,7 @@ export function readSections(document: Tree, collect: Collect): ClusterFile {
   };
 }
 
-/** Names that begin with `x-` hold anchors, as in compose files. */
+/** Ignores keys that begin with `x-`, which hold YAML anchors as in Docker Compose files. */
 function sectionsOf(tree: Tree) {
   const entries = entriesOf(tree, "topics: {orders: {partitions: 12}}").filter(({ key }) => !key.startsWith("x-"));
   return fieldsOf(entries, SECTIONS);
@@ -158,7 +158,7 @@ function readUser({ line, key: name, value }: Entry): WantedUser {
   };
 }
 
-/** No message quotes a key either: without quotes, the parts of a hash become keys. */
+/** Error messages must not include keys or values, because YAML parses the parts of an unquoted hash as keys. */
 function readHashes(user: string, { line, value }: Entry): readonly PasswordHash[] {
   const entries = value.kind === "map" ? value.entries : [];
   const hashes = SCRAM_MECHANISMS.flatMap((mechanism) => {

@@ -1,4 +1,7 @@
-/** Settings of topics, groups and brokers in a file. Only their form is checked here: ranges, and names that this build does not know, are up to the cluster. */
+/**
+ * Parses topic, group and broker settings in a cluster file. Only the syntax is checked here. The cluster validates
+ * ranges, and names that this build does not know.
+ */
 import { nearestOf } from "../../platform/base/similar-names.js";
 import { BROKER_SETTINGS, brokerSetting } from "../../controller/metadata/broker-settings.js";
 import { GROUP_SETTINGS, groupSetting } from "../../controller/metadata/group-settings.js";
@@ -11,7 +14,10 @@ import { type Entry, Mistake } from "./yaml.js";
 
 export type Scope = "topic" | "group" | "broker";
 
-/** Among names without a rule, such as those of one listener. A plan would print their values. */
+/**
+ * Detects sensitive settings that have no definition, such as per-listener settings. They are rejected because a plan
+ * would print their values.
+ */
 const SECRET = /(password|secret|jaas\.config|keystore\.key)$/i;
 
 export const ruleOf = (scope: Scope, name: string): ValueRule | null =>
@@ -32,13 +38,15 @@ export function readSetting(scope: Scope, entry: Entry): WantedSetting {
   const isList = entry.value.kind === "list";
   const text = (isList ? itemsOf(entry.value) : [entry.value]).map((value) => textOf({ ...entry, value })).join(",");
   if (text.trim().toLowerCase() === "default") return { line, name, value: null };
-  // `log.retention.hours: 72` counts hours, whatever name it is stored under.
+  // `log.retention.hours: 72` means 72 hours, even though it is stored as `log.retention.ms`.
   const count = name === key ? null : wholeNumber(text);
   const withUnit = count === null || count.startsWith("-") ? text : `${count} ${key.split(".").at(-1)}`;
   return { line, name, value: rule === null ? text : valueOf({ line, key, name }, rule, withUnit) };
 }
 
-/** Brokers read `log.retention.hours` only when they start. `log.retention.ms` overrides it, and can be changed while they run. */
+/**
+ * Maps a static setting such as `log.retention.hours` to its dynamic synonym, `log.retention.ms`, which overrides it.
+ */
 export function changeableName(name: string): string {
   const synonyms = TOPIC_SETTINGS.map((one) => one.synonyms).find((all) =>
     all.some((one) => one.name === name && one.unitMs !== undefined),
@@ -73,7 +81,7 @@ function valueOf(where: { line: number; key: string; name: string }, rule: Value
   return reading.text;
 }
 
-/** Kafka shows 0.50 as 0.5, and a list in the order in which it was set. */
+/** Compares normalized values, because Kafka reports 0.50 as 0.5, and lists in the order in which they were set. */
 export function isSameValue(scope: Scope, name: string, a: string, b: string): boolean {
   const rule = ruleOf(scope, name);
   const compared = (text: string) => {

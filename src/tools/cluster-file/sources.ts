@@ -1,28 +1,28 @@
-/** The files that paths stand for: a path may be a file, or a folder of them. */
+/** Expands input paths, which may be files or directories, into the files to parse. */
 import { sizeText } from "../../platform/format/sizes.js";
 import { type FolderEntry, readInputFile, readInputFolder } from "../../platform/host/disk/input-file.js";
 import { absolutePath, pathBeside } from "../../platform/host/process/process.js";
 import type { Source } from "./documents.js";
 
-/** Of each file, and of all together. */
+/** Limits both the size of each file and the total size. */
 export const FILE_MAX_BYTES = 16 * 2 ** 20;
 const ENTRIES_MAX = 20_000;
 const DEPTH_MAX = 20;
 const DESCRIPTION = /\.(ya?ml|json)$/i;
-/** Read where a description names them. */
+/** Schema files, which are read only if a cluster file references them. */
 const SCHEMA = /\.(avsc|proto)$/i;
 const DOCUMENTATION = /\.md$|^(README|LICENSE|(CODE)?OWNERS)$/i;
 
-/** A path, or the content itself, in which relative paths begin at the working directory. */
+/** A path, or in-memory content. Relative paths in such content are resolved against the working directory. */
 export type Input = string | { readonly name: string; readonly bytes: Uint8Array };
 
 export interface Found {
   readonly sources: readonly Source[];
-  /** What folders hold besides. The names of folders end with a slash. */
+  /** The directory entries that were skipped. Subdirectory names end with a slash. */
   readonly leftOut: readonly string[];
 }
 
-/** Stops at the first limit that is reached, with a source that says so. */
+/** Stops as soon as a limit is exceeded, and adds a source that carries the error. */
 export function findSources(inputs: readonly Input[], { recursive }: { readonly recursive: boolean }): Found {
   const sources: Source[] = [];
   const leftOut: string[] = [];
@@ -70,7 +70,7 @@ export function findSources(inputs: readonly Input[], { recursive }: { readonly 
     else visit(input, absolutePath(input), 0);
     if (sources.length === before) refuse(input, "the directory contains no .yaml, .yml or .json file");
   }
-  // What one folder leaves out may be named beside it.
+  // An entry that was skipped in its directory may also have been passed explicitly.
   const given = new Set(inputs.flatMap((input) => (typeof input === "string" ? absolutePath(input) : [])));
   return { sources, leftOut: leftOut.filter((name) => !given.has(absolutePath(name))) };
 }

@@ -1,4 +1,7 @@
-/** The `spec` of Strimzi's KafkaTopic and KafkaUser, as entries of a cluster's file. A name that is not known here is a mistake, so nothing is half read. */
+/**
+ * Converts the `spec` of Strimzi's KafkaTopic and KafkaUser to cluster file entries. Unknown fields are errors, so a
+ * resource is never partially applied.
+ */
 import { ANY, type Resource } from "../../protocol/security/acl/acl.js";
 import { CLUSTER, OPERATIONS } from "../../protocol/security/acl/operation.js";
 import { CLIENT_QUOTAS } from "../../protocol/security/quotas/alteration.js";
@@ -9,7 +12,7 @@ import { checkUserName, rateOf, topicOf } from "./read.js";
 import { type Entry, Mistake, type Tree } from "./yaml.js";
 
 export interface Spec {
-  /** Of the resource's name. */
+  /** The line of `metadata.name`. */
   readonly line: number;
   readonly name: string;
   readonly namespace: string | null;
@@ -19,7 +22,10 @@ export interface Spec {
 const TOPIC_FIELDS = ["topicName", "partitions", "replicas", "config"] as const;
 const RESOURCE_TYPES = ["topic", "group", "cluster", "transactional-id"] as const;
 
-/** Kubernetes allows fewer names than Kafka, so `topicName` may give another. @throws Mistake */
+/**
+ * `topicName` overrides the resource name, because Kubernetes names are more restricted than Kafka's.
+ * @throws Mistake
+ */
 export function topicNameOf({ name, spec }: Spec): string {
   const { topicName } = fieldsIn(spec, TOPIC_FIELDS);
   return topicName ? textOf(topicName) : name;
@@ -30,7 +36,7 @@ export function readKafkaTopic(resource: Spec, collect: Collect): WantedTopic {
   return topicOf(resource.line, topicNameOf(resource), fieldsIn(resource.spec, TOPIC_FIELDS), collect);
 }
 
-/** `template` shapes the Secret that Strimzi writes, and says nothing about the cluster. @throws Mistake */
+/** Ignores `template`, which only affects the Secret that Strimzi generates. @throws Mistake */
 export function readKafkaUser(resource: Spec): ClusterFile {
   const { line, spec } = resource;
   checkUserName(line, resource.name);
@@ -48,7 +54,10 @@ export function readKafkaUser(resource: Spec): ClusterFile {
   };
 }
 
-/** Unless a user names a Secret, Strimzi makes up a password, and keeps it in one with the user's name. */
+/**
+ * Unless the KafkaUser references a Secret, Strimzi generates a password and stores it in a Secret named after the
+ * user.
+ */
 function loginOf({ line, value }: Entry, { name, namespace }: Spec): "certificate" | SecretKey {
   const { type, password } = fieldsIn(value, ["type", "password", "validityDays", "renewalDays"]);
   if (choiceOf(required(type, "type", line), ["scram-sha-512", "tls", "tls-external"]) !== "scram-sha-512") {
@@ -92,7 +101,7 @@ function ruleOf(rule: Tree, principal: string): readonly WantedAcl[] {
   });
 }
 
-/** Names are taken as they are: `shop-*` is no prefix here. */
+/** Unlike in the `acls` section, a trailing `*` does not denote a prefix. */
 function resourceOf({ line, value }: Entry): Resource {
   const fields = fieldsIn(value, ["type", "name", "patternType"]);
   const type = choiceOf(required(fields.type, "type", line), RESOURCE_TYPES);

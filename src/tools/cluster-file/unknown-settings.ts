@@ -1,11 +1,14 @@
-/** Settings in a file that this build does not know. Another cluster may: Kafka 3 still has those that Kafka 4 dropped, and vendors have their own. */
+/**
+ * Finds settings in a file that this build does not know. They may be valid on other clusters: Kafka 3 has settings
+ * that Kafka 4 removed, and vendors add their own.
+ */
 import { droppedText } from "../../controller/metadata/dropped-settings.js";
 import type { ClusterFile, Problem, WantedSetting } from "./cluster-file.js";
 import { ruleOf, type Scope } from "./settings.js";
 
 export interface UnknownSetting extends WantedSetting {
   readonly scope: Scope;
-  /** The topic or the group; empty for the defaults of all brokers. */
+  /** The topic or group name. Empty for cluster-wide broker defaults. */
   readonly owner: string;
 }
 

@@ -1,11 +1,14 @@
-/** Settings that a cluster has and its file does not. A cluster does not know where a setting came from: one that was removed from the file looks like one that was set by hand. */
+/**
+ * Finds settings that are set in the cluster but absent from the file. A cluster does not record a setting's origin, so
+ * one that was removed from the file is indistinguishable from one that was set manually.
+ */
 import { someNames } from "../../platform/format/lists.js";
 import type { ClusterFile, ClusterState, WantedSetting } from "./cluster-file.js";
 import { amountText } from "../../platform/format/amounts.js";
 
-/** A move sets and removes these. */
+/** Throttle settings, which reassignments set and remove. */
 const THROTTLE = /\.throttled\./;
-/** Kafka 4 makes this a default of all brokers by itself. */
+/** Kafka 4 automatically sets this as a cluster-wide default. */
 const MIN_ISR = "min.insync.replicas";
 
 type Own = readonly (readonly [name: string, value: string | null])[];
@@ -19,7 +22,7 @@ const ofTopic = ({ topics }: ClusterState, topic: string): Own =>
 
 const ofGroup = ({ groups }: ClusterState, group: string): Own => [...(groups.get(group) ?? [])];
 
-/** As if the file said `default` for each setting that it leaves out of its topics and groups. */
+/** Returns the file with a reset to the default for every override that it omits from its topics and groups. */
 export function withSettingsReset(file: ClusterFile, state: ClusterState): ClusterFile {
   const reset = <T extends ClusterFile["groups"][number]>(one: T, own: Own): T => {
     const removals = unnamed(own, one.config).map(([name]) => ({ line: one.line, name, value: null }));

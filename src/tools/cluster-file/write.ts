@@ -1,4 +1,4 @@
-/** The file that describes a cluster as it is. Applied to that cluster it changes nothing. */
+/** Generates a cluster file from the current cluster state. Applying it to the same cluster changes nothing. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { topicNameFault } from "../../controller/metadata/topic-name.js";
 import { ANY, type Acl } from "../../protocol/security/acl/acl.js";
@@ -15,18 +15,18 @@ import {
 import { amountText } from "../../platform/format/amounts.js";
 import { yamlText } from "./yaml.js";
 
-/** Set for as long as replicas move. */
+/** Throttle settings are omitted, because they exist only during a reassignment. */
 const THROTTLE = /\.replication\.throttled\./;
 const RESOURCE_FIELDS: { readonly [type: string]: string } = { "transactional-id": "transactionalId" };
 
 export interface Description {
   readonly data: object;
   readonly text: string;
-  /** What a file cannot say. */
+  /** Items that a cluster file cannot express. */
   readonly leftOut: readonly string[];
 }
 
-/** @param schemas the section of that name. @param hashes of passwords, which are only there if they were asked for */
+/** @param schemas the `schemas` section @param hashes password hashes, if the user requested them */
 export function describeCluster(
   state: ClusterState,
   schemas: object = {},
@@ -97,7 +97,7 @@ function quotaEntry({ entity, values: rates }: ClusterState["quotas"][number]) {
   };
 }
 
-/** The others have no effect, or are for delegation tokens. */
+/** Whether a cluster file can express the ACL. The remaining ACLs have no effect or concern delegation tokens. */
 function isWritable({ type, name, pattern, operation, permission, principal, host }: Acl): boolean {
   if (permission === "deny" && !canMatchHost(host)) return false;
   if ([name, host, principal.replace(/^User:/, "")].some((text) => text !== text.trim())) return false;

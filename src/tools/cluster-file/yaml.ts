@@ -1,4 +1,7 @@
-/** YAML and JSON as a tree with line numbers. Every scalar stays text, so that a topic `007` keeps its name and a long number its digits. */
+/**
+ * Parses YAML and JSON into a tree with line numbers. All scalars remain strings, so that a topic named `007` keeps its
+ * zeros and large numbers keep their precision.
+ */
 import * as yaml from "yaml";
 import { decodeText } from "../../platform/base/text-file.js";
 import { lineInFile } from "./places.js";
@@ -15,7 +18,7 @@ export interface Entry {
   readonly value: Tree;
 }
 
-/** Ends the reading of one entry, or of the file. Its message never quotes a password. */
+/** An input error that aborts the parsing of one entry or of the file. Its message never contains a password. */
 export class Mistake extends Error {
   override readonly name = "Mistake";
   constructor(
@@ -29,30 +32,33 @@ export class Mistake extends Error {
 /** The text is not well-formed, possibly because of an unexpanded template variable. */
 class SyntaxMistake extends Mistake {}
 
-/** With aliases expanded. */
+/** The maximum number of tree nodes after aliases are expanded. */
 const NODES_MAX = 1_000_000;
 const DEPTH_MAX = 20;
-/** Words, signs, comments and line ends. The parser takes some hundred bytes for each. */
+/**
+ * The maximum number of lexer tokens, including comments and newlines. The parser uses a few hundred bytes per token.
+ */
 const TOKENS_MAX = 3 * NODES_MAX;
 const SIGNS_MAX = 1_000;
-/** Of a name or a value, in the protocol. */
+/** The Kafka protocol's limit for a string. */
 const TEXT_MAX_BYTES = 32_767;
 const TOO_MANY = `the file has more than ${NODES_MAX} values`;
 const TOO_DEEP = `nested more than ${DEPTH_MAX} levels deep`;
 const TAB_WIDTHS = [2, 4, 8] as const;
 const INDENTATION = /^[ \t\u00a0]*(?:-[ \t\u00a0]+){0,20}/gm;
-/** Text from a web page has no-break spaces. */
+/** Text pasted from a web page may have a non-breaking space after a key. */
 const SPACE_AFTER_NAME = /^([ \t\u00a0-]*[\w.][\w.-]*:)\u00a0/gm;
 
-/** `cat` leaves the byte-order mark of each file, and nothing between two of JSON. */
+/** Files joined with `cat` have embedded byte-order marks, and no separator between JSON documents. */
 const INNER_BOM = /^\ufeff/gm;
 const BETWEEN_JSON = /\}[ \t]*\n+(?=\{)/g;
 const PLACEHOLDER = /\$\{|\{\{/;
 
 /**
- * The documents that are not empty. One begins after `---`, and where a name of the outermost map comes again, as after `cat a b`.
+ * Parses the non-empty documents. A new document begins after `---`, or when a top-level key repeats, as in the output
+ * of `cat a b`.
  *
- * @param start is added to each line
+ * @param start added to every line number
  * @throws Mistake
  */
 export function parseDocuments(bytes: Uint8Array, start = 0): readonly Tree[] {
@@ -73,7 +79,7 @@ function parseWithTabs(text: string, start: number): readonly Tree[] {
   const first = indented(text, TAB_WIDTHS[0]);
   if (first === indented(text, TAB_WIDTHS[1])) return parse(first, start);
 
-  // YAML forbids tabs in indentation. They are taken where their width does not change the meaning.
+  // YAML forbids tabs in indentation. They are accepted if the result does not depend on the tab width.
   const readings = TAB_WIDTHS.map((width) => attempt(() => parse(indented(text, width), start)));
   const trees = readings.filter((one): one is readonly Tree[] => !(one instanceof Mistake));
   const [tree] = trees;
@@ -83,7 +89,7 @@ function parseWithTabs(text: string, start: number): readonly Tree[] {
   throw new Mistake(line, "indented with both tabs and spaces, and the width of a tab changes the meaning: use spaces");
 }
 
-/** @returns the result, or the mistake */
+/** @returns the result of `read`, or the `Mistake` that it threw */
 export function attempt<T>(read: () => T): T | Mistake {
   try {
     return read();
@@ -96,7 +102,7 @@ export function attempt<T>(read: () => T): T | Mistake {
 function indented(text: string, tabWidth: number): string {
   return text.replace(INDENTATION, (start) =>
     start
-      .replaceAll("\u00a0", " ") // from a web page
+      .replaceAll("\u00a0", " ") // non-breaking spaces, pasted from a web page
       .split("\t")
       .reduce((done, next) => done + " ".repeat(tabWidth - (done.length % tabWidth)) + next),
   );
@@ -112,7 +118,7 @@ function parse(text: string, start: number): readonly Tree[] {
   return treesOf(documents, lineAt).filter(({ kind }) => kind !== "empty");
 }
 
-/** Before the parser builds its tree, which takes up to a thousand times the memory of the text. */
+/** Checks the size limits before the parser builds its tree, which can use 1,000 times as much memory as the text. */
 function refuseTooMany(text: string, start: number): void {
   let [line, depth, tokens, values, signs] = [start + 1, 0, 0, 0, 0];
   for (const lexeme of new yaml.Lexer().lex(text)) {
@@ -120,7 +126,8 @@ function refuseTooMany(text: string, start: number): void {
     if (lexeme === "\n") line++;
     if (lexeme === yaml.CST.SCALAR || /^["'*[{]/.test(lexeme)) [values, signs] = [values + 1, 0];
     else if (/^[^\s#\]}]/.test(lexeme)) signs++;
-    if (lexeme !== yaml.CST.SCALAR) tokens += /^\s/.test(lexeme) && lexeme.includes("\t") ? lexeme.length : 1; // tabs are expanded
+    // Count each character, because tabs are expanded later.
+    if (lexeme !== yaml.CST.SCALAR) tokens += /^\s/.test(lexeme) && lexeme.includes("\t") ? lexeme.length : 1;
     depth += /^[[{]$/.test(lexeme) ? 1 : /^[\]}]$/.test(lexeme) ? -1 : 0;
     if (depth > DEPTH_MAX + 1) throw new Mistake(line, TOO_DEEP);
     if (values > NODES_MAX) throw new Mistake(line, TOO_MANY);
@@ -130,23 +137,24 @@ function refuseTooMany(text: string, start: number): void {
   }
 }
 
-/** Ends where the text is nested too deeply, before the rest is parsed. */
+/** Yields the parser's tokens. Throws as soon as the nesting is too deep, without parsing the rest. */
 function* tokensOf(text: string, lines: yaml.LineCounter, start: number): Generator<yaml.CST.Token, void, void> {
   const parser = new yaml.Parser(lines.addNewLine);
   lines.addNewLine(0);
   for (const lexeme of new yaml.Lexer().lex(text)) {
     for (const token of parser.next(lexeme)) {
       yield token;
-      if (token.type === "error") return; // only the first is reported
+      if (token.type === "error") return; // only the first error is reported
     }
-    if (parser.stack.length > DEPTH_MAX + 2) throw new Mistake(start + lines.linePos(parser.offset).line, TOO_DEEP); // with the document, and the innermost value
+    // The stack also holds the document and the innermost value.
+    if (parser.stack.length > DEPTH_MAX + 2) throw new Mistake(start + lines.linePos(parser.offset).line, TOO_DEEP);
   }
   yield* parser.end();
 }
 
 const QUOTE_IT = "put a value that begins with *, &, !, @, % or another special character in quotes";
 
-/** Some of the parser's messages end with the text that it has found. */
+/** Formats a syntax error, removing the input excerpt with which some parser messages end. */
 function syntaxText({ code, message }: yaml.YAMLError): string {
   if (["BAD_ALIAS", "BAD_SCALAR_START", "TAG_RESOLVE_FAILED"].includes(code)) return `not valid YAML: ${QUOTE_IT}`;
   const isIndentation = ["BAD_INDENT", "BLOCK_AS_IMPLICIT_KEY", "MULTILINE_IMPLICIT_KEY"].includes(code);
@@ -220,7 +228,7 @@ function scalarOf(node: yaml.Scalar, line: number): Tree {
   return text === "" || text === "~" ? { kind: "empty", line } : { kind: "text", line, text };
 }
 
-/** `<<: *anchor` adds the entries that the map does not have. */
+/** Resolves YAML merge keys: `<<: *anchor` adds the entries that the mapping lacks. */
 function merged(entries: readonly Entry[]): readonly Entry[] {
   const byKey = new Map<string, Entry>();
   for (const entry of entries) {
@@ -239,9 +247,13 @@ function merged(entries: readonly Entry[]): readonly Entry[] {
   return [...byKey.values()];
 }
 
-/** Each entry of a section on one line, except those with the text of a schema. @param sections maps, arrays, objects and scalars */
+/**
+ * Serializes each section entry on one line, except entries with an inline schema.
+ * @param sections may contain maps, arrays, objects and scalars
+ */
 export function yamlText(sections: object): string {
-  const document = new yaml.Document(sections, { aliasDuplicateObjects: false, compat: "yaml-1.1" }); // Helm reads `no` as false
+  // Quote for YAML 1.1, because Helm reads an unquoted `no` as false.
+  const document = new yaml.Document(sections, { aliasDuplicateObjects: false, compat: "yaml-1.1" });
   const { contents } = document;
   for (const { value: section } of yaml.isMap(contents) ? contents.items : [])
     for (const item of yaml.isCollection(section) ? section.items : []) {

@@ -1,4 +1,4 @@
-/** `kontiki brokers alter`: changes settings of all brokers, or of one, while they run. */
+/** `kontiki brokers alter`: changes dynamic broker configs, cluster-wide or for one broker. */
 import { table } from "../../platform/base/table.js";
 import { valueWithAmount } from "../../platform/format/amounts.js";
 import { named } from "../../platform/format/lists.js";
@@ -20,18 +20,18 @@ import { brokerIds, type BrokerSetting, readBrokerSettings, settingValueText, so
 const NOTHING = "nothing was changed";
 
 export interface BrokerChange extends TypedSettings {
-  /** Left out or null: all brokers. */
+  /** If omitted or null, the change is cluster-wide. */
   readonly broker?: number | null;
 }
 
 /** Plain data without secrets. */
 export interface BrokerChangePlan {
   readonly broker: number | null;
-  /** `from` is text for people, and null where this user may not read settings. A null `to` removes the value. */
+  /** `from` is display text, or null if this user may not describe configs. A null `to` removes the value. */
   readonly changes: readonly { readonly name: string; readonly from: string | null; readonly to: string | null }[];
-  /** Records that a shorter default retention deletes, a sentence for each topic. */
+  /** One sentence per topic that would lose records under a shorter default retention. */
   readonly losses: readonly string[];
-  /** Where the change has no effect. */
+  /** Notes about brokers on which the change has no effect. */
   readonly notes: readonly string[];
 }
 
@@ -57,7 +57,7 @@ export async function alterBrokersAfterAsking(
   return { text: [text, ...remarks].join("\n"), data: { ...data, broker, changes, losses, notes } };
 }
 
-/** The cluster checks the change, and does not make it. @throws UserError as `alterBrokers` would */
+/** Validates the change against the cluster without applying it. @throws UserError as `alterBrokers` would */
 export function planBrokerChange(client: KafkaClient, change: BrokerChange): Promise<BrokerChangePlan> {
   const { broker = null } = change;
   return withClusterClient(client, async (cluster) => {
@@ -74,7 +74,7 @@ export function planBrokerChange(client: KafkaClient, change: BrokerChange): Pro
   });
 }
 
-/** Asks nothing. @throws UserError */
+/** Applies the change without asking for confirmation. @throws UserError */
 export async function alterBrokers(client: KafkaClient, change: BrokerChange) {
   const made = await withClusterClient(client, (cluster) => send(cluster, change, { validateOnly: false }));
   const line = (shown: (name: string, value: string) => string) =>
@@ -90,7 +90,7 @@ const whom = (broker: number | null): string => (broker === null ? "all brokers"
 const hidden = (name: string, value: string): string =>
   scrubbed(`${name}=x`) === `${name}=x` ? scrubbed(value) : HIDDEN;
 
-/** Apache Kafka takes a change for one broker only at that broker. */
+/** Apache Kafka accepts a per-broker config change only on that broker. */
 async function send(cluster: ClusterClient, change: BrokerChange, options: { readonly validateOnly: boolean }) {
   const { broker = null } = change;
   const configs = settingChanges(change);
@@ -105,7 +105,9 @@ async function send(cluster: ClusterClient, change: BrokerChange, options: { rea
   return configs;
 }
 
-/** Kontiki's brokers begin these two refusals with Kafka's words. */
+/**
+ * Adds advice to the errors for per-broker and non-dynamic settings. Kontiki's messages for them begin like Kafka's.
+ */
 function refusal(cluster: ClusterClient, broker: number | null, configs: readonly SettingChange[], result: Result) {
   const what = `cannot change the settings of ${broker === null ? "the brokers" : whom(broker)}`;
   const plain = refusalOf(what, result, permissionOn(cluster, "cluster", "alter-configs"));
@@ -136,7 +138,7 @@ function presentText(values: readonly BrokerSetting[]): string | null {
   return texts.length === 0 ? null : texts.join("; ");
 }
 
-/** A broker's own value overrides the cluster's, which overrides the node's file. */
+/** A per-broker value overrides the cluster-wide value, which overrides the node's configuration file. */
 function notesOn(
   [name, value]: SettingChange,
   broker: number | null,

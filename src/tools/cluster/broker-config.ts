@@ -1,4 +1,4 @@
-/** `kontiki brokers config`: the settings of brokers, each with its value and where that comes from. */
+/** `kontiki brokers config`: lists broker settings with their values and sources. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import { valueWithAmount } from "../../platform/format/amounts.js";
@@ -13,35 +13,35 @@ import { refusalOf, permissionFor } from "../../client/cluster/refusals.js";
 import { HIDDEN, shownValue } from "../bundle/secrets.js";
 import type { CommandResult } from "../common/result.js";
 
-/** Longer values push the other columns off the screen, so they stand on a line of their own. */
+/** Longer values are printed on a separate line, so that they do not push the other columns off the screen. */
 const VALUE_WIDTH_MAX = 48;
 
 export interface SettingsChoice {
-  /** Null: all brokers. */
+  /** Null selects all brokers. */
   readonly broker: number | null;
-  /** Also the settings that have their default. */
+  /** Whether to include settings that have their default value. */
   readonly all: boolean;
-  /** Only settings whose name contains this, in any case of letters, set or not. */
+  /** Selects the settings whose name contains this text, ignoring case, even if they have their default value. */
   readonly name: string | null;
 }
 
 /** One value of a setting, with the brokers that have it from the same source. */
 export interface BrokerSetting {
   readonly name: string;
-  /** Null for one that is secret or has no value. */
+  /** Null if the setting is sensitive or unset. */
   readonly value: string | null;
   readonly source: ConfigSource;
   readonly isSecret: boolean;
-  /** It is read when a node starts, and cannot be changed while it runs. */
+  /** Whether the setting is read only at startup. */
   readonly needsRestart: boolean;
   readonly brokers: readonly number[];
 }
 
 export interface BrokerSettings {
-  /** Those that have answered, and those that have not. */
+  /** The brokers that responded. `silent` lists those that did not. */
   readonly brokers: readonly number[];
   readonly silent: readonly number[];
-  /** By name. A setting in which brokers differ is listed once for each value. */
+  /** Sorted by name. A setting that differs between brokers appears once per value. */
   readonly settings: readonly BrokerSetting[];
 }
 
@@ -81,7 +81,7 @@ export function readBrokerSettings(client: KafkaClient, choice: SettingsChoice):
   });
 }
 
-/** All that are registered, or the one that is wanted. @throws UserError if there is no such broker */
+/** Returns `wanted`, or all registered broker ids if it is null. @throws UserError if there is no such broker */
 export async function brokerIds(cluster: ClusterClient, wanted: number | null): Promise<readonly number[]> {
   const described = await cluster.describe(0);
   const ids = described.cluster.brokers.map(({ brokerId }) => brokerId).sort((a, b) => a - b);
@@ -103,7 +103,7 @@ async function configsOf(broker: KafkaClient, id: number): Promise<readonly Conf
   );
 }
 
-/** A password also ends up in a URL, which the broker does not know to be secret. */
+/** Also redacts secrets that the broker does not mark as sensitive, such as a password in a URL. */
 function shown(config: Config): Omit<BrokerSetting, "brokers"> {
   const { name, source, isReadOnly: needsRestart } = config;
   const text = shownValue(config);

@@ -1,4 +1,7 @@
-/** What only a broker itself knows: whether it reaches the controller, and why it was not admitted. */
+/**
+ * Reads the state that only a broker itself knows: whether it can reach the controller, and why it could not join the
+ * cluster.
+ */
 import { groupBy } from "../../platform/base/group-by.js";
 import { named } from "../../platform/format/lists.js";
 import { DISK_UNRESPONSIVE } from "../../platform/base/wire-phrases.js";
@@ -8,7 +11,7 @@ import { type Address, KafkaClient, type ReportedState } from "../../client/clus
 
 const CONNECT_MS = 1_000;
 
-/** By broker; those that do not answer, or are not Kontiki, are left out. */
+/** Returns each broker's state by id. Omits brokers that do not respond or are not Kontiki. */
 export async function brokerStates(
   clients: ReadonlyMap<number, KafkaClient>,
 ): Promise<ReadonlyMap<number, ReportedState>> {
@@ -28,7 +31,7 @@ export function brokerProblems(states: ReadonlyMap<number, ReportedState>): read
   return sharedLines([...states].flatMap(([id, { troubles }]) => troubles.map((text) => ({ id, text }))));
 }
 
-/** One line for each text, with the brokers that it is about. */
+/** Returns one line per distinct text, prefixed with the brokers to which it applies. */
 export function sharedLines(
   ones: readonly { readonly id: number; readonly text: string }[],
   noun = "broker",
@@ -40,7 +43,10 @@ export function sharedLines(
   });
 }
 
-/** Why brokers that run were not admitted to the cluster, by broker. Those that are down do not delay the others. */
+/**
+ * Returns, by broker id, why running brokers could not join the cluster. Brokers are queried concurrently, so dead
+ * brokers do not delay the others.
+ */
 export async function refusedBrokers(
   { reach }: KafkaClient,
   brokers: readonly (Address & { readonly brokerId: number })[],

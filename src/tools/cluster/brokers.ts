@@ -1,4 +1,4 @@
-/** `kontiki brokers list|unregister`: brokers with their replicas, and their removal. */
+/** `kontiki brokers list|unregister`: lists brokers with their replica counts, and removes brokers. */
 import { counted } from "../../platform/base/counted.js";
 import { isSamePath } from "../../platform/base/same-path.js";
 import { table } from "../../platform/base/table.js";
@@ -26,12 +26,12 @@ export interface BrokerInfo {
   readonly replicas: number;
 }
 
-/** As `kontiki brokers list --json` prints it. */
+/** An entry in the output of `kontiki brokers list --json`. */
 export interface ListedBroker extends BrokerInfo {
   readonly cordoned: boolean;
 }
 
-/** Of Metadata, or of a layout, where a partition's place in the list is its number. */
+/** Topics from a Metadata response or from a `Layout`. In a `Layout`, the array index is the partition number. */
 export type Topics = readonly {
   readonly name: string | null;
   readonly partitions: readonly (Omit<Placement, "adding"> & { readonly partitionIndex?: number })[];
@@ -131,7 +131,7 @@ export async function unregisterBroker(client: KafkaClient, id: number): Promise
 interface RemainingReplicas {
   readonly topic: string;
   readonly partitions: number;
-  /** The most that one of these partitions has, on any broker. */
+  /** The highest replication factor among these partitions. */
   readonly replicas: number;
   /** Partitions whose newest records are on this broker only. */
   readonly alone: readonly number[];

@@ -45,8 +45,8 @@ export async function checkAuthentication(
 }
 
 /**
- * Null without permission, for other implementations of Kafka, whose nodes authenticate differently, and for Kontiki
- * before 0.4.0, which does not describe a listener's own `ssl.client.auth`.
+ * Returns null if the user lacks permission, for other Kafka implementations, whose nodes authenticate differently, and
+ * for Kontiki before 0.4.0, which does not report per-listener `ssl.client.auth`.
  */
 async function readSettings(reach: ConnectOptions, { id, host, port }: Broker): Promise<ConfigValues | null> {
   const client = await KafkaClient.connect(reach, [{ host, port }], CONNECT_MS);

@@ -1,4 +1,4 @@
-/** `kontiki check`: connects from this machine to the advertised address of each broker, and explains what is wrong with it. */
+/** `kontiki check`: connects to each broker's advertised address from this machine, and diagnoses failures. */
 import { counted } from "../../platform/base/counted.js";
 import { table } from "../../platform/base/table.js";
 import { addressText } from "../../platform/world/address.js";
@@ -18,12 +18,12 @@ import { authenticationLines, checkAuthentication, isAuthenticationVerified } fr
 import { runningBrokers } from "./running-brokers.js";
 
 const ANSWER_MS = 5_000;
-/** The setting that is wrong where clients are sent to a wrong address. */
+/** The setting to fix if clients are directed to a wrong address. */
 const ADVERTISED = "advertised.listeners";
 
 const DIALLED_SETTING = "kontiki.advertise.dialled";
 
-/** For a listener that advertises no address: see src/broker/server/dialled-address.ts. */
+/** Printed for a listener that has no advertised address. See src/broker/server/dialled-address.ts. */
 const DIALLED: readonly string[] = [
   "",
   "This listener has no advertised address, so the address returned to a client depends on how the client connects:",
@@ -103,12 +103,12 @@ export type CheckReport = Awaited<ReturnType<typeof check>>["data"];
 
 const DOWN = 'the broker is down: restart it; "kontiki status" shows details';
 
-/** No broker answers: either the address is wrong, or the broker is down. */
+/** Whether no broker responded, which means that either the address is wrong or the broker is down. */
 function mayBeDown(found: ProbeResult | undefined): boolean {
   return found?.kind === "not-a-broker" || (found?.kind === "unreachable" && found.code !== "untrusted");
 }
 
-/** @param wrong brokers that were not reached; `running` is null where it is unknown */
+/** @param wrong the unreachable brokers. `running` is null if unknown. */
 function summary(
   wrong: readonly { readonly id: number; readonly running: boolean | null }[],
   count: number,
@@ -126,7 +126,7 @@ function summary(
   return `${by} is misconfigured for clients on this machine: ${of(there)} not reachable at the advertised address${also}`;
 }
 
-/** With the TLS settings and login of this command. */
+/** Derives the probe's TLS and authentication options from this command's security settings. */
 function approachOf({ security }: ConnectOptions, host: string): ListenerRequirements {
   if (security === undefined) return {};
   const tls = tlsOptionsFor(security, host);
@@ -135,11 +135,14 @@ function approachOf({ security }: ConnectOptions, host: string): ListenerRequire
 
 interface Diagnosis {
   readonly result: string;
-  /** What to do; null: the address is right. */
+  /** The suggested fix, or null if the address is correct. */
   readonly advice: string | null;
 }
 
-/** @param reached an address where a broker answers. The advice has no broker ids, so that brokers with the same problem share one line. */
+/**
+ * The advice contains no broker ids, so that brokers with the same problem share one line.
+ * @param reached an address at which a broker responded
+ */
 export function diagnose(found: ProbeResult, at: Address, reached: Address): Diagnosis {
   switch (found.kind) {
     case "expected-broker":
@@ -206,7 +209,7 @@ function isInternal(host: string): boolean {
   return /\.svc(\.|$)|\.local$/.test(host) || !/[.:]/.test(host);
 }
 
-/** The listener that advertises these addresses, if this user may see the settings of the broker. */
+/** Finds the listener that advertises these addresses, if this user may describe broker configs. */
 async function listenerOf(
   client: KafkaClient,
   advertised: readonly (Address & { readonly id: number })[],
@@ -228,11 +231,11 @@ async function listenerOf(
   };
 }
 
-/** @param reached the address that was dialled here. @param port the port that the broker listens on */
+/** @param reached the address that this client connected to @param port the port that the broker listens on */
 function adviceWhereDialled(listener: string | null, reached: Address, port: number, brokers: number): string {
   const scheme = `${listener ?? "PLAINTEXT"}://`;
   const variable = `KAFKA_ADVERTISED_LISTENERS=${scheme}`;
-  // Without KAFKA_LISTENERS, the image would listen on the advertised port, to which nothing is forwarded.
+  // Without KAFKA_LISTENERS, the container would listen on the advertised port, to which nothing is forwarded.
   const keepPort =
     brokers === 1 && port === reached.port ? "" : ` and, unless it is already set, KAFKA_LISTENERS=${scheme}:${port}`;
   return brokers === 1

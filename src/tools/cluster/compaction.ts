@@ -1,6 +1,6 @@
 /**
- * What the brokers' disks know of a topic: the progress of compaction on its leaders, each of which compacts its own
- * copy, and what any replica has deleted early.
+ * Reads a topic's on-disk state: the compaction progress of each leader's replica, and the records that any replica
+ * deleted early to free disk space.
  */
 import { table } from "../../platform/base/table.js";
 import { sizeText } from "../../platform/format/sizes.js";
@@ -23,7 +23,7 @@ export interface TopicOnDisks {
   readonly sizes: ReadonlyMap<number, number>;
 }
 
-/** Brokers that do not answer, or are not Kontiki, are left out. */
+/** Omits brokers that do not respond or are not Kontiki. */
 export async function topicOnDisks(
   clients: ReadonlyMap<number, KafkaClient>,
   partitions: readonly PartitionDescription[],
@@ -46,7 +46,7 @@ export async function topicOnDisks(
   };
 }
 
-/** Why a log does not shrink, in words for people. */
+/** Display names for the reasons that block compaction. */
 const HELD_BY: { readonly [by: string]: string } = {
   active: "active segment",
   "replica behind": "lagging replica",

@@ -1,4 +1,4 @@
-/** Records that brokers have deleted under pressure within the last day. */
+/** Reports records that brokers deleted within the last day to free disk space, before their retention expired. */
 import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
@@ -12,7 +12,7 @@ import { type Adviser, adviserFor, commandOn } from "../common/advice.js";
 import { isDeletedEarly } from "../disks/room.js";
 import { type Settings, UNDER_PRESSURE } from "./settings.js";
 
-/** Of one replica, as `--json` prints it. */
+/** One replica's early deletions, as printed by `--json`. */
 export interface DeletedEarly extends EarlyDeletion {
   readonly broker: number;
 }
@@ -23,7 +23,7 @@ export function deletedEarlyIn(broker: number, { deletedEarly }: LogDir): readon
   return deletedEarly.map(({ topic, partition, ...deletion }) => ({ topic, partition, broker, ...deletion }));
 }
 
-/** The topics, those that have lost most first. Each partition counts once, by the replica that has deleted most. */
+/** Sums the deletions by topic, largest first. Each partition counts once, using the replica that deleted the most. */
 export function lossesByTopic(deleted: readonly DeletedEarly[]) {
   const topics = Array.from(
     groupBy(deleted, ({ topic }) => topic),
@@ -43,7 +43,7 @@ export function lossesByTopic(deleted: readonly DeletedEarly[]) {
   return topics.sort((a, b) => b.records - a.records || (a.topic < b.topic ? -1 : 1));
 }
 
-/** With commands that reach the cluster of `client`. */
+/** Like `deletedEarlyNotes`, with suggested commands that target the cluster of `client`. */
 export const deletedEarlyNotesFor = ({ address }: KafkaClient, deleted: readonly DeletedEarly[]): readonly string[] =>
   deletedEarlyNotes(deleted, adviserFor(addressText(address)));
 
@@ -62,7 +62,7 @@ export function deletedEarlyNotes(deleted: readonly DeletedEarly[], { offer }: A
     : notes;
 }
 
-/** Of one topic. */
+/** Formats the early deletions of one topic. */
 export function deletedEarlyTable(deleted: readonly DeletedEarly[]): string {
   const sorted = [...deleted].sort((a, b) => a.partition - b.partition || a.broker - b.broker);
   const rows = sorted.map(({ partition, broker, from, to, records, bytes, lastAgeMs }) => [
@@ -72,7 +72,10 @@ export function deletedEarlyTable(deleted: readonly DeletedEarly[]): string {
   return table(["PARTITION", "BROKER", "OFFSETS DELETED EARLY", "RECORDS", "SIZE", "LAST"], rows);
 }
 
-/** For a topic that says `delete` itself, and is spared all the same. @param settings all that are in force */
+/**
+ * Explains why `kontiki.retention.under.pressure=delete` has no effect on a topic.
+ * @param settings the topic's effective settings
+ */
 export function sparedNotes(topic: string, settings: Settings): readonly string[] {
   if (settings.get(UNDER_PRESSURE) !== "delete" || isDeletedEarly(settings)) return [];
   const why =

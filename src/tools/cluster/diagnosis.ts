@@ -1,6 +1,7 @@
 /**
- * What is wrong with a cluster and what mends it, for `kontiki status`, `kontiki top` and the console. In three steps, since the first two look at every partition and can be
- * kept while nothing changes: `diskFindings`, `assess`, `diagnose`.
+ * Diagnoses cluster problems and suggests fixes, for `kontiki status`, `kontiki top` and the console. The steps are
+ * `diskFindings`, `assess` and `diagnose`. They are separate because the first two scan every partition, and their
+ * results can be cached while nothing changes.
  */
 import { counted } from "../../platform/base/counted.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -63,7 +64,7 @@ import { missingBrokerNotes } from "./status-text.js";
 
 export type DiskFindings = ReturnType<typeof diskFindings>;
 
-/** @param directories brokers whose disks are well may be left out */
+/** @param directories may omit brokers whose disks are healthy */
 export function diskFindings(directories: ClusterDisks) {
   const [statuses, damaged] = [diskStatuses(directories), damagedReplicas(directories)];
   const concernsReplicas = damaged.size > 0 || diskProblems(statuses).length > 0;
@@ -77,7 +78,7 @@ export function diskFindings(directories: ClusterDisks) {
 
 export interface Conditions {
   readonly connections: ClusterConnections;
-  /** Brokers, by the metadata. */
+  /** The live brokers according to the metadata. */
   readonly alive: readonly number[];
   readonly hasQuorum: boolean;
   readonly disks: DiskFindings;
@@ -127,7 +128,8 @@ function unhealthyPartitions(
     slowDisks: replication.slowDisks ?? [],
   };
   const judge = (topic: TopicLayout, one: Placement, partition: number) => {
-    const replicas = one.replicaNodes.filter((id) => !one.adding.includes(id)); // a replica that is still being copied is not missed
+    // A replica that a reassignment is still adding does not count as missing.
+    const replicas = one.replicaNodes.filter((id) => !one.adding.includes(id));
     const damagedFrom = onDisks?.damaged.get(replicaKey(one.leaderId, topic.name, partition));
     const troubleOn = (broker: number) => onDisks?.troubleOf(broker, topic, partition) ?? null;
     const lacksProgress = (broker: number) => catchUpOf(replication, one.leaderId, broker)?.state === "no-progress";
@@ -163,11 +165,11 @@ function unhealthyPartitions(
 
 export type SettingFindings = Awaited<ReturnType<typeof settingFindings>>;
 
-/** What is wrong with the brokers' settings. */
+/** Finds problems in the brokers' settings. */
 export async function settingFindings(clients: ReadonlyMap<number, KafkaClient>, { internal, brokers }: Assessment) {
   const [first] = clients.values();
   return {
-    /** Brokers report no problems of their own to this user. */
+    /** The user lacks Describe on the cluster, so brokers do not report their own problems. */
     isRestricted: first !== undefined && (await answered(first.may("describe"))) === false,
     missing: [
       ...(await uncreatableTopics(clients, new Set(internal), brokers.length)),
@@ -182,14 +184,14 @@ export async function settingFindings(clients: ReadonlyMap<number, KafkaClient>,
 interface Reports {
   readonly answer: QuorumAnswer;
   readonly states: ReadonlyMap<number, ReportedState>;
-  /** Why brokers that run were not admitted. */
+  /** Why running brokers could not join the cluster, by broker id. */
   readonly refused: ReadonlyMap<number, string>;
   readonly settings: SettingFindings;
   /** Rates change with every poll, while an assessment may be cached. */
   readonly replication?: Replication;
-  /** The command that brings back a broker, where `kontiki dev` runs the cluster. */
+  /** The command that restarts a broker, if `kontiki dev` runs the cluster. */
   readonly revive: string | null;
-  /** Words the commands in notes; left out: as they are. */
+  /** Formats the commands that notes suggest. By default they are only quoted. */
   readonly adviser?: Adviser;
 }
 
@@ -211,7 +213,8 @@ export function diagnose(assessment: Assessment, reports: Reports) {
   const criticalRack = quorumRack(quorum?.members ?? [], brokers);
   const problems = [
     ...brokerStateProblems(brokers, refused),
-    ...(answer.kind === "leaderless" ? [answer.why] : brokerProblems(states)), // without a leader, brokers report only that
+    // Without a quorum leader, the brokers' reports would only repeat that problem.
+    ...(answer.kind === "leaderless" ? [answer.why] : brokerProblems(states)),
     ...(quorum === null ? [] : laggingVoters(quorum)),
     ...diskProblems(disks.statuses),
     ...memoryProblems(memory),
@@ -274,7 +277,7 @@ export function diagnose(assessment: Assessment, reports: Reports) {
 
 export const unhealthyText = (problems: readonly string[]): string => `not healthy: ${problems.join("; ")}`;
 
-/** Of a broker that is not admitted to its cluster, and knows nothing else about it. */
+/** Describes the problem of a broker that has not joined its cluster, and therefore has no metadata. */
 export function outsideProblem({ nodeId, troubles }: ReportedState, quorum: QuorumAnswer): string {
   const why = quorum.kind === "leaderless" ? quorum.why : troubles.join("; ");
   return `broker ${nodeId} does not serve clients yet${why === "" ? "" : `: ${why}`}`;

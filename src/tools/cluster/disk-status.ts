@@ -1,4 +1,4 @@
-/** What `kontiki status` says of disks that are short of room, damaged or failed: the effect, the cause and the remedy. */
+/** The `kontiki status` output for full or failed disks and corrupt logs: the effect, the cause and the remedy. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import { named, someNames } from "../../platform/format/lists.js";
@@ -10,29 +10,29 @@ import { type Adviser, adviserFor, commandOn } from "../common/advice.js";
 import { type DeletedEarly, deletedEarlyIn } from "./deleted-early.js";
 import { type ClusterDisks, sizesIn } from "./disk-usage.js";
 
-/** As `kontiki status --json` prints it. */
+/** A disk in the output of `kontiki status --json`. */
 export interface DiskStatus {
   readonly broker: number;
   readonly folder: string;
-  /** "unknown": the broker is of an older build, or is not Kontiki. */
+  /** "unknown": the broker runs an older build, or is not Kontiki. */
   readonly state: "ample" | "near" | "reserve" | "none" | "failed" | "unknown";
   readonly failure: string | null;
-  /** -1 where the broker does not say. */
+  /** -1 if the broker does not report the value. */
   readonly freeBytes: number;
   readonly totalBytes: number;
   readonly reserveBytes: number;
   readonly logBytes: number;
-  /** The largest first. */
+  /** The largest topics on the disk, in descending order of size. */
   readonly topics: readonly TopicOnDisk[];
   readonly deletedEarly: readonly DeletedEarly[];
-  /** Until `kontiki takeover finish`. */
+  /** Set while Kafka's original files are kept, until `kontiki takeover finish`. */
   readonly keepsKafkaFiles?: true;
 }
 
 interface TopicOnDisk {
   readonly name: string;
   readonly bytes: number;
-  /** Only of a compacted topic: what keeps most of it from being compacted, if anything does. */
+  /** Present only for a compacted topic. `heldBy` is the reason, if any, that blocks compaction of most of its data. */
   readonly compaction?: { readonly heldBy: string | null };
 }
 
@@ -86,7 +86,7 @@ export function diskProblems(disks: readonly DiskStatus[]): readonly string[] {
   });
 }
 
-/** Nothing while all disks are well. */
+/** Formats a table of the unhealthy disks. Empty if there are none. */
 export function disksText(disks: readonly DiskStatus[]): readonly string[] {
   const rows = disks.flatMap(({ broker, folder, state, freeBytes, totalBytes, logBytes, topics }) => {
     if (state === "ample" || state === "unknown") return [];
@@ -132,7 +132,7 @@ function howToMakeRoom(
   return `to free disk space, enlarge the disk, or ${howToShrink(largest, adviser)}; ${adviser.offer("kontiki topics list --size")} shows all topics`;
 }
 
-/** Retention does nothing to a topic that is only compacted. */
+/** Suggests how to shrink a topic. Retention has no effect on a compact-only topic. */
 function howToShrink({ name, compaction }: TopicOnDisk, { offer }: Adviser): string {
   const alter = (setting: string) => offer(commandOn("topics alter", name, "--config", setting));
   if (compaction?.heldBy === "open transaction")
@@ -145,7 +145,7 @@ function howToShrink({ name, compaction }: TopicOnDisk, { offer }: Adviser): str
   return `reduce the retention of ${name}: ${alter("retention.ms=MILLISECONDS")} or "retention.bytes=BYTES", which applies per partition`;
 }
 
-/** Why a replica cannot take records, as far as its disk is the reason. */
+/** Returns a function that looks up the disk problem, if any, that prevents a replica from accepting writes. */
 export function replicaTroubles(
   disks: ClusterDisks,
 ): (
@@ -181,7 +181,7 @@ export function damagedReplicas(disks: ClusterDisks): ReadonlyMap<string, number
   return damaged;
 }
 
-/** What may need an administrator: stray topics, and logs whose compaction has failed. */
+/** Returns notes that may need an administrator's attention: stray partition directories and failed compactions. */
 export function diskNotes(disks: ClusterDisks): readonly string[] {
   return [...disks].flatMap(([id, dirs]) => dirs.flatMap((dir) => [...strays(id, dir), ...uncompacted(id, dir)]));
 }

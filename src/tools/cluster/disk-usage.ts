@@ -1,4 +1,4 @@
-/** The disks of all brokers, and how much of them each topic takes. */
+/** Reads the log directories of all brokers, and computes each topic's disk usage. */
 import { describeLogDirs, type LogDir, mayDescribeLogDirs } from "../../client/admin/log-dirs.js";
 import { withConnections } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
@@ -6,17 +6,17 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { grantAdvice, permissionFor } from "../../client/cluster/refusals.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 
-/** By broker. */
+/** Log directories by broker id. */
 export type ClusterDisks = ReadonlyMap<number, readonly LogDir[]>;
 
 export interface TopicSize {
-  /** Each partition counted once, by its largest replica. */
+  /** The size before replication: the sum of each partition's largest replica. */
   readonly bytes: number;
-  /** Of all replicas, and of copies that are on their way to another disk. */
+  /** The size of all replicas, including future replicas that are moving to another log directory. */
   readonly diskBytes: number;
 }
 
-/** Brokers whose disks this user may not see are left out. */
+/** Omits brokers whose log directories this user may not describe. */
 export async function disksOf(clients: ReadonlyMap<number, KafkaClient>): Promise<ClusterDisks> {
   const disks = new Map<number, readonly LogDir[]>();
   for (const [id, client] of [...clients].sort(([a], [b]) => a - b))
@@ -24,7 +24,7 @@ export async function disksOf(clients: ReadonlyMap<number, KafkaClient>): Promis
   return disks;
 }
 
-/** `missing`: brokers that are down or do not answer. */
+/** `missing` lists the brokers that are down or do not respond. */
 export async function topicSizes(
   client: KafkaClient,
 ): Promise<{ readonly sizes: ReadonlyMap<string, TopicSize>; readonly missing: readonly number[] }> {

@@ -1,4 +1,4 @@
-/** Which records `kontiki topics empty` deletes, and how that is shown. Pure. */
+/** Computes and formats which records `kontiki topics empty` deletes. Performs no I/O. */
 import { counted, thousands } from "../../platform/base/counted.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import { table } from "../../platform/base/table.js";
@@ -21,26 +21,26 @@ export interface PartitionCut {
   readonly end: number;
   /** The records below this offset are deleted, so the log starts here afterwards. */
   readonly before: number;
-  /** Offsets from `start` to `before`. Compaction and transaction markers leave fewer records than that. */
+  /** `before - start`. The actual record count may be lower because of compaction and transaction markers. */
   readonly records: number;
-  /** Offsets that were asked for and stay, because a transaction is open there. */
+  /** The number of requested offsets that are kept because of an open transaction. */
   readonly spared: number;
 }
 
-/** A group that has not read all that is deleted. */
+/** A group that has not yet consumed all records to be deleted. */
 export interface GroupBehind {
   readonly group: string;
   readonly records: number;
 }
 
-/** Plain data. Its offsets are fixed, so records that arrive after it was made are never deleted. */
+/** Plain data with fixed offsets, so records produced after planning are never deleted. */
 export interface EmptyPlan {
   readonly name: string;
   readonly id: Uuid;
   readonly partitions: readonly PartitionCut[];
   readonly records: number;
   readonly groups: readonly GroupBehind[];
-  /** What to know before agreeing, as sentences without a full stop. */
+  /** Warnings to show before confirmation, as sentences without a trailing period. */
   readonly notes: readonly string[];
 }
 
@@ -53,9 +53,10 @@ export function offsetOrTime(given: string): number | Moment {
 }
 
 /**
- * An open transaction is never cut: its producer would be told that it is committed, and a part of it would be gone.
+ * Never deletes past the last stable offset. Otherwise an open transaction could commit with some of its records
+ * missing.
  *
- * @param wanted the first offset that is to stay
+ * @param wanted the first offset to keep
  */
 export function cutOf({ partition, start, stable, end }: LogOffsets, wanted: number): PartitionCut {
   const asked = Math.max(start, Math.min(wanted, end));

@@ -1,4 +1,7 @@
-/** `kontiki topics empty`: deletes the records of a topic up to an offset or a time. The topic and its offsets stay. */
+/**
+ * `kontiki topics empty`: deletes a topic's records up to an offset or a time. The topic and its offset numbering are
+ * preserved.
+ */
 import { counted } from "../../platform/base/counted.js";
 import { commaList, named } from "../../platform/format/lists.js";
 import { type Moment, timeText } from "../../platform/format/times.js";
@@ -34,9 +37,9 @@ const NOTHING = "nothing was deleted";
 const POLICY = "cleanup.policy";
 
 export interface EmptyChoice {
-  /** Null: all. */
+  /** Null selects all partitions. */
   readonly partitions: readonly number[] | null;
-  /** The first offset that stays, or the time from which records stay. Null: none stays. */
+  /** The first offset or the earliest time to keep. Null deletes all records. */
   readonly before: number | Moment | null;
 }
 
@@ -67,7 +70,10 @@ export async function schemaLossOfEmptying(client: KafkaClient, { name, records 
   return records === 0 ? null : schemaLoss(client, name, `this deletes ${counted(records, "record")} of that topic`);
 }
 
-/** Changes nothing. @throws UserError for all that would keep `emptyTopic` from carrying the plan out */
+/**
+ * Plans the deletion without changing anything.
+ * @throws UserError for any condition that would make `emptyTopic` fail
+ */
 export async function planEmptying(client: KafkaClient, name: string, choice: EmptyChoice): Promise<EmptyPlan> {
   const topic = await existingTopic(client, name, `cannot empty topic ${name}`, "with-rights");
   const chosen = chosenPartitions(client, topic, choice.partitions);
@@ -80,7 +86,7 @@ export async function planEmptying(client: KafkaClient, name: string, choice: Em
     retryFor(cluster.clock, SHORT, () => cutsOf(cluster, name, chosen, { offset: isTime ? null : before, sinceMs })),
   );
   const end = partitions.reduce((most, one) => Math.max(most, one.end), 0);
-  // Such a number is a slip or a date, and taking it for the end would delete everything.
+  // An offset beyond the log end is probably a typo or a date. Clamping it would delete all records.
   if (typeof before === "number" && before > end)
     throw new UserError(
       `cannot empty topic ${name} before offset ${before}: it ends at ${end}; to specify a time, write 2026-12-31T23:59, -7d or @1798761599`,
@@ -108,14 +114,14 @@ export async function planEmptying(client: KafkaClient, name: string, choice: Em
 
 const NO_GROUPS = { offsets: [], isComplete: true } as const;
 
-/** Returns once every live replica starts at the planned offsets. It can be repeated. @throws UserError */
+/** Returns once every live replica has advanced its log start offset as planned. Idempotent. @throws UserError */
 export function emptyTopic(client: KafkaClient, { name: topic, id: topicId, partitions }: EmptyPlan): Promise<void> {
   const planned = partitions.filter(({ records }) => records > 0);
   const left = new Map(planned.map(({ partition, before }) => [partition, { topic, partition, offset: before }]));
   const attempt = async (cluster: ClusterClient) => {
     await cluster.refresh([topic]);
     await compareMetadata(cluster, [topic]);
-    // The request names the topic, and offsets mean other records in a new one of that name.
+    // DeleteRecords identifies topics by name, and in a recreated topic these offsets refer to different records.
     if (cluster.topicId(topic) !== topicId) throw new UserError(`topic ${topic} was deleted and created again`);
     const failures = await cluster.atLeaders([...left.values()], async (leader, led) => {
       const results = await deleteRecords(leader, led);
@@ -156,13 +162,16 @@ function chosenPartitions(client: KafkaClient, topic: TopicDescription, wanted: 
   return wanted ?? partitions.map(({ partition }) => partition);
 }
 
-/** Empty where this user may not read it. */
+/** Returns an empty list if this user may not describe the topic's configs. */
 async function cleanupPolicy(client: KafkaClient, { name, rights }: TopicDescription): Promise<readonly string[]> {
   if (!isAuthorized(rights, "describe-configs")) return [];
   return commaList((await configValues(client, "topic", [name], [POLICY])).get(name)?.get(POLICY) ?? "");
 }
 
-/** The advice lifts the retention too, which a compacted topic ignores and would then obey. */
+/**
+ * Builds the error for a compact-only topic. The suggested command also disables the retention limits, which would
+ * otherwise take effect with `compact,delete`.
+ */
 function compacted(name: string): UserError {
   if (name === SCHEMAS_TOPIC)
     return new UserError(
@@ -196,7 +205,8 @@ async function cutsOf(
   const cuts = await cluster.atLeaders(places, async (leader, led) => {
     const numbers = led.map(({ partition }) => partition);
     const starts = await listTopicOffsets(leader, topic, numbers, "earliest");
-    // The end is read first: what arrives in between then lies beyond it, and is no open transaction.
+    // Read the end before the last stable offset, so that records produced in between are not mistaken for an open
+    // transaction.
     const ends = await listTopicOffsets(leader, topic, numbers, "latest");
     const stables = await listTopicOffsets(leader, topic, numbers, "latest", { committed: true });
     const recent = sinceMs === null ? null : await listTopicOffsets(leader, topic, numbers, sinceMs);

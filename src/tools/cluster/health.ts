@@ -1,4 +1,4 @@
-/** Why partitions are not healthy, and what clients notice of it. */
+/** Determines why partitions are unhealthy, and the impact on clients. */
 import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
@@ -48,17 +48,20 @@ export const stallReason = (stall: Stall): Reason =>
 export const isPassing = ({ codes }: Reason): boolean =>
   codes.every((code) => code === "election-pending" || code === "replica-catching-up");
 
-/** What a partition's health depends on besides its metadata. */
+/** The broker state that affects a partition's health, in addition to the partition's metadata. */
 interface BrokerStates {
-  /** By the metadata, which learns late that a broker has died, and without a quorum never. */
+  /**
+   * The live brokers according to the metadata, which reflects a failure only after a delay, and never without a
+   * quorum.
+   */
   readonly alive: ReadonlySet<number>;
-  /** Brokers among them that do not answer. */
+  /** The brokers in `alive` that do not respond. */
   readonly silent?: ReadonlySet<number>;
-  /** Brokers that may come back; left out: all. */
+  /** The registered brokers, which may rejoin. If omitted, all brokers count as registered. */
   readonly registered?: ReadonlySet<number>;
   /** False: no leader can be elected, and no broker removed from an ISR. */
   readonly hasQuorum?: boolean;
-  /** Of this partition's replica on that broker. */
+  /** Returns the disk problem of this partition's replica on a broker. */
   readonly troubleOn?: (broker: number) => ReplicaTrouble | null;
   /** Whether that broker's catch-up with this partition's leader has stopped. */
   readonly lacksProgress?: (broker: number) => boolean;
@@ -67,8 +70,8 @@ interface BrokerStates {
 }
 
 /**
- * Null for a healthy partition.
- * @param minIsr  the topic's min.insync.replicas; 1 where it is not known
+ * Returns null for a healthy partition.
+ * @param minIsr the topic's min.insync.replicas, or 1 if unknown
  */
 export function whyUnhealthy(
   partition: Pick<Placement, "leaderId" | "isrNodes" | "replicaNodes" | "offline">,
@@ -134,7 +137,7 @@ export function whyUnhealthy(
 
 const stopsReaders = (reason: Reason) => hasCode(reason, "no-leader", "election-pending", "leader-unresponsive");
 const stopsWriters = (reason: Reason) => !stopsReaders(reason) && hasCode(reason, "below-min-isr", "isr-stuck");
-/** Producers wait until the silent broker is removed from the ISR, unless it is only unreachable from here. */
+/** Producers wait until the unresponsive broker leaves the ISR, unless it is unreachable only from this client. */
 const mayStopWriters = (reason: Reason) => hasCode(reason, "leader-unresponsive", "replica-unresponsive");
 /** Problems that a partition can have even if all its replicas are in sync. */
 const IMPAIRMENTS: readonly ReasonCode[] = [...CORRUPT, "isr-disk-full", "stalled"];
@@ -150,7 +153,7 @@ export function byReason<T extends Reason>(partitions: readonly T[]): (Reason & 
   return [...groups].map(([reason, members]) => ({ reason, codes: members[0]?.codes ?? [], members }));
 }
 
-/** How many partitions are unhealthy, and what clients notice of it. */
+/** Summarizes the number of unhealthy partitions and the impact on clients. */
 export function clientImpact(reasons: readonly Reason[], partitions: number): string {
   const groups = byReason(reasons);
   const count = (is: (reason: Reason) => boolean) =>
@@ -179,7 +182,7 @@ export function clientImpact(reasons: readonly Reason[], partitions: number): st
   ].join("; ");
 }
 
-/** The first partition that waits for one copy, which may never come back. */
+/** Returns the first partition whose recovery depends on a single replica, which may be permanently lost. */
 export const firstStranded = (unhealthy: readonly UnhealthyPartition[]): UnhealthyPartition | undefined =>
   unhealthy.find(
     (one) => hasCode(one, "corrupt-only-copy", "no-leader") || (hasCode(one, "election-pending") && !isPassing(one)),
@@ -190,10 +193,13 @@ export function strandedNote({ topic, partition }: UnhealthyPartition, { offer }
   return `${explain} shows how to recover the partition, including the last resort if its last complete replica is permanently lost`;
 }
 
-/** Three topics by name are enough for a line. */
+/** The maximum number of topic names per table row. */
 const NAMED_TOPICS = 3;
 
-/** One line for each reason, those that stop clients first: a broker that is down is one reason, however many partitions it had. */
+/**
+ * Formats one row per reason, starting with reasons that block clients. A broker that is down is one reason, regardless
+ * of how many partitions it hosts.
+ */
 export function reasonsTable(unhealthy: readonly UnhealthyPartition[]): string {
   const weight = (reason: Reason) =>
     stopsReaders(reason) ? 2 : stopsWriters(reason) || hasCode(reason, "isr-disk-full", "stalled") ? 1 : 0;

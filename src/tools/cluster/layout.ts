@@ -1,4 +1,4 @@
-/** Where the partitions of a cluster are, as far as their health depends on it. */
+/** Reads the leaders, replicas and ISRs of a cluster's partitions, for health checks. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { configValues } from "../../client/admin/configs.js";
 import { listPartitionReassignments, mayListReassignments } from "../../client/admin/reassignments.js";
@@ -7,7 +7,7 @@ import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { RESTORE_MARKER } from "./restore-marker.js";
 
-/** Partitions that are placed alike may share one. */
+/** Partitions with identical placement may share one object. */
 export interface Placement {
   readonly leaderId: number;
   readonly replicaNodes: readonly number[];
@@ -21,13 +21,16 @@ export interface Placement {
 export interface TopicLayout {
   readonly name: string;
   readonly isInternal: boolean;
-  /** 1 where this user may not see it. */
+  /** 1 if this user may not describe the topic's configs. */
   readonly minIsr: number;
-  /** Whether it has the marker of an unfinished restore. Null if this user may not read its settings; omitted if not checked. */
+  /**
+   * Whether the topic has the marker of an unfinished restore. Null if this user may not describe its configs, and
+   * omitted if not checked.
+   */
   readonly isRestoring?: boolean | null;
   /** How many of its partitions are being reassigned. */
   readonly moving: number;
-  /** By number. */
+  /** Indexed by partition number. */
   readonly partitions: readonly Placement[];
 }
 
@@ -35,7 +38,10 @@ export type Layout = readonly TopicLayout[];
 
 const MIN_ISR = "min.insync.replicas";
 
-/** By Kafka's APIs. @param names of topics; null: all that this user may describe */
+/**
+ * Reads the layout with standard Kafka APIs.
+ * @param names topic names, or null for all topics that this user may describe
+ */
 export async function readLayout(client: KafkaClient, names: readonly string[] | null) {
   const metadata = await describeMetadata(client, names, "with-rights");
   const readable = metadata.topics.filter(

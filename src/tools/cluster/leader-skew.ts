@@ -5,22 +5,24 @@ import type { Placement } from "./layout.js";
 
 export const ELECT_LEADERS = "kontiki brokers elect-leaders";
 
-/** A smaller surplus, in partitions or as a share of those that the broker leads, is not worth an election. */
+/**
+ * The minimum surplus of leaderships that justifies an election, as a count and as a fraction of the broker's total.
+ */
 const SURPLUS_MIN = { partitions: 2, share: 0.2 } as const;
 
 export interface LeaderSkew {
   readonly broker: number;
   readonly leaders: number;
-  /** How many partitions it would lead after the election. */
+  /** The number of partitions that the broker would lead after the election. */
   readonly balanced: number;
 }
 
-/** @param up brokers that can take over. @returns the broker with the largest surplus, or null */
+/** @param up the brokers that can become leaders @returns the broker with the largest surplus, or null */
 export function leaderSkew(
   topics: readonly { readonly partitions: readonly Omit<Placement, "adding">[] }[],
   up: ReadonlySet<number>,
 ): LeaderSkew | null {
-  // A broker that is still catching up anywhere needs its link and disk for that, not for more leaderships.
+  // Exclude brokers that are still catching up on any partition, because they need their network and disk bandwidth.
   const ready = new Set(up);
   for (const { partitions } of topics)
     for (const { leaderId, replicaNodes, isrNodes } of partitions)

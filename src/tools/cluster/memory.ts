@@ -1,4 +1,4 @@
-/** The memory shares that brokers report as full or nearly full, for `status`, `explain` and the console. */
+/** The memory budgets that brokers report as full or nearly full, for `status`, `explain` and the console. */
 import type { ReportedState } from "../../client/cluster/kafka-client.js";
 import { sharedLines } from "./broker-states.js";
 

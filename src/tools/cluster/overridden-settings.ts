@@ -16,7 +16,7 @@ export interface OverriddenSetting {
 }
 
 export const MIN_ISR = "min.insync.replicas";
-/** The spellings of a duration, in order of precedence. */
+/** The unit suffixes of duration settings, in order of precedence. */
 const UNITS = [
   [".ms", 1],
   [".minutes", 60_000],
@@ -50,7 +50,10 @@ export function overriddenNotes(overridden: readonly OverriddenSetting[], { offe
   );
 }
 
-/** The first start stores this value without being asked to, so an operator does not expect the override. */
+/**
+ * Warns if the cluster-wide min.insync.replicas is below the configured value. It is stored automatically at the first
+ * start, so operators do not expect the override.
+ */
 export function overriddenCaveats(overridden: readonly OverriddenSetting[]): readonly string[] {
   const lower = overridden.find(({ name, value, fileValue }) => name === MIN_ISR && Number(value) < Number(fileValue));
   return lower === undefined ? [] : [`${MIN_ISR} is ${lower.value} instead of the configured ${lower.fileValue}`];

@@ -15,7 +15,10 @@ export interface SharedRack extends TopicPartition {
   readonly racks: readonly (string | null)[];
 }
 
-/** Partitions that a running broker could spread better. A reassignment has extra replicas, so it is not judged. */
+/**
+ * Finds partitions whose rack spread would improve if a replica moved to a live broker. Skips partitions that are being
+ * reassigned, which have extra replicas.
+ */
 export function sharedRacks(layout: Layout, brokers: readonly BrokerInfo[]): readonly SharedRack[] {
   if (rackCount(brokers) < 2) return [];
   const racks = new Racks(brokers);
@@ -50,7 +53,7 @@ export function rackNameNotes(brokers: readonly RackedBroker[]): readonly string
   ].map((finding) => `${finding}, so replicas may share a rack unnoticed: check broker.rack`);
 }
 
-/** A rack without whose voters the quorum has no majority. */
+/** A rack whose failure would leave the quorum without a majority. */
 export interface QuorumRack {
   readonly rack: string;
   readonly voters: readonly number[];

@@ -9,26 +9,26 @@ import type { ReportedState } from "../../client/cluster/kafka-client.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { type Adviser, commandOn } from "../common/advice.js";
 
-/** Several fetch timeouts and reconnects fit into this time. */
+/** Long enough to cover several fetch timeouts and reconnects. */
 const NO_PROGRESS_MS = 30_000;
 
 export type Stall = ReplicationReport["stalled"][number] & { readonly leader: number };
 
 export interface CatchUp extends Omit<ReplicationReport["catchUps"][number], "remainingMs"> {
   readonly leader: number;
-  /** receiving: the fetch offset stands still because one response is still arriving. */
+  /** "receiving": the fetch offset is not advancing because a response is still in transit. */
   readonly state: "copying" | "receiving" | "no-progress";
   /** Null while the lag is not shrinking. */
   readonly remainingMs: number | null;
 }
 
 export interface Replication {
-  /** By `partitionKey`. */
+  /** Keyed by `partitionKey`. */
   readonly stalled: ReadonlyMap<string, Stall>;
   readonly catchUps: readonly CatchUp[];
-  /** Brokers that announced a report, but did not send it. */
+  /** Brokers that indicated a replication report, but did not respond to the request for it. */
   readonly unanswered: readonly number[];
-  /** Brokers whose replicas may be outside the ISR because a disk is slow. Left out: none. */
+  /** Brokers whose replicas may be outside the ISR because of a slow disk. Omitted if there are none. */
   readonly slowDisks?: readonly number[];
 }
 
@@ -36,7 +36,7 @@ export const NOTHING_REPORTED: Replication = { stalled: new Map(), catchUps: [],
 
 type AnnouncedState = Pick<ReportedState, "hasReplicationReport"> & Partial<Pick<ReportedState, "hasSlowDisk">>;
 
-/** Asks only brokers that announce a report, so none in a healthy cluster, and no older build. */
+/** Queries only brokers with `hasReplicationReport`, so no requests go to a healthy cluster or to older builds. */
 export async function readReplication(
   states: Iterable<readonly [id: number, state: AnnouncedState | null]>,
   describe: (id: number) => Promise<ReplicationReport | null>,
@@ -73,7 +73,7 @@ export function catchUpOf({ catchUps }: Replication, leader: number, follower: n
   return catchUps.find((one) => one.leader === leader && one.follower === follower) ?? null;
 }
 
-/** What the high watermark waits for. */
+/** Describes what is holding back the high watermark. */
 export function blockerText({ leader, waitsFor }: Stall): string {
   if (waitsFor.includes(leader)) return `the disk of broker ${leader}`;
   return waitsFor.length === 0

@@ -13,7 +13,7 @@ const UNFINISHED = "a restore has not completed";
 
 export const isUnfinishedRestore = (problem: string): boolean => problem.startsWith(UNFINISHED);
 
-/** @param topics those that have the marker */
+/** @param topics the topics that have the marker */
 export const unfinishedRestoreProblem = (topics: readonly string[]): string =>
   `${UNFINISHED} (marked on ${someNames(topics, 3)})`;
 

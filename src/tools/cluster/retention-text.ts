@@ -1,16 +1,16 @@
-/** What a topic keeps, in one line. Pure. */
+/** Summarizes a topic's retention in one line. */
 import { amountText } from "../../platform/format/amounts.js";
 import { commaList } from "../../platform/format/lists.js";
 import type { Config } from "../../client/admin/configs.js";
 
-/** The values in force, wherever they are set. A limit is null where there is none, or the policy ignores it. */
+/** The effective retention settings. A limit is null if it is unlimited or the cleanup policy ignores it. */
 export interface Retention {
   readonly policy: readonly string[];
   readonly ms: number | null;
   readonly bytes: number | null;
 }
 
-/** Null where the settings are not known. */
+/** Returns null if the settings are unknown. */
 export function retentionOf(configs: readonly Config[]): Retention | null {
   const valueOf = (name: string) => configs.find((config) => config.name === name)?.value ?? null;
   const given = valueOf("cleanup.policy");

@@ -1,13 +1,16 @@
-/** Is a broker running that cannot be reached from here? The other nodes know, whatever its advertised address is. */
+/**
+ * Determines whether a broker that is unreachable from this machine is running. It relies on the other nodes' view,
+ * which does not depend on the broker's advertised address.
+ */
 import { WAITING_FOR } from "../../platform/base/wire-phrases.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { askQuorum, type QuorumAnswer } from "../voters/election.js";
 import { brokerSettings } from "./settings.js";
 
-/** Members of the quorum send several requests a second. */
+/** Quorum members send several requests per second, so a member that is silent for this long is down. */
 const QUIET_MS = 2_000;
-/** A broker is fenced a moment after its session has ended. */
+/** Allows for the delay between a broker's session expiry and its fencing. */
 const FENCING_MS = 1_000;
 const DEADLINE_MS = 10_000;
 const RETRY_MS = 250;
@@ -21,8 +24,8 @@ export interface Look {
 }
 
 /**
- * True: the other nodes have heard it since the first look. Null: unknown, perhaps only so far.
- * @param sessionMs how long a silent broker stays listed; Infinity where that is unknown
+ * Returns true if the cluster has received a request from the broker since the `first` poll, or null if undecided.
+ * @param sessionMs how long an unresponsive broker remains listed, or Infinity if unknown
  */
 export function isRunning(id: number, first: Look, last: Look, sessionMs: number): boolean | null {
   if (!last.listed.has(id)) return false;
@@ -34,7 +37,7 @@ export function isRunning(id: number, first: Look, last: Look, sessionMs: number
   return last.atMs - first.atMs >= sessionMs + FENCING_MS ? true : null;
 }
 
-/** Its last request by the leader's clock; null for a node that is no member. */
+/** Returns the node's last fetch time by the quorum leader's clock, or null if it is not a quorum member. */
 function heardMs({ quorum }: Extract<QuorumAnswer, { kind: "led" }>, id: number): number | null {
   const members = [...quorum.voters, ...quorum.observers].filter((member) => member.id === id);
   const times = members.flatMap(({ lastFetchMs }) => lastFetchMs ?? []);
@@ -44,7 +47,7 @@ function heardMs({ quorum }: Extract<QuorumAnswer, { kind: "led" }>, id: number)
 const isAwaited = (why: string, id: number): boolean =>
   new RegExp(`\\bnode ${id}\\b`).test(why.split(WAITING_FOR)[1] ?? "");
 
-/** @returns by broker; null where it is unknown */
+/** @returns whether each broker is running, by id, or null if unknown */
 export async function runningBrokers(
   client: KafkaClient,
   ids: readonly number[],
@@ -54,20 +57,21 @@ export async function runningBrokers(
   const open = () => ids.filter((id) => found.get(id) === null);
   try {
     const own = (await client.reportedState())?.nodeId ?? null;
-    if (own !== null && found.has(own)) found.set(own, true); // this is the broker that answers
+    if (own !== null && found.has(own)) found.set(own, true); // the broker that responded is running
     const sessionMs = open().length === 0 || own === null ? Infinity : await sessionMsOf(client, own);
     const startedMs = clock.nowMs();
     let first: Look | null = null;
     while (open().length > 0 && clock.nowMs() - startedMs < DEADLINE_MS) {
       const last = await look(client);
-      if (first === null || termOf(first) !== termOf(last)) first = last; // a new leader has other times
+      // Fetch times from different quorum leaders are not comparable.
+      if (first === null || termOf(first) !== termOf(last)) first = last;
       for (const id of open()) found.set(id, isRunning(id, first, last, sessionMs));
       const lasts = last.quorum.kind === "led" && sessionMs < DEADLINE_MS ? sessionMs + FENCING_MS : QUIET_MS;
       if (last.atMs - first.atMs >= lasts) break;
       if (open().length > 0) await clock.sleep(RETRY_MS);
     }
   } catch (error) {
-    if (!(error instanceof Retriable)) throw error; // the broker that was asked has stopped, too
+    if (!(error instanceof Retriable)) throw error; // `Retriable` means that the queried broker has also stopped
   }
   return found;
 }

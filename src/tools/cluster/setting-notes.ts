@@ -1,4 +1,4 @@
-/** What `kontiki status` finds in the brokers' settings. */
+/** Checks broker settings for problems that `kontiki status` reports. */
 import { counted } from "../../platform/base/counted.js";
 import { rackCount, type RackedBroker } from "../../platform/base/racks.js";
 import { exposureOf } from "../../protocol/security/exposed-controllers.js";
@@ -8,10 +8,15 @@ import type { Adviser } from "../common/advice.js";
 import { sharedLines } from "./broker-states.js";
 import { brokerSettings, UNDER_PRESSURE, visibleConfigs } from "./settings.js";
 
-/** Where this is set, the replication factor is limited to the number of brokers: metadata/default-replication-factor.ts. */
+/**
+ * If this setting is positive, the replication factor is capped at the broker count. See
+ * metadata/default-replication-factor.ts.
+ */
 const FITS = "kontiki.brokers.expected";
 
-/** A cluster creates these topics on first use. One without the API of key `api` never needs the topic. */
+/**
+ * The internal topics, which are created on first use. A cluster that lacks the API key `api` never needs the topic.
+ */
 export const INTERNAL = [
   {
     setting: "offsets.topic.replication.factor",
@@ -34,10 +39,10 @@ export const INTERNAL = [
 ] as const;
 
 /**
- * Internal topics whose replication factor is above the number of brokers: clients wait for them for ever.
+ * Finds internal topics whose replication factor exceeds the broker count. Clients would wait for them indefinitely.
  *
- * @param brokers all that are registered, also those that are down: they may come back
- * @returns what does not work without the topic, and what to do
+ * @param brokers the number of registered brokers, including those that are down, which may rejoin
+ * @returns for each topic, the feature that is unavailable and the fix
  */
 export async function uncreatableTopics(
   clients: ReadonlyMap<number, KafkaClient>,
@@ -81,7 +86,7 @@ const ABOUT_ACCESS: readonly string[] = [
   "kontiki.controller.accepts",
 ];
 
-/** Names brokers whose access rules can be changed by any client that reaches the controllers. */
+/** Lists brokers whose ACLs can be changed by any client that can reach the controllers. */
 export async function exposureNotes(clients: ReadonlyMap<number, KafkaClient>): Promise<readonly string[]> {
   const found = await gather(clients, async ([id, client]) => {
     const settings = await brokerSettings(client, id, ABOUT_ACCESS);
@@ -92,7 +97,7 @@ export async function exposureNotes(clients: ReadonlyMap<number, KafkaClient>): 
   return sharedLines(found);
 }
 
-/** Whether brokers delete records under pressure only because an earlier build did so by default. */
+/** Whether brokers delete records when disks are nearly full only because that was an earlier build's default. */
 export async function deletesByStoredDefault(clients: ReadonlyMap<number, KafkaClient>): Promise<boolean> {
   const configs = await gather(clients, ([id, client]) => visibleConfigs(client, id, [UNDER_PRESSURE]));
   return configs.some(({ value, source }) => value === "delete" && source === "default");

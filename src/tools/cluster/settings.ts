@@ -1,4 +1,4 @@
-/** A broker's own settings, as it describes them. */
+/** Reads a broker's configs with DescribeConfigs. */
 import { describeConfigs, valuesOf } from "../../client/admin/configs.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { answered } from "../../client/cluster/errors.js";
@@ -8,14 +8,17 @@ export const UNDER_PRESSURE = "kontiki.retention.under.pressure";
 
 export type Settings = ReadonlyMap<string, string | null>;
 
-/** Some of a broker's own settings, with their sources; none if it does not answer. */
+/** Returns the given configs of a broker with their sources. Empty if the broker does not respond. */
 export async function brokerConfigs(cluster: ClusterClient, id: number, keys: readonly string[]) {
   const describe = (broker: KafkaClient) =>
     describeConfigs(broker, "broker", [String(id)], { keys, withSynonyms: true });
   return (await cluster.tryBroker(id, describe))?.[0].configs ?? [];
 }
 
-/** A broker's settings, or none without the permission. Without `keys`, all of them, with their synonyms. */
+/**
+ * Returns a broker's configs, or an empty list without permission. If `keys` is omitted, returns all configs with their
+ * synonyms.
+ */
 export async function visibleConfigs(broker: KafkaClient, id: number, keys?: readonly string[]) {
   const options = keys === undefined ? { withSynonyms: true } : { keys };
   const describe = async () =>

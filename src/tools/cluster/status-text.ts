@@ -1,4 +1,4 @@
-/** Parts of what `kontiki status` prints. */
+/** Formats sections of the `kontiki status` output. */
 import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
@@ -7,7 +7,10 @@ import type { Adviser } from "../common/advice.js";
 import type { QuorumInfo } from "../voters/members.js";
 import { type BrokerInfo, moveCommand, remainingReplicas, type Topics } from "./brokers.js";
 
-/** The active controller of a cluster on ZooKeeper, as most brokers of ours know it; other brokers name it in their metadata. Negative if none is known. */
+/**
+ * Returns the active controller in ZooKeeper mode: the id that most Kontiki brokers report, or for other brokers the id
+ * from Metadata. Negative if unknown.
+ */
 export function activeController(controllerId: number, states: ReadonlyMap<number, ReportedState>): number {
   const votes = [...groupBy(states.values(), (one) => one.controllerId)].sort(([, a], [, b]) => b.length - a.length);
   const [[known] = [controllerId]] = votes;
@@ -40,8 +43,8 @@ export function quorumText(quorum: QuorumInfo | null): readonly string[] {
 }
 
 /**
- * What to do about brokers that are missing.
- * @param revive the command that brings them back, where `kontiki dev` runs them
+ * Returns advice for brokers that are down, unresponsive or unregistered.
+ * @param revive the command that restarts them, if `kontiki dev` runs the cluster
  */
 export function missingBrokerNotes(
   brokers: readonly BrokerInfo[],

@@ -18,20 +18,20 @@ import { memoryPressures } from "./memory.js";
 import { readReplication } from "./replication.js";
 import { controllerText, quorumText } from "./status-text.js";
 
-/** How long problems that pass by themselves, as after a start, are looked at again before they are reported. */
+/** How long to recheck transient problems, such as those after a startup, before reporting them. */
 const SETTLE_MS = 1_500;
 const RETRY_MS = 100;
 
 interface StatusOptions {
-  /** A line for each unhealthy partition, rather than one for each reason. */
+  /** Prints one line per unhealthy partition instead of one per reason. */
   readonly all: boolean;
-  /** False for a text that is part of another, where --all does not apply. */
+  /** False if the output is embedded in another report, where the hint about --all does not apply. */
   readonly hasOptions?: boolean;
-  /** Shown while the command waits. */
+  /** Prints a progress message while the command waits. */
   readonly note?: (text: string) => void;
-  /** The command that brings back a broker, where `kontiki dev` runs the cluster. */
+  /** The command that restarts a broker, if `kontiki dev` runs the cluster. */
   readonly revive?: string | null;
-  /** As it was typed, for the commands that notes advise. */
+  /** The bootstrap address as the user typed it, for use in suggested commands. */
   readonly bootstrap?: string;
 }
 
@@ -54,7 +54,7 @@ interface Look {
   readonly mayPass: boolean;
 }
 
-/** A broker that is not admitted to its cluster knows nothing else about it. */
+/** Builds the status from a broker that has not joined its cluster, and therefore has no metadata. */
 async function outsideCluster(client: KafkaClient, state: ReportedState): Promise<Look> {
   const problem = outsideProblem(state, await askQuorum(client));
   const data = {
@@ -86,7 +86,8 @@ async function look(brokerClients: ClusterClient, options: StatusOptions) {
   const [connections, answer] = await Promise.all([
     brokerClients.everyBroker().finally(() => (isConnected = true)),
     waitForElection(client, note).then((answer) => {
-      if (answer.kind === "leaderless" && !isConnected) note(answer.why); // nodes that are frozen delay the rest by seconds
+      // Report this early, because frozen nodes delay the remaining checks by seconds.
+      if (answer.kind === "leaderless" && !isConnected) note(answer.why);
       return answer;
     }),
   ]);

@@ -1,6 +1,7 @@
 /**
- * `kontiki check --test`, which `helm test` runs: checks the quorum, then writes a record to each partition of a new topic and reads it back. The topic's name has the time in
- * it, so that a later test finds and deletes the topics of interrupted ones, and no others.
+ * `kontiki check --test`, which `helm test` runs: checks the quorum, then writes a record to each partition of a new
+ * topic and reads it back. The topic name contains a timestamp, so that a later run can delete the topics of
+ * interrupted runs without affecting concurrent runs.
  */
 import { counted } from "../../platform/base/counted.js";
 import { partitionOfKey } from "../../protocol/wire/hashes.js";
@@ -90,13 +91,13 @@ async function quorumInStep(client: KafkaClient): Promise<string> {
   }
 }
 
-/** With a producer id, which is unique: two tests never use the same topic. */
+/** Returns a topic name that includes a new producer id, so that two tests never use the same topic. */
 async function freshName(client: KafkaClient): Promise<string> {
   const { id } = await initProducerId(client, "cannot get a producer id from the controller");
   return `${PREFIX}${new Date(client.reach.clock.wallMs()).toISOString().replace(/[-:]|\.\d+/g, "")}-${id}`;
 }
 
-/** A key for each partition, in order. */
+/** Returns one key that hashes to each partition, in partition order. */
 function keysOf(partitions: number): readonly string[] {
   const keys = new Map<number, string>();
   for (let i = 0; keys.size < partitions; i++) {
@@ -131,7 +132,7 @@ async function readBack(
   return `${counted(found.length, "record")} read back as written`;
 }
 
-/** Topics of interrupted tests. */
+/** Deletes the topics that interrupted tests left behind. */
 async function deleteLeftBehind(client: KafkaClient): Promise<string> {
   const nowMs = client.reach.clock.wallMs();
   const old = (await visibleTopics(client)).filter((name) => isLeftBehind(name, nowMs));
@@ -139,7 +140,8 @@ async function deleteLeftBehind(client: KafkaClient): Promise<string> {
     try {
       await deleteTopic(client, name);
     } catch (error) {
-      if (!(error instanceof UserError) || (await visibleTopics(client)).includes(name)) throw error; // otherwise another test has deleted it
+      // Ignore the error if a concurrent test has deleted the topic.
+      if (!(error instanceof UserError) || (await visibleTopics(client)).includes(name)) throw error;
     }
   }
   return old.length === 0

@@ -39,7 +39,7 @@ import { UNDER_PRESSURE } from "./settings.js";
 const TIMEOUT_MS = 30_000;
 /** How much longer than the others a broker may take to accept a connection. */
 const GRACE_MS = 2_000;
-/** Settings that are shown in any case. */
+/** Settings that are always shown, even if the topic does not override them. */
 const SHOWN: readonly string[] = ["kontiki.acks.durable", "min.insync.replicas"];
 
 const LISTED = ["TOPIC", "PARTITIONS", "REPLICAS", "UNHEALTHY"] as const;
@@ -95,7 +95,7 @@ export async function createTopic(
   return { text: topic.partitions >= 0 ? `created ${name}: ${size}` : `created ${name}`, data };
 }
 
-/** A topic of that name stays as it is, and the text says where it differs from what was asked for. */
+/** Leaves an existing topic unchanged, and reports how it differs from the requested topic. */
 export async function createUnlessExists(
   client: KafkaClient,
   name: string,
@@ -103,7 +103,7 @@ export async function createUnlessExists(
 ): Promise<CommandResult> {
   try {
     const { text, data } = await createTopic(client, name, options);
-    return { text, data: { ...(data as object), created: true } }; // createTopic gives an object
+    return { text, data: { ...(data as object), created: true } }; // `createTopic` returns an object
   } catch (error) {
     if (!(error instanceof TopicExists)) throw error;
   }
@@ -181,7 +181,7 @@ export async function describeTopic(client: KafkaClient, name: string): Promise<
   return { text, data: { name, id: topic.id, configs: shown, partitions, compaction, deletedEarly, bytes, retention } };
 }
 
-/** What a broker does not tell, or not to this user, is left out. */
+/** Reads the partitions' offsets and disk usage. Omits data that a broker does not return or this user may not see. */
 function logsOf(client: KafkaClient, { partitions }: TopicDescription) {
   const look = async (cluster: ClusterClient) => {
     const { clients } = await cluster.everyBroker(undefined, GRACE_MS);
@@ -198,7 +198,7 @@ function logsOf(client: KafkaClient, { partitions }: TopicDescription) {
   return withClusterClient(client, look);
 }
 
-/** As `kontiki topics alter` takes them. */
+/** The options of `kontiki topics alter`. */
 export interface AlterOptions extends TypedSettings {
   readonly partitions?: number;
 }
@@ -232,7 +232,10 @@ export async function alterTopic(
   return { text, data: { name, changed: done } };
 }
 
-/** The broker may not have heard of the change yet, and the user may lack the right to read settings. */
+/**
+ * Returns `sparedNotes` after a config change. `changed` is merged in because the broker may not have applied it yet.
+ * Empty if the user may not describe configs.
+ */
 async function sparedAfter(client: KafkaClient, name: string, changed: readonly (readonly [string, string])[]) {
   const configs = (await answered(topicConfigs(client, name))) ?? [];
   return configs.length === 0 ? [] : sparedNotes(name, new Map([...valuesOf(configs), ...changed]));
@@ -242,15 +245,15 @@ async function topicConfigs(client: KafkaClient, name: string): Promise<readonly
   return (await describeConfigs(client, "topic", [name]))[0].configs;
 }
 
-/** @param what begins the message of an error. @throws UserError as `accepted` does */
+/** @param what the prefix of the error message @throws UserError as `accepted` does */
 export async function existingTopic(client: KafkaClient, name: string, what: string, rights?: "with-rights") {
   return accepted(client, name, what, await topicMetadata(client, name, rights), "Metadata");
 }
 
 /**
- * A broker's result for a topic, unless it is an error.
+ * Returns a broker's result for a topic if it is successful.
  *
- * @throws UserError, which names the topic that was probably meant where there is none of that name
+ * @throws UserError, which suggests a similar name if the topic does not exist
  */
 export async function accepted<T extends Result | Refusal>(
   client: KafkaClient,

@@ -1,16 +1,16 @@
-/** Commands that are given as advice, so that they work as they are copied. */
+/** Formats the commands that messages suggest, so that they work when copied and pasted. */
 import { isLoopback } from "../../node/addresses.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { addresses } from "./input-values.js";
 import { quoted } from "../../platform/format/shell.js";
 
-/** Those of the default of --bootstrap-server. */
+/** The ports in the default value of --bootstrap-server. */
 export const DEFAULT_PORTS: readonly number[] = [9092, 9093, 9094];
 
-/** Words, of which some parts stand in single quotes, up to a `--` or the end. */
+/** Matches a command line up to the first unquoted ` -- `, or to its end. */
 const BEFORE_NAMES = /^(?:'[^']*'|\\.|(?! -- )[^'\\])*/s;
 
-/** A command about one topic, group or transaction. A name that begins with `-` comes last, after `--`. */
+/** Builds a command for one topic, group or transaction. A name that begins with `-` is placed last, after `--`. */
 export function commandOn(command: string, name: string, ...options: readonly string[]): string {
   const words = name.startsWith("-") ? [...options, "--", quoted(name)] : [quoted(name), ...options];
   return ["kontiki", command, ...words].join(" ");
@@ -20,12 +20,12 @@ export function commandOn(command: string, name: string, ...options: readonly st
 export const isLocalDefault = (bootstrap: string): boolean =>
   addresses(bootstrap).every(({ host, port }) => isLoopback(host) && DEFAULT_PORTS.includes(port));
 
-/** The command with --bootstrap, unless it has one or finds this cluster without. */
+/** Adds --bootstrap to a command, unless it is already present or the default reaches this cluster. */
 export function aimedAt(bootstrap: string, command: string): string {
   return isLocalDefault(bootstrap) ? command : withBootstrap(bootstrap, command);
 }
 
-/** The command with --bootstrap, unless it has that option or --help. */
+/** Adds --bootstrap to a command, unless the command has --bootstrap or --help. */
 export function withBootstrap(bootstrap: string, command: string): string {
   const head = BEFORE_NAMES.exec(command)?.[0] ?? command;
   if (/ --(bootstrap|help)\b/.test(head.replaceAll(/\\.|'[^']*'/g, ""))) return command;
@@ -36,17 +36,17 @@ export function withBootstrap(bootstrap: string, command: string): string {
 export const withBootstrapAdvice = (client: KafkaClient, bootstrap: string): KafkaClient =>
   client.aiming((command) => aimedAt(bootstrap, command));
 
-/** Words the commands in a sentence of advice, for the place where it is shown. */
+/** Formats suggested commands for the terminal or the web console. */
 export interface Adviser {
-  /** The command in double quotes, aimed at the cluster. */
+  /** Returns the command in double quotes, with --bootstrap if needed. */
   readonly offer: (command: string) => string;
-  /** The same for a command that may lose records. */
+  /** Like `offer`, for a command that may lose records. */
   readonly lastResort: (command: string) => string;
 }
 
 /**
- * @param bootstrap null leaves commands as they are
- * @param shownIn the console's page offers what stands in straight quotes for copying, so a last resort gets others
+ * @param bootstrap if null, --bootstrap is never added
+ * @param shownIn the console makes text in straight quotes copyable, so there `lastResort` uses curly quotes
  */
 export function adviserFor(bootstrap: string | null, shownIn: "terminal" | "console" = "terminal"): Adviser {
   const aimed = (command: string) => (bootstrap === null ? command : aimedAt(bootstrap, command));

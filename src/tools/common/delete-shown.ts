@@ -1,4 +1,4 @@
-/** Deletes the topics that the user was shown, and not a topic that has taken one of their names since. */
+/** Deletes topics by id, so that a topic that was recreated after the user's confirmation prompt is not deleted. */
 import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 import type { Result } from "../../client/admin/results.js";
 import { canDeleteById, deleteTopics, describeTopic, type TopicOptions } from "../../client/admin/topics.js";

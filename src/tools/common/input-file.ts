@@ -1,9 +1,9 @@
-/** A file that the user has named. */
+/** Reads a file specified by the user. */
 import { readInputFile } from "../../platform/host/disk/input-file.js";
 import { absolutePath } from "../../platform/host/process/process.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
-/** @param option that names the file, for the error. @throws UsageError */
+/** @param option the command-line option, for the error message @throws UsageError */
 export function readFileOf(option: string, path: string, mostBytes?: number): Uint8Array {
   const found = readInputFile(absolutePath(path), mostBytes);
   if ("wrong" in found) throw new UsageError(`${option}: ${found.wrong}`);

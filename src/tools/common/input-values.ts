@@ -1,4 +1,7 @@
-/** Parses what people type into an option or a form. Each function throws a UsageError that says what it accepts. */
+/**
+ * Parses the values of command-line options and form fields. On invalid input, each function throws a `UsageError` that
+ * describes the accepted format.
+ */
 import { UsageError } from "../../client/cluster/errors.js";
 import type { Address } from "../../client/cluster/kafka-client.js";
 import { commaList, numberRanges } from "../../platform/format/lists.js";
@@ -20,7 +23,7 @@ export function wholeNumber(text: string, [least, most]: readonly [number, numbe
   );
 }
 
-/** One of these words, whatever the case of its letters. @throws UsageError */
+/** Returns a parser that accepts one of `words`, ignoring case. @throws UsageError */
 export function oneOf<Word extends string>(...words: readonly Word[]): Reader<Word> {
   const read = (text: string) => {
     const found = words.find((word) => word.toLowerCase() === text.trim().toLowerCase());
@@ -30,7 +33,7 @@ export function oneOf<Word extends string>(...words: readonly Word[]): Reader<Wo
   return Object.assign(read, { words });
 }
 
-/** Parses a value of the command line. `words` are what a shell offers for it. */
+/** Parses a command-line value. `words` are the candidates for shell completion. */
 export type Reader<T> = ((text: string) => T) & { readonly words?: readonly string[] | undefined };
 
 const NODES_MOST = 10_000;
@@ -52,7 +55,7 @@ export function byteCount(text: string): number {
 
 const PORT = 9092;
 
-/** `host:port,host:port`; the port may be left out, `PLAINTEXT://` may stand in front. @throws UsageError */
+/** Parses `host:port,host:port`. The port and a prefix such as `PLAINTEXT://` are optional. @throws UsageError */
 export function addresses(text: string): readonly Address[] {
   const parts = commaList(text);
   if (parts.length === 0) throw new UsageError("must be host:port, or several separated by commas");
@@ -70,7 +73,7 @@ export type StartAt = "beginning" | "latest" | number | Moment;
 export function startAt(given: string): StartAt {
   const text = given.trim();
   if (text === "beginning" || text === "latest") return text;
-  if (text === "earliest") return "beginning"; // as Kafka's own tools and clients have it
+  if (text === "earliest") return "beginning"; // the spelling that Kafka's tools and clients use
   if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
   const time = parseTime(text);
   if (time !== null) return time;

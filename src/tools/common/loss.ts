@@ -1,4 +1,4 @@
-/** How many records go with a topic that is deleted, for the question before it and the result after it. */
+/** Counts the records that deleting a topic destroys, for the confirmation prompt and the result message. */
 import { counted, thousands } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
@@ -7,22 +7,26 @@ import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { currentLeaders } from "../../client/cluster/current-metadata.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 
-/** Also what `--json` prints. */
+/** Also printed by `--json`. */
 export interface TopicLoss {
   readonly topic: string;
   readonly partitions: number;
-  /** Offsets from start to end. Compaction and transaction markers leave fewer records than that. */
+  /**
+   * The sum of log end offset minus log start offset. The actual count may be lower because of compaction and
+   * transaction markers.
+   */
   readonly records: number;
-  /** Partitions whose leader did not answer: their records are not in `records`. */
+  /** The number of partitions whose leader did not respond. They are excluded from `records`. */
   readonly uncountedPartitions: number;
 }
 
-/** In the order of `topics`, without those that do not exist or that this user may not describe. */
+/** Returns counts in the order of `topics`, omitting topics that do not exist or that this user may not describe. */
 export async function countRecords(cluster: ClusterClient, topics: readonly string[]): Promise<readonly TopicLoss[]> {
   if (topics.length === 0) return [];
   const partitions = await currentLeaders(cluster, topics);
   const starts = await listOffsetsAtLeaders(cluster, partitions, "earliest");
-  const started = partitions.filter((one) => starts.has(partitionKey(one))); // a silent leader is waited for once
+  // Avoid a second timeout on an unresponsive leader.
+  const started = partitions.filter((one) => starts.has(partitionKey(one)));
   const ends = await listOffsetsAtLeaders(cluster, started, "latest");
   const byTopic = groupBy(partitions, ({ topic }) => topic);
   return topics.flatMap((topic) => {
@@ -34,7 +38,7 @@ export async function countRecords(cluster: ClusterClient, topics: readonly stri
   });
 }
 
-/** `1,200 records`, and which partitions could not be counted. */
+/** Formats a count such as `1,200 records`, and mentions partitions that could not be counted. */
 export function lossText(losses: readonly Pick<TopicLoss, "records" | "uncountedPartitions">[]): string {
   const records = losses.reduce((sum, one) => sum + one.records, 0);
   const uncounted = losses.reduce((sum, one) => sum + one.uncountedPartitions, 0);

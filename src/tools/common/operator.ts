@@ -1,20 +1,20 @@
-/** What a tool may say to the person who runs it, or ask them. A tool prints nothing: its caller gives it these. */
+/** Callbacks for confirmation prompts and progress output. Tools never print directly; their caller supplies these. */
 import type { Clock } from "../../platform/world/clock.js";
 
-/** Shows the text. @returns whether the user agrees */
+/** Shows a confirmation prompt. @returns whether the user confirmed */
 export type Ask = (text: string) => Promise<boolean>;
 
-/** For work that looks for its progress only as often as it is shown. */
+/** A progress display. Tasks that poll for their progress call `note` every `everyMs`. */
 export interface ProgressLine {
   readonly everyMs: number;
   readonly note: (text: string) => void;
-  /** For progress that is reported more often. */
+  /** A rate-limited `note`, for tasks that report progress more often. */
   readonly show: (text: () => string) => void;
-  /** Stays on the screen. */
+  /** Prints a message that later progress output does not overwrite. */
   readonly warn: (text: string) => void;
 }
 
-/** Notes the text for as long as the work takes. @param text null: nothing to show yet */
+/** Shows progress periodically until `work` settles. @param text returns null if there is nothing to show yet */
 export async function noteDuring<T>(
   work: Promise<T>,
   clock: Clock,

@@ -1,16 +1,18 @@
-/** The exit code of commands that check the cluster, where one answers that is not healthy; 1 is for no answer. */
+/**
+ * The exit code of health checks if the cluster responds but is unhealthy. Exit code 1 means that it did not respond.
+ */
 export const UNHEALTHY = 2;
 
-/** What a command has found: text for people, data for `--json`. */
+/** A command's output: `text` for the terminal, and `data` for `--json`. */
 export interface CommandResult {
   readonly text: string;
   readonly data: unknown;
-  /** Printed in place of `data`, where that cannot hold all digits of a number. */
+  /** Preformatted JSON that replaces `data` when numbers would otherwise lose precision. */
   readonly json?: string;
-  /** The text is YAML for a program to read, so its lines stay as they are. */
+  /** `text` is machine-readable YAML, and must be printed verbatim. */
   readonly isFile?: boolean;
   /** The length of the prefix of `text` that shows users' records. A command quoted in it is not a suggestion. */
   readonly recordsLength?: number;
-  /** 0 when left out. */
+  /** Defaults to 0. */
   readonly exitCode?: number;
 }

@@ -1,4 +1,6 @@
-/** Finds a `kontiki dev` on this machine by the client port of any of its nodes, to advise `kontiki revive`. */
+/**
+ * Detects a local `kontiki dev` cluster from the client port of any of its nodes, in order to suggest `kontiki revive`.
+ */
 import { isLoopback } from "../../node/addresses.js";
 import { isNameServed } from "../../platform/host/network/local-socket.js";
 import type { Remote } from "../../platform/world/network.js";
@@ -14,12 +16,12 @@ export async function devAmong(bootstrap: string): Promise<Remote | null> {
   return null;
 }
 
-/** @param port of a node of the cluster */
+/** @param port the client port of any node in the cluster */
 export function reviveCommand(port: number, program: string): string {
   return `${program} revive${DEFAULT_PORTS.includes(port) ? "" : ` --bootstrap 127.0.0.1:${port}`}`;
 }
 
-/** The command that brings back a node of the cluster at these addresses; null unless `kontiki dev` runs it here. */
+/** Returns the command that restarts a node of this cluster, or null unless it is a local `kontiki dev` cluster. */
 export async function reviveAdvice(bootstrap: string): Promise<string | null> {
   const dev = await devAmong(bootstrap);
   return dev === null ? null : reviveCommand(dev.port, "kontiki");

@@ -1,4 +1,7 @@
-/** Deleting records of `_schemas` makes the records of other topics unreadable, so it needs a consent of its own. */
+/**
+ * Deleting records of `_schemas` makes other topics' records undecodable, so it requires the separate
+ * `--delete-schemas` option.
+ */
 import { counted } from "../../platform/base/counted.js";
 import { someNames } from "../../platform/format/lists.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
@@ -15,8 +18,8 @@ export interface SchemaConsent {
 }
 
 /**
- * Says what is lost with the records of a topic. Confluent's registry and Karapace use the same topic, so this does not
- * depend on the cluster's own registry.
+ * Describes the schemas that would be lost with a topic's records. Confluent's registry and Karapace use the same
+ * topic, so the check does not depend on the built-in registry.
  *
  * @param effect what happens to the schemas, such as "this deletes them"
  * @returns null unless the topic is `_schemas` and may have records
@@ -43,13 +46,17 @@ export async function schemaLoss(
   });
 }
 
-/** The topic is compacted, so any record can replace a version or a setting. */
+/** `_schemas` is compacted, so a produced record can overwrite a schema version or a registry setting. */
 export const schemaLossByWriting = (client: KafkaClient, topic: string): Promise<string | null> =>
   schemaLoss(client, topic, "a record with an existing key replaces or deletes a schema");
 
 export const withSchemaAdvice = (loss: string): string => `${loss}; add --delete-schemas to proceed`;
 
-/** A dry run continues without consent, and names the option. @returns the lines to show. @throws UserError */
+/**
+ * Requires `--delete-schemas` if schemas would be lost. A dry run only mentions the option.
+ * @returns the warnings to show
+ * @throws UserError
+ */
 export function requireSchemaConsent(
   loss: string | null,
   { deleteSchemas = false, dryRun = false }: SchemaConsent & { readonly dryRun?: boolean | undefined },

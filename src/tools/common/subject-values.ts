@@ -1,9 +1,9 @@
-/** Parses subjects and references as they are typed into options and into the console's forms. */
+/** Parses schema subjects and references from command-line options and console forms. */
 import { UsageError } from "../../client/cluster/errors.js";
 import type { WantedReference } from "../cluster-file/schemas/wanted.js";
 import { INT32_MOST, wholeNumber } from "./input-values.js";
 
-/** `orders-value`, or `orders-value:3`. A version of null is the latest. @throws UsageError */
+/** Parses `orders-value` or `orders-value:3`. A null version means the latest. @throws UsageError */
 export function subjectAndVersion(text: string): { readonly subject: string; readonly version: number | null } {
   const [, subject = text, version = "latest"] = /^(.*):(\d+|latest)$/s.exec(text) ?? [];
   if (subject === "" || Number(version) === 0)
@@ -11,7 +11,7 @@ export function subjectAndVersion(text: string): { readonly subject: string; rea
   return { subject, version: version === "latest" ? null : wholeNumber(version, [1, INT32_MOST]) };
 }
 
-/** The last `=` ends the name, which may be a URL. @throws UsageError */
+/** Splits at the last `=`, because the name may be a URL that contains `=`. @throws UsageError */
 export function schemaReference(text: string): WantedReference {
   const cut = text.lastIndexOf("=");
   if (cut < 1 || cut === text.length - 1)

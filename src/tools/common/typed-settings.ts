@@ -1,7 +1,7 @@
-/** Settings as people type them, with units, and as brokers take them. */
+/** Converts user-entered settings, which may have unit suffixes, to the values that brokers accept. */
 import { withoutUnit } from "../../platform/format/amounts.js";
 
-/** As the options `--config` and `--remove-config` give them. */
+/** The values of the `--config` and `--remove-config` options. */
 export interface TypedSettings {
   readonly config?: readonly (readonly [name: string, value: string])[];
   readonly removeConfig?: readonly string[];

@@ -1,4 +1,7 @@
-/** Dead letters through their schemas. A letter has no copy of its record's headers, so only an id in the bytes counts. */
+/**
+ * Decodes dead letters with their schemas. A dead letter does not keep the original record's headers, so only a schema
+ * id embedded in the key or value is used.
+ */
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import type { Clock } from "../../platform/world/clock.js";
 import { SCHEMA_LIMITS } from "../../protocol/schemas/format.js";
@@ -9,7 +12,7 @@ import { type Decoded, RecordDecoder } from "../schemas/record-decoder.js";
 
 type Shown = ReturnType<typeof textOrBase64>;
 
-/** Avro's unions may nest a record's JSON deeper than the record. */
+/** Avro unions can make a record's JSON more deeply nested than the record itself. */
 const LIST_DEPTH = 4 * SCHEMA_LIMITS.depth;
 
 interface ShownLetter {
@@ -19,13 +22,13 @@ interface ShownLetter {
 }
 
 export interface DecodedLetters {
-  /** Of each letter: its value as JSON, or why that cannot be read. */
+  /** For each dead letter, its value as JSON, or the reason why decoding failed. */
   readonly values: readonly (string | null)[];
-  /** Of the whole list, whose letters have `schemas` and `decoded` as in `consume --json`. */
+  /** The whole list as JSON. Each dead letter has `schemas` and `decoded` fields, as in `consume --json`. */
   readonly json: string;
 }
 
-/** @returns null if no letter names a schema */
+/** @returns null if no dead letter references a schema */
 export async function decodeLetters(
   registry: RegistryClient,
   clock: Pick<Clock, "nowMs">,

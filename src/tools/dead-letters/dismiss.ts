@@ -1,4 +1,7 @@
-/** `kontiki dead-letters dismiss`, and the end of a redrive: given-up records no longer count against a group's health. */
+/**
+ * `kontiki dead-letters dismiss`, also the last step of a redrive: acknowledges a share group's discarded records, so
+ * that they no longer count against its health.
+ */
 import { groupBy } from "../../platform/base/group-by.js";
 import { isAbsent } from "../../client/admin/groups.js";
 import {
@@ -37,8 +40,8 @@ export async function dismissGivenUp(client: KafkaClient, group: string): Promis
 type Counts = Pick<GivenUp, "lettered" | "dropped">;
 
 /**
- * @param positions as they were before the user saw the records
- * @param choose how many of a partition's records are dismissed
+ * @param positions the group's offsets and counters, read before the records were shown to the user
+ * @param choose returns how many of a partition's records to dismiss
  */
 export async function dismiss(
   client: KafkaClient,

@@ -1,4 +1,7 @@
-/** The dead letters of one share group, as they are when a command begins. Later ones are left for the next run, so records that fail again make no loop. */
+/**
+ * Opens a share group's dead-letter topic with end offsets fixed at the start of the command. Later dead letters are
+ * left for the next run, so records that fail again cannot cause an endless loop.
+ */
 import { initCodecs } from "../../protocol/records/codecs.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
@@ -11,7 +14,7 @@ import { type Position, Progress } from "./progress.js";
 
 const TOPIC_SETTING = "errors.deadletterqueue.topic.name";
 
-/** A partition of the topic of dead letters. `offset` is its first letter that was not put back. */
+/** One partition of the dead-letter topic. `offset` is the first dead letter that has not been redriven. */
 export interface LetterRange extends Position {
   readonly partition: number;
   readonly start: number;
@@ -22,7 +25,7 @@ export interface LetterBox {
   readonly group: string;
   readonly topic: string;
   readonly ranges: readonly LetterRange[];
-  /** Letters may lie behind the ends that were asked for. */
+  /** Whether more dead letters may exist beyond the requested end offsets. */
   readonly hasLater: boolean;
   readonly logs: Logs;
   readonly progress: Progress;
@@ -30,9 +33,9 @@ export interface LetterBox {
 
 interface BoxChoice {
   readonly group: string;
-  /** The topic of dead letters, if it is not the one that the group names. */
+  /** Overrides the group's configured dead-letter topic. */
   readonly from: string | undefined;
-  /** By partition, from an earlier look: letters from there on are left for the next run. */
+  /** End offsets by partition, from an earlier preview. Dead letters at or after them are left for the next run. */
   readonly ends?: ReadonlyMap<number, number> | undefined;
 }
 
@@ -77,7 +80,10 @@ export async function* lettersIn(
     yield* records.flatMap((record) => letterOf(group, partition, record) ?? []);
 }
 
-/** Null if the group names none. @throws UserError if this user may not read the group's settings */
+/**
+ * Returns the group's configured dead-letter topic, or null.
+ * @throws UserError if this user may not describe the group's configs
+ */
 export async function deadLetterTopic(client: KafkaClient, group: string): Promise<string | null> {
   const { settings, refused } = await ownSettings(client, [group]);
   for (const refusal of refused.values()) throw refusal;

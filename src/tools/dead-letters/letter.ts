@@ -1,11 +1,11 @@
-/** A dead letter as the commands read it. Whoever may write to the topic can put anything there, so no header is trusted to be well formed. */
+/** Parses a dead-letter record. Any authorized producer can write to the topic, so every header is validated. */
 
 import { LETTER_HEADERS } from "../../protocol/records/dead-letter-headers.js";
 import type { RecordView } from "../../protocol/records/record.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 
 export interface Letter {
-  /** In the topic of dead letters. */
+  /** The partition of the dead-letter topic. */
   readonly partition: number;
   readonly record: RecordView;
   readonly source: TopicPartition & { readonly offset: number };
@@ -15,7 +15,7 @@ export interface Letter {
   readonly notCopied: string | null;
 }
 
-/** Null for a record that is no letter of this group. */
+/** Returns null if the record is not a valid dead letter of this group. */
 export function letterOf(group: string, partition: number, record: RecordView): Letter | null {
   const text = (name: keyof typeof LETTER_HEADERS) => headerText(record, LETTER_HEADERS[name]);
   const number = (name: keyof typeof LETTER_HEADERS) =>

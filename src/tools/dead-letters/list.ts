@@ -11,12 +11,12 @@ import { textOrBase64 } from "../records/consume.js";
 import type { Letter } from "./letter.js";
 import { lettersIn, withLetterBox } from "./letter-box.js";
 
-/** Of a reason or a value in the table. */
+/** The maximum length of a reason or value in the table. */
 const REASON_MAX = 80;
 
 export interface ListOptions {
   readonly from?: string;
-  /** Also those that a redrive has passed. */
+  /** Whether to include dead letters that were already redriven. */
   readonly all?: boolean;
   readonly max: number;
 }
@@ -63,7 +63,7 @@ export async function listLetters(
   return { text, recordsLength: records.length, data, ...(read && { json: read.json }) };
 }
 
-/** Counts all, and returns the oldest. */
+/** Counts the group's dead letters, and returns the oldest `max` of them. */
 export function waitingLetters(
   client: KafkaClient,
   group: string,

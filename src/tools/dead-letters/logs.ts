@@ -1,4 +1,4 @@
-/** Reads and appends records at the leaders of their partitions, with retries while leaders move. */
+/** Fetches from and produces to partition leaders, retrying across leader changes. */
 import { isIntact, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
 import type { NewRecord } from "../../protocol/records/builder.js";
 import { readRecords, type RecordView } from "../../protocol/records/record.js";
@@ -27,7 +27,7 @@ interface Refused {
   readonly reason: string;
 }
 
-/** The records of the offsets `from` up to `next`. */
+/** The records from offset `from` up to, but excluding, `next`. */
 export interface Stretch {
   readonly from: number;
   readonly next: number;
@@ -52,7 +52,10 @@ export class Logs {
     return this.#atLeader(where, (leader) => offsetAt(leader, where, which));
   }
 
-  /** Whole batches, from the one that has this offset. What was deleted has no records; at the end `next` is Infinity. */
+  /**
+   * Fetches the batches starting at offset `from`. A range below the log start offset has no records. At the log end,
+   * `next` is Infinity.
+   */
   read(where: TopicPartition, from: number): Promise<Stretch> {
     return this.#atLeader(where, async (leader) => {
       const place = { ...where, topicId: this.cluster.topicId(where.topic) };
@@ -65,7 +68,8 @@ export class Logs {
       if (errorCode !== 0) throw errorOf(partitionKey(where), fetched, permissionFor(leader, "Fetch", where.topic));
       const stretch = stretchOf(where, from, fetched.records ?? new Uint8Array(0));
       if (stretch.next > from) return stretch;
-      // A new leader serves less than what is committed at first, and then does not tell its end.
+      // A new leader may initially serve fewer records than are committed. During that time it rejects ListOffsets,
+      // which causes a retry.
       if ((await offsetAt(leader, where, "latest")) <= from) return { from, next: Infinity, records: [] };
       throw new Retriable(`${partitionKey(where)} does not serve offset ${from} yet`);
     });
@@ -79,7 +83,10 @@ export class Logs {
     }
   }
 
-  /** As an idempotent producer, with acks=all. @returns the first line that is refused: those behind it may be written or not */
+  /**
+   * Produces idempotently with acks=all.
+   * @returns the first rejected record, if any. Later records may or may not have been written.
+   */
   async append({ topic, partition }: TopicPartition, lines: readonly Line[]): Promise<Refused | null> {
     const producer = await this.#producerFor(topic);
     const outcomes = await Promise.all(

@@ -1,10 +1,13 @@
-/** Finds the record that a letter is about. Its source is preferred, since a letter has no copy of the record's headers, and often none at all. */
+/**
+ * Finds the original record of a dead letter. The source topic is preferred, because a dead letter never has the
+ * original headers, and often has no copy of the key and value.
+ */
 import type { RecordView } from "../../protocol/records/record.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { hasCopy, type Letter } from "./letter.js";
 import type { Logs, Stretch } from "./logs.js";
 
-/** Partitions whose last read is kept. */
+/** The maximum number of partitions whose latest fetch is cached. */
 const KEPT_MAX = 64;
 /** How far a producer's clock may be ahead of the broker's. */
 const CLOCK_SKEW_MS = 60_000;
@@ -19,7 +22,7 @@ export class Originals {
 
   constructor(readonly logs: Logs) {}
 
-  /** Null if the source no longer has it, and the letter has no copy. */
+  /** Returns null if the source topic no longer has the record and the dead letter has no copy. */
   async of(letter: Letter): Promise<Original | null> {
     const found = await this.#read(letter.source);
     if (found !== null && isAbout(letter, found)) return { ...found, from: "source" };
@@ -42,7 +45,10 @@ export class Originals {
   }
 }
 
-/** A topic that was deleted and made again has another record at the offset: one that differs from the copy, or is newer than the letter. */
+/**
+ * Whether `found` is the dead letter's original. A recreated topic has a different record at that offset, which differs
+ * from the copy or is newer than the dead letter.
+ */
 function isAbout(letter: Letter, found: RecordView): boolean {
   const { key, value, timestamp } = letter.record;
   if (hasCopy(letter)) return isEqual(key, found.key) && isEqual(value, found.value);

@@ -1,4 +1,4 @@
-/** What a redrive will do, and what its user has to know first. */
+/** Plans a redrive, and collects the warnings that the user must confirm. */
 import { counted } from "../../platform/base/counted.js";
 import { Semaphore } from "../../platform/base/semaphore.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -14,19 +14,19 @@ import { type LetterBox, lettersIn } from "./letter-box.js";
 const GROUPS_AT_ONCE = 8;
 
 export interface Choice {
-  /** One topic for all records, in place of those that they came from. */
+  /** The target topic for all records. By default, each record returns to its source topic. */
   readonly to?: string;
-  /** The source topics whose letters count. None: those that the group reads. */
+  /** The source topics whose dead letters are redriven. If empty, the topics that the group consumes. */
   readonly topics: readonly string[];
 }
 
 export interface Plan {
-  /** Letters that wait, by source topic. */
+  /** The number of pending dead letters, by source topic. */
   readonly waiting: ReadonlyMap<string, number>;
   readonly sources: ReadonlySet<string>;
-  /** The number of partitions of each topic that is written. */
+  /** The partition count of each target topic. */
   readonly targets: ReadonlyMap<string, number>;
-  /** Each needs the user's consent. */
+  /** Warnings that require the user's confirmation. */
   readonly warnings: readonly string[];
 }
 
@@ -50,7 +50,7 @@ export async function planRedrive(
     [...waiting.keys()].filter((one) => (topics.length > 0 ? topics.includes(one) : own.has(one))),
   );
   const others = [...waiting.keys()].filter((one) => !sources.has(one));
-  // A forged letter must not make this user's rights read or write a topic of the forger's choice.
+  // A forged dead letter must not cause reads or writes on an arbitrary topic with this user's permissions.
   if (others.length > 0 && topics.length === 0)
     throw new UserError(
       `dead letters in ${box.topic} refer to ${someNames(others)}, for which group ${box.group} has no offsets. Use --topic to specify each topic whose records may be republished`,
@@ -73,7 +73,9 @@ export async function planRedrive(
   return { waiting, sources, targets, warnings: [...warnings, ...(await sideEffects(box, [...targets.keys()]))] };
 }
 
-/** A record that is put back is a new record, for everybody who reads its topic. */
+/**
+ * Warns about side effects: a republished record is a new record for every consumer of the topic, and for compaction.
+ */
 async function sideEffects(box: LetterBox, targets: readonly string[]): Promise<readonly string[]> {
   const { cluster } = box.logs;
   const { groups, silence } = await cluster.anyBroker(allGroups);

@@ -1,7 +1,7 @@
 /**
- * How far a group's letters are put back: the committed offsets of a consumer group of its own, in the topic of dead
- * letters. Before records are appended, the commit's metadata notes where their partitions end. A run that was killed
- * in between is resumed by looking there for what has arrived.
+ * Stores redrive progress as a dedicated consumer group's committed offsets in the dead-letter topic. Before records
+ * are republished, the end offsets of their target partitions are saved in the commit metadata. After an interruption,
+ * the next run scans from those offsets to find the records that were already written.
  */
 import { commitOffsets, fetchOffsets } from "../../client/admin/committed-offsets.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
@@ -9,9 +9,11 @@ import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 
 export interface Position {
-  /** The next letter. */
+  /** The offset of the next dead letter to process. */
   readonly offset: number;
-  /** By `partitionKey`: from where on letters behind `offset` may have been put back. */
+  /**
+   * By target `partitionKey`: the offset from which records for dead letters at or after `offset` may already exist.
+   */
   readonly ends: ReadonlyMap<string, number>;
 }
 
@@ -24,10 +26,10 @@ export const progressGroup = (group: string): string => `kontiki-redrive.${group
 
 export class Progress {
   readonly #group: string;
-  /** As this run has last read or written them. */
+  /** The commits as this run last read or wrote them, by partition. */
   #known = new Map<number, Commit>();
 
-  /** @param topic of dead letters */
+  /** @param topic the dead-letter topic */
   constructor(
     readonly cluster: ClusterClient,
     group: string,
@@ -36,7 +38,7 @@ export class Progress {
     this.#group = progressGroup(group);
   }
 
-  /** By partition. */
+  /** Returns the saved position of each dead-letter partition. */
   async load(): Promise<ReadonlyMap<number, Position>> {
     this.#known = await this.cluster.atCoordinator(this.#group, (coordinator) => this.#fetch(coordinator));
     return new Map(
@@ -44,7 +46,10 @@ export class Progress {
     );
   }
 
-  /** @param run tells this run's commits from another's. @throws UserError if another run has committed meanwhile */
+  /**
+   * @param run distinguishes this run's commits from other runs'
+   * @throws UserError if another run has committed concurrently
+   */
   async save(partition: number, { offset, ends }: Position, run: string): Promise<void> {
     const metadata = [run, ...[...ends].map(([key, end]) => `${key}@${end}`)].join(" ");
     const commit = { offset, metadata };

@@ -1,4 +1,7 @@
-/** Puts back the records of one partition of dead letters, in chunks: note the ends of their partitions, append, move on (progress.ts). */
+/**
+ * Republishes the records of one dead-letter partition in chunks. For each chunk it saves the end offsets of the target
+ * partitions, produces the records, and commits the new position (see progress.ts).
+ */
 import { crc32c } from "../../platform/base/crc32c.js";
 import { partitionOfKey } from "../../protocol/wire/hashes.js";
 import { UserError } from "../../client/cluster/errors.js";
@@ -9,24 +12,30 @@ import { type LetterBox, type LetterRange, lettersIn } from "./letter-box.js";
 import type { Original, Originals } from "./originals.js";
 import type { Plan } from "./plan.js";
 
-/** Added to each record: the group that it is meant for, so that others can skip it, and its letter as `topic-partition@offset`. */
+/**
+ * Headers added to each republished record: the intended group, so that other groups can skip the record, and the dead
+ * letter's location as `topic-partition@offset`.
+ */
 export const REDRIVE_HEADERS = { group: "kontiki.redrive.group", letter: "kontiki.redrive.letter" } as const;
 
-/** The names of a chunk's partitions have to fit into the metadata of a commit, twice after an interruption. */
+/**
+ * `nameChars` ensures that a chunk's partition names fit in the commit metadata, which holds the names of two chunks
+ * after an interruption.
+ */
 const CHUNK_MAX = { letters: 1_000, bytes: 8 * 1024 * 1024, nameChars: 1_500 };
-/** Records that are remembered, to recognise a second letter for one. */
+/** The maximum number of records remembered to detect duplicate dead letters. */
 const SEEN_MAX = 1_000_000;
-/** Lost records that are named in the result. */
+/** The maximum number of lost records listed in the result. */
 const NAMED_MAX = 1_000;
 
 export class Tally {
   putBack = 0;
-  /** Of these: from the letter's copy, without their headers. */
+  /** How many of the republished records came from the dead letter's copy, and therefore lack their headers. */
   fromCopy = 0;
-  /** Letters for a record that has been put back. */
+  /** Dead letters skipped because their record was already republished. */
   repeated = 0;
   passedOver = 0;
-  /** Neither in their source nor in their letter. */
+  /** Records found neither in the source topic nor in the dead letter. */
   gone = 0;
   readonly goneRecords: Letter["source"][] = [];
 
@@ -40,24 +49,24 @@ export interface Run {
   readonly plan: Plan;
   readonly originals: Originals;
   readonly tally: Tally;
-  /** The topics that get records. */
+  /** The topics to which records are republished. */
   readonly targets: Set<string>;
-  /** By `partitionKey` of the source: records whose letters this run has dealt with. */
+  /** The number of records whose dead letters this run has processed, by source `partitionKey`. */
   readonly passed: Map<string, number>;
   readonly to: string | undefined;
-  /** Records to put back. */
+  /** The maximum number of records to republish. */
   readonly max: number;
   readonly dryRun: boolean;
   onProgress(): void;
 }
 
 export class PutBack {
-  /** By `partitionKey` of the target. A line's number is the offset of its letter. */
+  /** The records to produce, by target `partitionKey`. `Line.number` is the dead letter's offset. */
   #chunk = new Map<string, Line[]>();
   #size = { letters: 0, bytes: 0, nameChars: 0 };
-  /** All letters below it are done. */
+  /** All dead letters below this offset have been processed. */
   #offset: number;
-  /** Letters that an interrupted run has put back, and the last of them. */
+  /** The offsets of dead letters that an interrupted run already republished. `#lastArrived` is the highest. */
   readonly #arrived = new Set<number>();
   #lastArrived = -1;
   readonly #seen = new Set<string>();
@@ -126,7 +135,7 @@ export class PutBack {
     this.#add(letter, original);
   }
 
-  /** Bytes are copied, so that a chunk does not keep all that was read for it. */
+  /** Copies the record's bytes, so that the chunk does not retain whole fetch buffers. */
   #add({ source, record: { offset } }: Letter, original: Original): void {
     const { box, plan, to } = this.run;
     const copy = (bytes: Uint8Array | null) => {
@@ -140,7 +149,8 @@ export class PutBack {
       { key: REDRIVE_HEADERS.group, value: Buffer.from(box.group) },
       { key: REDRIVE_HEADERS.letter, value: Buffer.from(this.#markOf(String(offset))) },
     ];
-    const timestamp = box.logs.cluster.clock.wallMs(); // or retention might delete it at once
+    // Use the current time, because retention might immediately delete a record with the original timestamp.
+    const timestamp = box.logs.cluster.clock.wallMs();
     const record = { key: copy(original.key), value: copy(original.value), headers, timestamp };
     const topic = to ?? source.topic;
     this.run.targets.add(topic);
@@ -155,7 +165,7 @@ export class PutBack {
     this.#size.letters++;
   }
 
-  /** @param next the first letter that is not in the chunk */
+  /** @param next the offset of the first dead letter after the chunk */
   async #flush(next: number): Promise<void> {
     const { logs } = this.run.box;
     const chunk = [...this.#chunk].map(([key, lines]) => ({ key, where: partitionOf(key), lines }));
@@ -166,7 +176,7 @@ export class PutBack {
       await this.#save(
         await Promise.all(chunk.map(async ({ key, where }) => [key, await logs.offset(where, "latest")] as const)),
       );
-      // All have ended before a failure is reported, so that the next run finds what they have written.
+      // Wait for all appends before reporting a failure, so that the next run finds everything that was written.
       const appended = await Promise.allSettled(chunk.map(({ where, lines }) => logs.append(where, lines)));
       for (const [i, one] of appended.entries()) {
         if (one.status === "rejected") throw one.reason;
@@ -180,7 +190,7 @@ export class PutBack {
     await this.#save([]);
   }
 
-  /** The ends of an interrupted run are kept until all that it has put back is passed. */
+  /** Keeps an interrupted run's end offsets until this run has passed all dead letters that it republished. */
   async #save(ends: readonly (readonly [string, number])[]): Promise<void> {
     const { progress, logs } = this.run.box;
     const earlier = this.#offset <= this.#lastArrived ? this.range.ends : [];
@@ -193,7 +203,7 @@ export class PutBack {
   }
 }
 
-/** With the copy, since a topic that was made again has other records at the same offsets. */
+/** Includes checksums of the key and value, because a recreated topic has different records at the same offsets. */
 function identityOf({ source, record: { key, value } }: Letter): string {
   return `${partitionKey(source)}@${source.offset} ${key && crc32c(key)} ${value && crc32c(value)}`;
 }

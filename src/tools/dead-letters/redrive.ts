@@ -1,4 +1,7 @@
-/** `kontiki dead-letters redrive`: appends the records of a group's dead letters to their topics again, or to another one. */
+/**
+ * `kontiki dead-letters redrive`: republishes a group's dead-lettered records to their source topics or to another
+ * topic.
+ */
 import { counted, thousands } from "../../platform/base/counted.js";
 import { someNames } from "../../platform/format/lists.js";
 import { describeShareGroupOffsets } from "../../client/admin/share-groups.js";
@@ -18,25 +21,25 @@ import { PutBack, Tally } from "./put-back.js";
 export interface RedriveOptions extends Choice {
   readonly from?: string;
   readonly max?: number;
-  /** By partition of the letters, from an earlier look: those from there on are left for the next run. */
+  /** End offsets by dead-letter partition, from an earlier preview. Later dead letters are left for the next run. */
   readonly ends?: ReadonlyMap<number, number>;
   readonly dryRun: boolean;
-  /** Only asked if there are warnings. */
+  /** The confirmation prompt. Called only if there are warnings. */
   readonly ask: Ask;
 }
 
-/** What `--json` prints. */
+/** The output of `--json`. */
 export interface Redriven extends Omit<Tally, "letters"> {
   readonly group: string;
   readonly topic: string;
   readonly dryRun: boolean;
   readonly targets: readonly string[];
-  /** Letters for the next run. */
+  /** The number of dead letters left for the next run. */
   readonly left: number;
   readonly warnings: readonly string[];
 }
 
-/** Exits with 1 if a record is gone. */
+/** Exits with 1 if any record could not be recovered. */
 export async function redrive(
   client: KafkaClient,
   group: string,
@@ -44,7 +47,7 @@ export async function redrive(
   line: Pick<ProgressLine, "show" | "warn">,
 ): Promise<CommandResult & { readonly data: Redriven }> {
   const { from, to, ends, max = Infinity, dryRun } = options;
-  // Before the letters are looked at, so that all that are counted here are among them.
+  // Read the counters before the dead-letter topic's end offsets, so that every counted record is covered by this run.
   const before = dryRun
     ? null
     : await answered(withCoordinator(client, group, (at) => describeShareGroupOffsets(at, group)));
@@ -108,7 +111,7 @@ function summary(tally: Tally, targets: readonly string[], dryRun: boolean): str
   ];
 }
 
-/** Says which letters are not simply put back. */
+/** Describes the dead letters that were skipped, lost, or republished without headers. */
 export function exceptionsOf({ fromCopy, repeated, passedOver, gone, goneRecords }: Omit<Tally, "letters">): string[] {
   const lost = someNames(goneRecords.map((one) => `${partitionKey(one)}@${one.offset}`));
   const notes: readonly (readonly [number, string])[] = [

@@ -1,4 +1,4 @@
-/** The disks of a broker as DescribeLogDirs has them, and how people name one. */
+/** Reads a broker's log directories with DescribeLogDirs, and finds one by the path that a user typed. */
 import { describeLogDirs, isStray, type ReplicaLog } from "../../client/admin/log-dirs.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { UserError } from "../../client/cluster/errors.js";
@@ -12,13 +12,13 @@ export interface BrokerDisk {
   readonly folder: string;
   readonly state: "ok" | "nearly full" | "full" | "failed";
   readonly cordoned: boolean;
-  /** Why it has failed. */
+  /** The reason why the disk failed, or null. */
   readonly failure: string | null;
   /** Null if unknown. */
   readonly freeBytes: number | null;
   readonly totalBytes: number | null;
   readonly replicas: readonly ReplicaLog[];
-  /** Copies of replicas on the broker's other disks, which will replace them. */
+  /** Future replicas, which are being copied here from the broker's other disks. */
   readonly arriving: readonly ReplicaLog[];
   readonly deletedEarly: readonly DeletedEarly[];
 }
@@ -29,7 +29,7 @@ const STATES: { readonly [level: string]: BrokerDisk["state"] } = {
   none: "full",
 };
 
-/** @param partitions whose replicas are listed; null: all. @throws UserError */
+/** @param partitions the partitions whose replicas are listed, or null for all @throws UserError */
 export async function disksOf(
   client: KafkaClient,
   broker: number,
@@ -55,7 +55,10 @@ export async function disksOf(
   });
 }
 
-/** @param folder as in the broker's `log.dirs`; a shell completes it with a slash. @throws UserError */
+/**
+ * @param folder a path from the broker's `log.dirs`, possibly with a trailing slash from shell completion
+ * @throws UserError
+ */
 export function diskNamed(disks: readonly BrokerDisk[], broker: number, folder: string): BrokerDisk {
   const plain = (path: string) =>
     path

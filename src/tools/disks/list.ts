@@ -1,4 +1,4 @@
-/** `kontiki disks list`: the folders of all brokers, and the replicas that move between them. */
+/** `kontiki disks list`: lists the log directories of all brokers, and the replicas that are moving between them. */
 import { table } from "../../platform/base/table.js";
 import { silenceText } from "../../client/cluster/fault-text.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";

@@ -1,4 +1,7 @@
-/** `kontiki topics move --disk`: the replicas of a topic go to another disk of their brokers while clients write and read it. */
+/**
+ * `kontiki topics move --disk`: moves a topic's replicas to another log directory on the same brokers, while the topic
+ * stays online.
+ */
 import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { named } from "../../platform/format/lists.js";
@@ -22,16 +25,16 @@ const LOOK_MS = 250;
 
 export interface DiskMoveOptions extends Pick<ProgressLine, "everyMs" | "note" | "warn"> {
   readonly folder: string;
-  /** Null: all that hold the topic. */
+  /** Null selects all brokers that host the topic. */
   readonly brokers: readonly number[] | null;
-  /** Null: all. */
+  /** Null selects all partitions. */
   readonly partitions: readonly number[] | null;
   /** Bytes per second on each broker; null: no limit. */
   readonly throttle: number | null;
   readonly wait: boolean;
 }
 
-/** The replicas of the topic that one broker is to have in one folder. */
+/** The replicas of a topic that one broker should move to one log directory. */
 interface BrokerMove {
   readonly broker: number;
   readonly folder: string;
@@ -46,7 +49,7 @@ export async function moveToDisk(client: KafkaClient, name: string, options: Dis
   await existingTopic(client, name, `cannot move topic ${name}`);
   return withClusterClient(client, async (cluster) => {
     const { folder, wait, throttle } = options;
-    await cluster.lookUp([]); // learns the brokers' addresses
+    await cluster.lookUp([]); // discovers the brokers' addresses
     const held = chosen(await partitionsByBroker(cluster, name), name, options);
     const moves = await gather(held, async ([broker, partitions]) => {
       const move = { broker, folder, topic: name, partitions };
@@ -73,7 +76,7 @@ export async function moveToDisk(client: KafkaClient, name: string, options: Dis
   });
 }
 
-/** Leaves each replica of the topic that is moving between disks where it is. @returns those replicas */
+/** Cancels the topic's moves between log directories. @returns the replicas whose moves were cancelled */
 export async function cancelDiskMoves(cluster: ClusterClient, topic: string) {
   await cluster.lookUp([]);
   return gather(await partitionsByBroker(cluster, topic), async ([broker, all]) => {
@@ -90,7 +93,7 @@ export async function cancelDiskMoves(cluster: ClusterClient, topic: string) {
   });
 }
 
-/** In the order of ids. None of a topic that does not exist. */
+/** Returns the partitions on each broker, sorted by broker id. Empty if the topic does not exist. */
 async function partitionsByBroker(cluster: ClusterClient, topic: string): Promise<ReadonlyMap<number, number[]>> {
   const { partitions } = await cluster.anyBroker((client) => describeTopic(client, topic));
   const replicas = partitions
@@ -125,7 +128,11 @@ function chosen(
   return new Map(some.filter(([broker]) => brokers?.includes(broker) ?? true));
 }
 
-/** Before any broker begins. @returns the move with the folder as its broker spells it. @throws UserError */
+/**
+ * Validates a move before any broker starts.
+ * @returns the move, with the path as the broker reports it
+ * @throws UserError
+ */
 function checked(move: BrokerMove, disks: readonly BrokerDisk[]): BrokerMove {
   const { broker, topic } = move;
   const target = diskNamed(disks, broker, move.folder);
@@ -149,7 +156,7 @@ async function mustAnswer<T>(cluster: ClusterClient, id: number, ask: (client: K
   return answer;
 }
 
-/** A broker that has not created a replica yet creates it in that folder. */
+/** REPLICA_NOT_AVAILABLE is harmless: the broker will create the replica in the requested directory. */
 const IGNORED: readonly string[] = ["NONE", "REPLICA_NOT_AVAILABLE"];
 
 async function submit(client: KafkaClient, move: BrokerMove, bytesPerSecond: number | null): Promise<void> {
@@ -160,7 +167,10 @@ async function submit(client: KafkaClient, move: BrokerMove, bytesPerSecond: num
   throw refusalOf(what, failure, permissionFor(client, "AlterReplicaLogDirs"));
 }
 
-/** A broker that restarts resumes its moves, but has forgotten their throttle. @throws UserError when all have ended, and one has failed */
+/**
+ * Waits for the moves. A restarted broker resumes its moves without the throttle, so they are resubmitted.
+ * @throws UserError after all moves have ended, if any failed
+ */
 async function waitForMoves(cluster: ClusterClient, moves: readonly BrokerMove[], options: DiskMoveOptions) {
   const progress = new CopyProgress(cluster.clock, options);
   const silent = new Set<number>();
@@ -170,7 +180,8 @@ async function waitForMoves(cluster: ClusterClient, moves: readonly BrokerMove[]
     const states = await gather(moves, async (move) => {
       const { broker } = move;
       const assigned = new Set(held.get(broker));
-      const partitions = move.partitions.filter((partition) => assigned.has(partition)); // the others are deleted or on another broker
+      // Skip partitions that were deleted or reassigned to another broker.
+      const partitions = move.partitions.filter((partition) => assigned.has(partition));
       const disks = await cluster.tryBroker(broker, (client) => disksOf(client, broker, partitionsOf(move)));
       const found = statesOf({ ...move, partitions }, disks ?? []);
       const moving = found.filter(({ state }) => state === "moving").map(({ partition }) => partition);
@@ -186,7 +197,7 @@ async function waitForMoves(cluster: ClusterClient, moves: readonly BrokerMove[]
     const isOver = states.every(({ state }) => state === "moved" || state === "failed");
     if (isOver && failure === null) return;
     if (isOver && failedBefore) throw new UserError(`${failure}; ${count}`);
-    failedBefore = isOver; // a broker does not describe all its disks at one moment
+    failedBefore = isOver; // Confirm a failure with a second poll, because DescribeLogDirs is not atomic across disks.
     const copiedBytes = states.reduce((sum, one) => sum + one.copiedBytes, 0);
     if (progress.isDue) progress.show(count, { copiedBytes, bytes: states.reduce((sum, one) => sum + one.bytes, 0) });
   }

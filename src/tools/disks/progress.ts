@@ -5,7 +5,7 @@ import { durationText } from "../../platform/format/durations.js";
 import { sizeText } from "../../platform/format/sizes.js";
 
 export class CopyProgress {
-  /** At the last line. */
+  /** The progress when the previous line was shown. */
   #before: { readonly copiedBytes: number; readonly atMs: number };
   readonly #warned = new Set<string>();
 
@@ -32,7 +32,7 @@ export class CopyProgress {
     this.line.note(`${done}, ${sizeText(copiedBytes)} of ${sizeText(bytes)}, ${sizeText(rate)}/s${left}`);
   }
 
-  /** Says it once. */
+  /** Prints each distinct warning only once. */
   blocked(why: string): void {
     if (!this.#warned.has(why)) this.line.warn(why);
     this.#warned.add(why);

@@ -1,4 +1,7 @@
-/** `kontiki disks replace`: a broker uses the empty disk in the folder of a failed one, and fetches its replicas again. */
+/**
+ * `kontiki disks replace`: makes a broker use an empty disk mounted at a failed log directory, and refetch its
+ * replicas.
+ */
 import { counted } from "../../platform/base/counted.js";
 import { someNames } from "../../platform/format/lists.js";
 import { partitionSizes, replaceLogDir } from "../../client/admin/log-dirs.js";
@@ -26,7 +29,7 @@ export interface ReplaceOptions extends Pick<ProgressLine, "everyMs" | "note" | 
 export function replaceDisk(client: KafkaClient, options: ReplaceOptions): Promise<CommandResult> {
   const { broker, wait } = options;
   return withClusterClient(client, async (cluster) => {
-    await cluster.lookUp([]); // learns the brokers' addresses
+    await cluster.lookUp([]); // discovers the brokers' addresses
     const replaced = await cluster.tryBroker(broker, (client) => replace(client, options));
     if (replaced === null)
       throw new UserError(`broker ${broker} is down, does not respond or does not exist: see "kontiki brokers list"`);
@@ -59,7 +62,7 @@ async function replace(client: KafkaClient, { broker, folder: given }: ReplaceOp
   return { folder, replicas: answer.replicas, leaderless: answer.leaderless };
 }
 
-/** @returns those that have lost their leader meanwhile. @throws UserError if the new disk fails too */
+/** @returns the partitions that lost their leader during the wait @throws UserError if the new disk also fails */
 async function waitUntilInSync(
   cluster: ClusterClient,
   replicas: readonly TopicPartition[],
@@ -69,12 +72,12 @@ async function waitUntilInSync(
   const ours = new Set(replicas.map(partitionKey));
   const progress = new CopyProgress(cluster.clock, options);
   for (; ; await cluster.clock.sleep(LOOK_MS)) {
-    await cluster.lookUp([]); // a broker that registers again is not listed for a moment
+    await cluster.lookUp([]); // a re-registering broker is briefly missing from the metadata
     const disks = await cluster.tryBroker(broker, (client) => disksOf(client, broker));
     const disk = disks?.find((one) => one.folder === folder);
     if (disk?.state === "failed") throw new UserError(`the new disk in ${folder} has failed too: ${disk.failure}`);
     const held = new Map(disks?.flatMap((one) => one.replicas).map((one) => [partitionKey(one), one.bytes]));
-    // Another broker's metadata may be from before the replicas left the ISR.
+    // Prefer this broker's metadata. Another broker's may predate the replicas' removal from the ISR.
     const describe = (client: KafkaClient) => describeTopics(client, null);
     const topics = (await cluster.tryBroker(broker, describe)) ?? (await cluster.anyBroker(describe));
     const states = topics

@@ -1,7 +1,9 @@
 /**
- * Decides whether the records of a copy or a restore fit into a cluster. Pure; copy/disk-survey.ts looks at the disks.
+ * Checks whether a cluster has enough disk space for a copy or a restore. Performs no I/O: copy/disk-survey.ts reads
+ * the disks.
  *
- * A disk may be filled up to its reserve. If it has a topic that is deleted under pressure, it may only be filled up to where that deleting begins.
+ * A disk may be filled up to its reserve. If it hosts a topic with `kontiki.retention.under.pressure=delete`, it may
+ * only be filled to the threshold at which early deletion begins.
  */
 import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
@@ -11,12 +13,15 @@ import { sizeText } from "../../platform/format/sizes.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { type CommandFormatter, unchangedCommand } from "../../client/cluster/fault-text.js";
 
-/** Brokers take a retention of ten years to mean for ever. */
+/** Brokers treat a retention of ten years or more as unlimited. */
 const FOR_EVER_MS = 3_650 * 86_400_000;
-/** Of the reserve. A broker leaves a level only with so much more, and indexes take room beside the records. */
+/**
+ * A safety margin, as a fraction of the reserve. Brokers need this much extra free space to leave a low-space state,
+ * and indexes also use disk space.
+ */
 const MARGIN = 1 / 8;
 
-/** With less free than this, a broker may delete under pressure. A test compares it with the broker's own rule. */
+/** The free space below which a broker may delete records early. A test checks that this matches the broker's rule. */
 export const nearBytesOf = (reserveBytes: number): number => Math.ceil(reserveBytes * (2 + MARGIN));
 
 export interface TargetDisk {
@@ -24,33 +29,36 @@ export interface TargetDisk {
   readonly folder: string;
   readonly freeBytes: number;
   readonly reserveBytes: number;
-  /** Takes no new partitions. */
+  /** A cordoned disk accepts no new partitions. */
   readonly isCordoned: boolean;
-  /** By `partitionKey`. */
+  /** Keyed by `partitionKey`. */
   readonly replicas: ReadonlyMap<string, { readonly topic: string; readonly bytes: number }>;
-  /** Its topics that are deleted under pressure, or whose settings this user may not see. Null: not looked up, since there is room either way. */
+  /**
+   * The disk's topics that are subject to early deletion, or whose configs this user may not describe. Null if not
+   * looked up, because there is enough space either way.
+   */
   readonly atRisk: readonly string[] | null;
 }
 
-/** `unknown`: why there are no disks to look at. */
+/** The target cluster's disks, or in `unknown` the reason why they could not be read. */
 export type Survey = { readonly disks: readonly TargetDisk[] } | { readonly unknown: string };
 
 export interface Incoming extends TopicPartition {
-  /** Still to be written, to each replica. */
+  /** The bytes that remain to be written to each replica. */
   readonly bytes: number;
-  /** Only counts if the partition does not exist yet, or is replaced. */
+  /** The replication factor. Used only if the partition does not exist yet or is being replaced. */
   readonly replicas: number;
-  /** Its topic is going to be deleted under pressure: see `isDeletedEarly`. */
+  /** Whether the topic will be subject to early deletion under disk pressure. See `isDeletedEarly`. */
   readonly isAtRisk: boolean;
 }
 
 export type RoomVerdict =
   | { readonly is: "enough" }
-  /** The command goes on, and shows the text as a note. */
+  /** The command continues, and prints `text` as a note. */
   | { readonly is: "unknown"; readonly text: string }
   | { readonly is: "short"; readonly text: string };
 
-/** @param settings all that are in force for a topic */
+/** @param settings the topic's effective settings */
 export function isDeletedEarly(settings: Settings): boolean {
   const retentionMs = Number(settings.get("retention.ms") ?? -1);
   return (
@@ -62,15 +70,16 @@ export function isDeletedEarly(settings: Settings): boolean {
   );
 }
 
-/** The bytes that may still be written to it; negative if it is beyond its limit. */
+/** Returns the bytes that may still be written to the disk. Negative if the disk is over its limit. */
 export function roomOf({ freeBytes, reserveBytes, atRisk }: TargetDisk): number {
   return freeBytes - (atRisk?.length === 0 ? Math.ceil(reserveBytes * (1 + MARGIN)) : nearBytesOf(reserveBytes));
 }
 
 /**
- * Partitions that exist count on their disks. The controller has yet to place the others, so they are only refused if no placement can hold them.
+ * Existing partitions are checked against their current disks. New partitions have no assignment yet, so they are
+ * rejected only if no assignment could fit them.
  *
- * @param replaced topics that are deleted first, which frees their bytes
+ * @param replaced topics that are deleted first, which frees their disk space
  */
 export function roomFor(
   survey: Survey,
@@ -100,7 +109,8 @@ function roomForUnplaced(
   unplaced: readonly Incoming[],
   aim: CommandFormatter,
 ): RoomVerdict {
-  // Which disks get the topics that are deleted under pressure is only known if all are such, or there is one disk.
+  // The disks that will host early-deletion topics are known only if all new topics are of that kind, or there is a
+  // single disk.
   const disks =
     unplaced.every((one) => one.isAtRisk) || found.length === 1
       ? found.map((one) => withRisksOf(unplaced, one))
@@ -110,7 +120,8 @@ function roomForUnplaced(
   );
   const replicasOf = (one: Incoming) => Math.min(one.replicas, Math.max(1, brokers.length));
   const [once, all] = [sum(unplaced, (one) => one.bytes), sum(unplaced, (one) => one.bytes * replicasOf(one))];
-  const usable = sum(brokers, (rooms) => Math.min(once, sum(rooms, Number))); // a broker has one replica of a partition at most
+  // A broker hosts at most one replica of each partition.
+  const usable = sum(brokers, (rooms) => Math.min(once, sum(rooms, Number)));
   const [only] = disks;
   if (all > usable && only !== undefined && disks.length === 1) return { is: "short", text: shortText(only, all, aim) };
   const names = someNames(disks.map((one) => `${one.folder} of broker ${one.broker} has ${roomText(one)}`));
@@ -127,7 +138,7 @@ function roomForUnplaced(
   return short(`${counted(replicasOf(large), "replica")} of ${partitionKey(large)} with ${sizeText(large.bytes)}`);
 }
 
-/** Names the disk, what limits it, and what makes room. */
+/** Builds the out-of-space message: the disk, the limit that applies, and how to free space. */
 export function shortText(disk: TargetDisk, bytes: number, aim = unchangedCommand): string {
   return `not enough disk space for ${sizeText(bytes)}: disk ${disk.folder} of broker ${disk.broker} has ${roomText(disk)}${remedy([disk], aim)}`;
 }

@@ -1,4 +1,6 @@
-/** Events as sentences for people. They begin in lower case and have no full stop, like the lines of `kontiki status`. */
+/**
+ * Formats cluster events as sentences. Like the lines of `kontiki status`, they start in lowercase and have no period.
+ */
 import { counted, thousands } from "../../platform/base/counted.js";
 import type {
   ClusterEvent,
@@ -13,12 +15,15 @@ import { durationText } from "../../platform/format/durations.js";
 import { named, someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 
-/** Without the partitions that it concerns: see `partitionsText`. */
+/** Omits the affected partitions, which `partitionsText` formats. */
 export function eventText(event: ClusterEvent): string {
   return "topics" in event ? ofPartitions(event) : ofNode(event);
 }
 
-/** `orders-3`, `orders-3, orders-5`, `1,500 partitions of orders, payments`; "" for an event of a node. */
+/**
+ * Formats the affected partitions, such as `orders-3, orders-5` or `1,500 partitions of orders, payments`. Empty for a
+ * node event.
+ */
 export function partitionsText(event: ClusterEvent): string {
   if (!("topics" in event)) return "";
   const { topics, unlisted } = event;
@@ -191,7 +196,7 @@ function elected({ leader, previous, cause, from }: Of<"leader-elected">): strin
   return `node ${leader} was elected, because ${became(previous, cause)}${how}`;
 }
 
-/** @param id null: "it" */
+/** Describes what happened to a node. @param id null refers to the node as "it" */
 function became(id: number | null, cause: ReplicaCause | "lagging"): string {
   const node = id === null ? "it" : `node ${id}`;
   const its = (what: string) => (id === null ? `its ${what}` : `the ${what} of ${node}`);
@@ -235,7 +240,7 @@ function offsets(from: number, end: number): string {
     : `offsets ${thousands(from)} to ${thousands(end - 1)} were`;
 }
 
-/** Of a newer build. */
+/** The fallback text for an unknown event kind from a newer build. */
 function kindOf(event: { readonly kind: string }): string {
   return event.kind.replaceAll("-", " ");
 }

@@ -1,4 +1,7 @@
-/** From the facts of a group to findings: first what keeps it from its records, then what keeps its members from working, then how fast they work. */
+/**
+ * Diagnoses a group from its collected facts. The checks cover, in order: blocked partitions, membership problems, and
+ * consumption rate.
+ */
 import { counted, thousands } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -14,12 +17,12 @@ import { type GroupFacts, PATIENCE_MS, type Reading } from "./facts.js";
 import { memoryFull } from "./diagnose-memory.js";
 import { ago, gravestFirst, pastEvent, records, remedy, someLines, sumOf } from "./words.js";
 
-/** Of partitions without a leader: a few brokers are the cause for all. */
+/** The maximum number of unavailable partitions to diagnose. A few broker failures explain all of them. */
 const UNSERVED_MAX = 100;
-/** A group whose offsets were committed so lately is in use. */
+/** A group that committed offsets within this time counts as in use. */
 const IN_USE_MS = 900_000;
 
-/** The finding that matters most comes first; there is always one. */
+/** Returns at least one finding, the most important first. */
 export function diagnoseGroup(facts: GroupFacts): readonly [Finding, ...Finding[]] {
   const { group, cluster, membership, readings } = facts;
   if (membership === null) return withoutCoordinator(facts);
@@ -70,7 +73,7 @@ function withoutCoordinator({ group, cluster, noCoordinator }: GroupFacts): read
   return [{ cause: "no-coordinator", severity: "error", summary: effect, brief: "no coordinator", evidence, remedies }];
 }
 
-/** What stops the group in this partition, however well its members work. */
+/** Returns the problem that blocks the group in this partition even if its members are healthy. */
 function obstacleOf({ cluster }: GroupFacts, reading: Reading): Finding | null {
   const { offsets, committed, damagedFrom } = reading;
   if (offsets === null) return unreadable(cluster, reading);
@@ -79,7 +82,7 @@ function obstacleOf({ cluster }: GroupFacts, reading: Reading): Finding | null {
     committed === null
       ? "the group has no committed offset in this partition"
       : `the group has committed offset ${thousands(committed)}`;
-  // Some clients do not commit past the marker of the transaction before.
+  // Some clients do not commit past the previous transaction's marker.
   const isAtStable = position === offsets.stable || (position === offsets.stable - 1 && committed !== null);
   const found =
     (damagedFrom !== null && position <= damagedFrom ? damage(cluster, reading) : null) ??
@@ -88,7 +91,7 @@ function obstacleOf({ cluster }: GroupFacts, reading: Reading): Finding | null {
   return found && { ...found, evidence: [where, ...found.evidence] };
 }
 
-/** One finding for all partitions with the same obstacle. */
+/** Merges the findings of partitions that have the same cause. */
 function heldUp(group: string, obstacles: readonly Finding[]): readonly Finding[] {
   return [...groupBy(obstacles, ({ cause }) => cause).values()].flatMap(([first, ...others]) => {
     if (first === undefined) return [];

@@ -1,6 +1,7 @@
 /**
- * Why a stable group is behind where nothing is in its way. What a member consumes is known from its commits, what arrives from the timestamps of the newest records.
- * Lag alone says nothing, since clients commit every few seconds: a member is behind once records have waited for longer than that explains.
+ * Diagnoses lag in a stable group whose partitions are not blocked. Consumption rates are derived from offset commits,
+ * and produce rates from the timestamps of the newest records. Some lag is normal because clients commit only every few
+ * seconds, so a member counts as behind only when records have waited longer than its commit interval explains.
  */
 import { counted, thousands } from "../../platform/base/counted.js";
 import type { ClusterEvent } from "../../platform/base/events.js";
@@ -17,9 +18,12 @@ import { heartbeatText, isSilent, REVIVE_MEMBER } from "./diagnose-rebalances.js
 import { type GroupFacts, PATIENCE_MS, type Reading } from "./facts.js";
 import { ago, pastEvent, rateText, records, remedy, someLines, sumOf } from "./words.js";
 
-/** A member that needs longer for its lag is behind, however young the records are. */
+/** A member that needs longer than this to consume its lag is behind, regardless of the records' age. */
 const BACKLOG_MS = 60_000;
-/** For a member whose interval is not known yet: Kafka Streams commits every 30 s, Connect every 60 s. */
+/**
+ * The commit interval assumed while a member's own is unknown. Kafka Streams commits every 30 s, and Connect every 60
+ * s.
+ */
 const RARE_COMMITS_MS = 70_000;
 /** A member can stay in its group while these requests fail. */
 const CONSUMER_APIS: ReadonlySet<string> = new Set([
@@ -30,16 +34,19 @@ const CONSUMER_APIS: ReadonlySet<string> = new Set([
   "OffsetForLeaderEpoch",
 ]);
 
-/** Without the marker behind a transaction, which some clients never commit. */
+/** The lag, excluding a trailing transaction marker, which some clients never commit past. */
 export const lagOf = ({ lag, mayHaveMarkers }: Reading): number => (lag === 1 && mayHaveMarkers ? 0 : (lag ?? 0));
 
 export const totalLag = (readings: readonly Reading[]): number => sumOf(readings, lagOf);
 
-/** Whether a member is behind is judged without these records, because an idle partition may never get a commit. */
+/**
+ * Counts records that consumers may have skipped by starting at the latest offset. They do not make a member count as
+ * behind, because an idle partition may never get a commit.
+ */
 export const maybeSkippedIn = (readings: readonly Reading[]): number =>
   sumOf(readings, (one) => Math.min(one.maybeSkipped, lagOf(one)));
 
-/** Records that the group could read, and that are older than PATIENCE_MS. */
+/** Counts the unconsumed records that are readable and older than `PATIENCE_MS`. */
 export function overdueOf(reading: Reading): number {
   const { offsets, committed, recentFrom, maybeSkipped } = reading;
   if (offsets === null) return 0;
@@ -61,7 +68,7 @@ export function lagLines(readings: readonly Reading[]): readonly string[] {
   );
 }
 
-/** A member with its partitions. Rates are records a second. */
+/** A member with its assigned partitions. Rates are in records per second. */
 interface Load {
   readonly name: string;
   readonly activity: MemberActivity | null;
@@ -69,9 +76,9 @@ interface Load {
   readonly lag: number;
   readonly arriving: number;
   readonly consuming: number | null;
-  /** Since its offsets last rose. */
+  /** The time since the member's committed offsets last advanced. */
   readonly idleMs: number;
-  /** The last time that it was disconnected for an unsupported API version. */
+  /** The member's latest disconnection for using an unsupported API version. */
   readonly rejection: ClusterEvent | undefined;
   readonly state: "keeps-up" | "rejected" | "silent" | "uncommitted" | "stuck" | "behind";
 }
@@ -85,7 +92,7 @@ function loadOf(
   const [lag, overdue] = [totalLag(readings), sumOf(readings, overdueOf)];
   const consuming = activity?.recordsPerSecond ?? null;
   const intervalMs = activity?.commitIntervalMs ?? 0;
-  // Its partitions may be as new as the last rebalance.
+  // The member may have received its partitions only in the last rebalance.
   const sinceMs = Math.max(
     activity?.lastProgressMs ?? 0,
     activity?.sinceMs ?? nowMs,
@@ -110,7 +117,7 @@ function loadOf(
   );
   const state = (): Load["state"] => {
     if (activity !== null && isSilent(activity, nowMs)) return "silent";
-    // If it makes progress, the rejected client is another one with the same name.
+    // If the member makes progress, the rejected client is a different client with the same name.
     if (rejection !== undefined && lag > 0 && (isIdle || activity?.lastProgressMs === null)) return "rejected";
     if (isIdle && hasOffsets && overdue > 0 && !mayCommitRarely) return "stuck";
     if (isIdle && activity?.lastCommitMs === null && readings.some(isUnread)) return "uncommitted";
@@ -266,10 +273,10 @@ const arrived = (loads: readonly Load[]): number => sumOf(loads, ({ arriving }) 
 const arrivalsText = (loads: readonly Load[]): string =>
   `the lagging partitions recently received ${rateText(arrived(loads))}`;
 
-/** Those that are behind, and read clearly less than another member does. */
+/** Reports members that are behind and consume significantly more slowly than the fastest member. */
 function slowMembers(facts: GroupFacts, loads: readonly Load[], others: readonly Load[]): Finding | null {
   const [best] = [...loads, ...others].sort((a, b) => (b.consuming ?? 0) - (a.consuming ?? 0));
-  const share = best?.state === "behind" ? 0.5 : 0.8; // one that keeps up could read more
+  const share = best?.state === "behind" ? 0.5 : 0.8; // a caught-up member's rate understates its capacity
   const slow = loads.filter(({ consuming }) => (consuming ?? 0) < (best?.consuming ?? 0) * share);
   if (best === undefined || slow.length === 0) return null;
   const is = slow.length === 1 ? "is" : "are";

@@ -1,4 +1,4 @@
-/** From the facts of a partition to findings. */
+/** Diagnoses a partition from its collected facts. */
 import { counted, thousands } from "../../platform/base/counted.js";
 import { durationText } from "../../platform/format/durations.js";
 import { named } from "../../platform/format/lists.js";
@@ -15,7 +15,7 @@ import { gravestFirst, pastEvent, records, remedy } from "./words.js";
 
 const MAY_BE_LOST: ReadonlySet<Cause> = new Set(["broker-killed", "broker-down", "disk-failed"] as const);
 
-/** The finding that matters most comes first; there is always one. */
+/** Returns at least one finding, the most important first. */
 export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFacts): readonly [Finding, ...Finding[]] {
   const { leader, isr } = partition;
   const troubles = troublesOf(cluster, partition);
@@ -116,14 +116,14 @@ export function noQuorum(cluster: ClusterFacts, effect: string, severity: Severi
   };
 }
 
-/** Why there is no leader, or it does not answer; null if it does. */
+/** Explains why the partition has no leader or its leader does not respond. Returns null if the leader is serving. */
 export function unreadable(cluster: ClusterFacts, partition: PartitionFacts): Finding | null {
   const { leader, offsets } = partition;
   if (leader < 0) return leaderless(cluster, partition);
   const trouble = replicaTrouble(cluster, partition, leader);
   if (offsets !== null && trouble?.cause !== "broker-cut-off") return null;
   if (trouble !== null) return because(partition, "has no available leader", trouble, "error");
-  // A new leader tells no offsets until its high watermark has moved, which takes min.insync.replicas.
+  // A new leader rejects ListOffsets until its high watermark advances, which requires min.insync.replicas.
   return (
     tooFewReplicas(partition, troublesOf(cluster, partition)) ??
     stalled(cluster, partition) ??
@@ -162,7 +162,10 @@ function notYet(summary: string, evidence: readonly string[]): Finding {
   return { cause: "no-leader", severity: "error", summary, brief: "no leader yet", evidence, remedies };
 }
 
-/** Steps in a sentence, and no command to copy. Nothing can be given up while a replica's broker is down and still registered. */
+/**
+ * Describes `kontiki topics give-up` as steps in prose, without a copyable command. A replica's broker that is down
+ * must be unregistered first.
+ */
 function giveUp({ brokers, bootstrap }: ClusterFacts, { topic, partition, replicas }: PartitionFacts): Remedy {
   const down = replicas.filter((id) => brokers.get(id)?.isFenced === true || brokers.get(id)?.reach === "refused");
   const { offer } = adviserFor(bootstrap ?? null);
@@ -258,7 +261,7 @@ function tooFewReplicas(partition: PartitionFacts, troubles: ReadonlyMap<number,
   };
 }
 
-/** Null for one that is young, or whose age is unknown. */
+/** Reports a long-running open transaction. Returns null if the transaction is recent or its age is unknown. */
 export function openTransaction({ nowMs }: ClusterFacts, partition: PartitionFacts): Finding | null {
   const { offsets, transaction, topic, partition: index } = partition;
   if (offsets === null || transaction === null || nowMs - transaction.sinceMs < PATIENCE_MS) return null;

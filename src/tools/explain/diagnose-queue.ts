@@ -1,4 +1,7 @@
-/** What holds up a share group: dead letters that cannot be written, records that fail, records that are held for long. And what it has given up on. */
+/**
+ * Diagnoses a share group: dead letters that cannot be written, repeatedly failing records, long-held acquisition
+ * locks, and discarded records.
+ */
 import { thousands } from "../../platform/base/counted.js";
 import { durationText } from "../../platform/format/durations.js";
 import type { Finding, Remedy } from "../../protocol/reports/explanation.js";
@@ -10,7 +13,7 @@ import { lagLines, overdueOf, totalLag } from "./diagnose-members.js";
 import { type GroupFacts, PATIENCE_MS, type Reading } from "./facts.js";
 import { ago, records, remedy, someLines, sumOf } from "./words.js";
 
-/** One failure is what retries are for. */
+/** A single failed delivery is normal, and is handled by a retry. */
 const FAILURES_LEAST = 2;
 
 type Range = HeldRange & { readonly of: Reading };
@@ -21,7 +24,10 @@ export function diagnoseQueue(facts: GroupFacts, readings: readonly Reading[]): 
   return findings.some((one) => one !== null) ? findings : [lagging(facts, readings)];
 }
 
-/** A warning, since a group may reject records on purpose. It lasts until they are put back or dismissed. */
+/**
+ * Reports discarded records until they are redriven or dismissed. This is only a warning, because consumers may reject
+ * records intentionally.
+ */
 export function givenUp({ group, cluster, readings }: GroupFacts): Finding | null {
   const total = sumGivenUp(readings);
   if (total.count === 0) return null;

@@ -1,4 +1,4 @@
-/** A rebalance that lasts, and rebalances that keep coming. */
+/** Diagnoses long-running and frequent rebalances. */
 import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { durationText } from "../../platform/format/durations.js";
@@ -10,7 +10,10 @@ import { type GroupFacts, PATIENCE_MS } from "./facts.js";
 import { AWAITED_TEXTS } from "./rebalances.js";
 import { ago, remedy, someLines } from "./words.js";
 
-/** So many within this time are too many. Members that join are not counted: that is how a group starts. */
+/**
+ * The threshold for frequent rebalances. Rebalances caused by joining members are excluded, because they are normal at
+ * startup.
+ */
 const OFTEN = { count: 5, withinMs: 300_000 };
 
 export const SHORTER_POLLS = remedy(
@@ -31,11 +34,11 @@ const REMEDIES: { readonly [reason in RebalanceReason]?: Remedy } = {
   "subscription-changed": remedy("use a separate group.id for each application that subscribes to different topics"),
 };
 
-/** In a rebalance of the classic protocol the coordinator knows no assignment. */
+/** Whether a classic-protocol rebalance is in progress, during which the coordinator has no assignment. */
 export const stopsAll = ({ state }: GroupDescription): boolean =>
   state === "PreparingRebalance" || state === "CompletingRebalance";
 
-/** For longer than any heartbeat interval that its session allows. */
+/** Whether the member's last heartbeat is older than any plausible heartbeat interval for its session timeout. */
 export function isSilent({ lastHeartbeatMs, sinceMs, removedInMs }: MemberActivity, nowMs: number): boolean {
   const silentMs = nowMs - (lastHeartbeatMs ?? sinceMs);
   return removedInMs !== null && silentMs > Math.min(PATIENCE_MS, Math.max(removedInMs, 1_000));
@@ -58,7 +61,7 @@ export function rebalanceText({ causes, causesLeftOut, tookMs, members, waitedFo
   return `${first ?? ""}${then} (${took}${waitedFor === null ? "" : `, waiting for ${waitedFor}`}; ${counted(members, "member")})`;
 }
 
-/** As evidence. */
+/** Formats the latest rebalance as a line of evidence. */
 export function lastRebalance({ history, cluster }: GroupFacts): readonly string[] {
   const last = history?.rebalances[0];
   return last === undefined ? [] : [`last rebalance, ${ago(last.startedMs, cluster.nowMs)}: ${rebalanceText(last)}`];
@@ -73,7 +76,8 @@ export function rebalanceNow(facts: GroupFacts): Finding | null {
     one.awaited === null ? [] : [{ ...one, awaited: one.awaited }],
   );
   const open = history?.rebalances.find(({ tookMs }) => tookMs === null);
-  // With the newer protocols the others work on, and each member learns of its partitions by its next heartbeat.
+  // With the newer group protocols, other members keep consuming, and each member receives its assignment with its next
+  // heartbeat.
   const isUsual =
     open !== undefined && nowMs - open.startedMs < PATIENCE_MS && awaited.every((one) => one.awaited === "heartbeat");
   if (isUsual && !stopsAll(membership)) return null;

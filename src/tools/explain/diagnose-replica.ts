@@ -1,4 +1,7 @@
-/** What is wrong with one replica of a partition, and so with its broker. A cause is named only where two sources agree on it, or the broker says so itself. */
+/**
+ * Diagnoses one replica of a partition, and its broker. A cause is reported only if two sources agree or the broker
+ * itself reports it.
+ */
 import type { ClusterEvent, NodeEvent, PartitionEvent } from "../../platform/base/events.js";
 import { durationText } from "../../platform/format/durations.js";
 import { sizeText } from "../../platform/format/sizes.js";
@@ -11,13 +14,13 @@ import { adviserFor } from "../common/advice.js";
 import type { BrokerFacts, ClusterFacts, PartitionFacts } from "./facts.js";
 import { pastEvent, remedy } from "./words.js";
 
-/** For so long after a slow sync a disk counts as slow. */
+/** How long a disk counts as slow after a slow fsync. */
 const SLOW_DISK_MS = 30_000;
 const SILENT_DISK_MS = 1_000;
 
 export interface Trouble {
   readonly cause: Cause;
-  /** To follow "since": "broker 2 is frozen". */
+  /** A clause that can follow "because", such as "broker 2 is frozen". */
   readonly clause: string;
   readonly evidence: readonly string[];
   readonly remedies: readonly Remedy[];
@@ -29,7 +32,7 @@ export function concerns(event: ClusterEvent, { topic, partition }: TopicPartiti
   return "topics" in event && event.topics.some(isMeant);
 }
 
-/** Null for a replica that is in sync, on a broker that is well. */
+/** Returns null for an in-sync replica on a healthy broker. */
 export function replicaTrouble(cluster: ClusterFacts, partition: PartitionFacts, id: number): Trouble | null {
   const broker = cluster.brokers.get(id);
   if (broker === undefined)
@@ -49,15 +52,15 @@ interface Replica {
   readonly cluster: ClusterFacts;
   readonly partition: PartitionFacts;
   readonly broker: BrokerFacts;
-  /** The events of its node. */
+  /** The node events of the replica's broker. */
   readonly own: readonly NodeEvent[];
-  /** The events by which the controller took it out, unless it has come back since. */
+  /** The events in which the controller took the replica out of service. Empty if it has since rejoined. */
   readonly departure: readonly Departure[];
 }
 
 type Departure = Extract<ClusterEvent, { readonly cause: string }>;
 
-/** Who may not see the events of nodes finds the cause in those of the partition. */
+/** Falls back to the partition's events for users who are not authorized to see node events. */
 function departureOf({ events }: ClusterFacts, partition: PartitionFacts, id: number, own: readonly NodeEvent[]) {
   const back = own.findLastIndex(({ kind }) => kind === "broker-unfenced" || kind === "broker-resumed");
   const out = own.slice(back + 1).filter((one) => one.kind === "broker-fenced" || one.kind === "broker-drained");
@@ -174,7 +177,7 @@ function missingLog({ broker: { id, isFenced }, partition }: Replica): Trouble |
   };
 }
 
-/** It answers clients, and is not with the others. */
+/** Diagnoses a broker that responds to clients but is not participating in the cluster. */
 function apart(replica: Replica): Trouble | null {
   const { cluster, broker } = replica;
   const { id, state } = broker;

@@ -1,8 +1,10 @@
 /**
- * The door of `explain/`: why a partition or a group is as it is, for `kontiki explain` and the console.
+ * The entry point of `explain/`, which diagnoses a partition or a group for `kontiki explain` and the console.
  *
- *   survey.ts, gather-*.ts ──▶ facts.ts ──▶ diagnose-*.ts, timeline.ts ──▶ protocol/reports/explanation.ts ──▶ text.ts
- *   ask, with short deadlines   plain data    pure; claim no more than the facts show
+ * 1. survey.ts and collect-*.ts query the cluster with short timeouts.
+ * 2. facts.ts holds the results as plain data.
+ * 3. diagnose-*.ts and timeline.ts are pure functions, which report only what the facts support.
+ * 4. text.ts formats the result, whose type is in protocol/reports/explanation.ts.
  */
 import { counted } from "../../platform/base/counted.js";
 import { addressText } from "../../platform/world/address.js";
@@ -32,11 +34,11 @@ import { Survey } from "./survey.js";
 import { eventEntries, rebalanceEntries } from "./timeline.js";
 
 const LAG_REASONS_MAX = 5;
-/** Partitions of a group whose events are shown. */
+/** The maximum number of a group's partitions whose events appear in the timeline. */
 const TIMELINE_PARTITIONS_MAX = 100;
 
 /**
- * An explanation as people get it, in a terminal or in the console: its commands are for the cluster that was asked.
+ * Returns an explanation for the terminal or the console, with suggested commands that target this cluster.
  *
  * @throws UnknownTopic, UnknownGroup, UserError
  */
@@ -56,7 +58,7 @@ export async function advised(
   return { ...aimed(found), also: found.also.map(aimed) };
 }
 
-/** @throws UnknownTopic, also for a partition that the topic does not have; UserError */
+/** @throws UnknownTopic if the topic or the partition does not exist; UserError */
 export async function explainPartition(
   client: KafkaClient,
   { topic, partition }: TopicPartition,
@@ -126,7 +128,7 @@ export async function explainGroup(
   };
 }
 
-/** For the first five of these groups. One that cannot be explained is left out. */
+/** Returns the cause of lag for the first `LAG_REASONS_MAX` groups, omitting groups that cannot be diagnosed. */
 export async function lagReasons(
   client: KafkaClient,
   groups: readonly string[],
@@ -142,7 +144,7 @@ export async function lagReasons(
   return new Map(found);
 }
 
-/** Null where the coordinator does not tell, or there is no such group. @throws UserError */
+/** Returns null if the coordinator does not report rebalances or the group does not exist. @throws UserError */
 export function groupRebalances(client: KafkaClient, group: string): Promise<Rebalances | null> {
   return withCoordinator(client, group, (coordinator) => rebalancesAt(coordinator, group));
 }

@@ -1,4 +1,4 @@
-/** What is gathered before anything is concluded: plain data, in which null stands for unknown. */
+/** The plain data that is collected as input for a diagnosis. Null means unknown. */
 import type { ClusterEvent, EventSource } from "../../platform/base/events.js";
 import type { Rebalances } from "../../protocol/reports/rebalances.js";
 import type { GroupDescription, GroupMember } from "../../client/admin/groups.js";
@@ -8,44 +8,46 @@ import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import type { DiskStatus, ReplicaTrouble } from "../cluster/disk-status.js";
 import type { Replication } from "../cluster/replication.js";
 
-/** Twice the interval at which clients commit by default: a record or transaction that is younger has not waited. */
+/**
+ * Records and transactions younger than this do not count as delayed. It is twice the clients' default commit interval.
+ */
 export const PATIENCE_MS = 10_000;
 
 export interface BrokerFacts {
   readonly id: number;
   readonly address: string;
   readonly isFenced: boolean;
-  /** From this machine. silent: it accepts connections, and does not answer. */
+  /** Reachability from this machine. "silent": the broker accepts connections but does not respond. */
   readonly reach: "answered" | "refused" | "silent" | "unreachable";
-  /** What it says of itself. */
+  /** The state that the broker itself reports. */
   readonly state: ReportedState | null;
-  /** How it answers the broker that was asked for events. */
+  /** Reachability as seen by the broker that was queried for events. */
   readonly byPeer: EventSource | null;
   readonly disks: readonly DiskStatus[];
 }
 
-/** Where the user is, which decides the commands that are advised. */
+/** The user's environment, which determines the suggested commands. */
 export interface ExplainOptions {
-  /** The command that brings back a broker, where `kontiki dev` runs the cluster. */
+  /** The command that restarts a broker, if `kontiki dev` runs the cluster. */
   readonly revive?: string | null;
-  /** Commands within sentences are aimed at this cluster. */
+  /** The bootstrap address for commands that are embedded in advice text. */
   readonly bootstrap?: string;
 }
 
 export interface ClusterFacts extends ExplainOptions {
   readonly nowMs: number;
   readonly brokers: ReadonlyMap<number, BrokerFacts>;
-  /** Why there is no active controller; null if there is one, as far as is known. */
+  /** Why there is no active controller. Null if one exists or its absence was not detected. */
   readonly noQuorum: string | null;
   readonly isOnZooKeeper: boolean;
   readonly replication?: Replication;
-  /** The oldest first. */
+  /** Sorted oldest first. */
   readonly events: readonly ClusterEvent[];
 }
 
 export interface Offsets {
   readonly start: number;
-  /** Where read_committed consumers stop. */
+  /** The last stable offset, at which read_committed consumers stop. */
   readonly stable: number;
   readonly end: number;
 }
@@ -53,55 +55,58 @@ export interface Offsets {
 export interface TransactionFacts {
   readonly producerId: number;
   readonly transactionalId: string | null;
-  /** Its start; without a transactional id its last write. */
+  /** The transaction's start time, or the producer's last write time if the transactional id is unknown. */
   readonly sinceMs: number;
   readonly timeoutMs: number | null;
-  /** No coordinator knows it. */
+  /** Whether the transaction is hanging: no coordinator lists it. */
   readonly hangs: boolean;
 }
 
 export interface PartitionFacts extends TopicPartition {
-  /** -1: none. */
+  /** -1 if there is no leader. */
   readonly leader: number;
   readonly isr: readonly number[];
   readonly replicas: readonly number[];
   /** Replicas whose broker is down or whose log is unavailable; omitted if unknown. */
   readonly offline?: readonly number[];
-  /** Without a leader: the replicas outside the ISR that may lead as well (KIP-966). */
+  /** The eligible leader replicas (KIP-966). Set only for a partition without a leader. */
   readonly elr: readonly number[];
   readonly offsets: Offsets | null;
   /** Replicas that a reassignment is still copying. */
   readonly adding: readonly number[];
   readonly minIsr: number | null;
-  /** The first offset that the leader cannot read. */
+  /** The offset of the first corrupt record on the leader. */
   readonly damagedFrom: number | null;
-  /** By broker. */
+  /** Keyed by broker id. */
   readonly diskTroubles: ReadonlyMap<number, ReplicaTrouble>;
-  /** The one that holds the last stable offset. */
+  /** The open transaction that holds back the last stable offset. */
   readonly transaction: TransactionFacts | null;
 }
 
 export interface LocatedPartition extends PartitionFacts {
-  /** What this user may do with its topic. */
+  /** The user's authorized operations on the topic, as a bit field. */
   readonly rights: number;
   readonly isInternal: boolean;
 }
 
-/** A partition as a group reads it. */
+/** A partition with a group's consumption state. */
 export interface Reading extends PartitionFacts {
-  /** Of a share group: its start offset. */
+  /** The committed offset, or the start offset for a share group. */
   readonly committed: number | null;
   readonly lag: number | null;
   readonly owner: GroupMember | null;
-  /** The first record that is younger than PATIENCE_MS by its timestamp, or the end. */
+  /** The offset of the first record whose timestamp is within `PATIENCE_MS`, or else the end offset. */
   readonly recentFrom: number | null;
-  /** The part of an assumed lag that predates all members, and that they skipped if they started at the latest offset. */
+  /**
+   * For a partition without a committed offset: the number of records older than all members, which were skipped if the
+   * members started at the latest offset.
+   */
   readonly maybeSkipped: number;
-  /** Records a second: by these timestamps, or where none is that young, by watching the end for a moment. */
+  /** The produce rate in records per second, from recent record timestamps, or else from sampling the end offset. */
   readonly arriving: number;
-  /** This user may not read the topic, so markers of transactions could not be taken out of the lag. */
+  /** The lag may include transaction markers, because this user may not read the topic to detect them. */
   readonly mayHaveMarkers: boolean;
-  /** Only a share group has these two. */
+  /** `inFlight` and `givenUp` are set only for share groups. */
   readonly inFlight: HeldPartition | null;
   readonly givenUp?: GivenUp | null;
 }
@@ -109,9 +114,9 @@ export interface Reading extends PartitionFacts {
 export interface GroupFacts {
   readonly group: string;
   readonly cluster: ClusterFacts;
-  /** Null where no coordinator has answered. */
+  /** Null if no coordinator responded. */
   readonly membership: GroupDescription | null;
-  /** Why none has, and the partition of __consumer_offsets that has the group. */
+  /** Why no coordinator responded, and the group's partition of __consumer_offsets. */
   readonly noCoordinator: { readonly why: string; readonly partition: PartitionFacts | null } | null;
   readonly history: Rebalances | null;
   readonly readings: readonly Reading[];

@@ -1,4 +1,7 @@
-/** The facts of a group: members, offsets and history from its coordinator, the rest from the leaders of its partitions. */
+/**
+ * Collects a group's facts: members, offsets and rebalance history from its coordinator, and partition state from the
+ * leaders.
+ */
 import { counted } from "../../platform/base/counted.js";
 import type { EventFilter } from "../../platform/base/events.js";
 import { groupBy } from "../../platform/base/group-by.js";
@@ -25,20 +28,23 @@ import { rebalancesAt } from "./rebalances.js";
 import type { Survey } from "./survey.js";
 
 const OFFSETS_TOPIC = "__consumer_offsets";
-/** For a coordinator that is moving. */
+/** Retries while the coordinator fails over. */
 const RETRY = { forMs: 1_000, everyMs: 200 };
-/** Of the partitions that lag or have no leader: so many are searched by time, and so many inspected. */
+/**
+ * Limits on lagging or leaderless partitions: `TIMED_MAX` get offset lookups by timestamp, and `INSPECTED_MAX` get a
+ * full inspection.
+ */
 const TIMED_MAX = 1_000;
 const INSPECTED_MAX = 100;
 const EVENT_TOPICS_MAX = 3;
 const WATCH_MS = 1_000;
 
 export interface GroupOptions {
-  /** Without it, events are only read where a partition has no leader that answers. */
+  /** If false, events are read only for partitions without a responsive leader. */
   readonly withTimeline: boolean;
 }
 
-/** @throws UnknownGroup, UserError without the right to describe it */
+/** @throws UnknownGroup, or UserError if the user may not describe the group */
 export async function groupFacts(survey: Survey, group: string, options: GroupOptions): Promise<GroupFacts> {
   const asked = retryFor(survey.first.reach.clock, RETRY, () => fromCoordinator(survey, group)).catch(
     (error: unknown) => {
@@ -56,7 +62,7 @@ export async function groupFacts(survey: Survey, group: string, options: GroupOp
     survey.unknown.add("the coordinator does not report rebalances, heartbeats or commits: it may run an older build");
 
   const metadata = await survey.ask("metadata", async (broker) => {
-    // Members name all their topics, also those that this user may not see.
+    // Member assignments can include topics that this user may not describe.
     const [stored, all] = [topicsOf(positions.keys()), topicsOf(keys)];
     const visible = all.size === stored.size ? [...all] : (await visibleTopics(broker)).filter((name) => all.has(name));
     return describeMetadata(broker, visible, "with-rights");
@@ -110,7 +116,7 @@ export async function groupFacts(survey: Survey, group: string, options: GroupOp
   ]);
   const details = new Map(inspected.partitions.map((one) => [partitionKey(one), one]));
   const ofLeaders = new Map(read);
-  const untimed = new Set(troubled.slice(TIMED_MAX)); // their records count as recent
+  const untimed = new Set(troubled.slice(TIMED_MAX)); // without a timestamp lookup, records count as recent
   const readings = located.map((one): Reading => {
     const key = partitionKey(one);
     return {
@@ -158,7 +164,7 @@ async function fromCoordinator(survey: Survey, group: string) {
   });
 }
 
-/** Members with the same client id on one machine are told apart by the end of their member id, which their logs show. */
+/** Distinguishes members that share a client id and host by the end of the member id, which appears in their logs. */
 function distinctNames(members: readonly GroupMember[]): (memberId: string, name: string) => string {
   const alike = groupBy(members, ({ name }) => name);
   return (memberId, name) => ((alike.get(name)?.length ?? 0) > 1 ? `${name} (…${memberId.slice(-6)})` : name);
@@ -179,7 +185,7 @@ interface LeaderQuestion {
   readonly nowMs: number;
   /** The group, if it is a share group. */
   readonly shared: string | null;
-  /** The rates of members are known, so that those of producers matter. */
+  /** Whether the members' consumption rates are known. Produce rates are sampled only in that case. */
   readonly hasRates: boolean;
   /** The partitions with records and no committed offset. */
   readonly assumed: readonly LocatedPartition[];
@@ -210,7 +216,9 @@ async function fromLeader(
   });
 }
 
-/** Records a second. For producers that write old timestamps, as in a replay. */
+/**
+ * Measures records per second by sampling the end offsets. Needed when producers write old timestamps, as in a replay.
+ */
 async function growthOf(
   leader: KafkaClient,
   partitions: readonly LocatedPartition[],

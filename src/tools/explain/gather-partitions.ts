@@ -1,4 +1,6 @@
-/** Where partitions are and how far they reach; for a few of them also their disks, transactions and events. */
+/**
+ * Collects the leaders, replicas and offsets of partitions, and for a selected few also disks, transactions and events.
+ */
 import type { EventFilter, EventsView } from "../../platform/base/events.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { addressText } from "../../platform/world/address.js";
@@ -20,7 +22,7 @@ import type { BrokerFacts, ClusterFacts, LocatedPartition } from "./facts.js";
 import { holdingTransactions } from "./gather-transactions.js";
 import type { Survey } from "./survey.js";
 
-/** Those of the metadata that are wanted, with their offsets. */
+/** Returns the partitions that match `isWanted`, with their offsets. */
 export async function locate(
   survey: Survey,
   { topics }: Metadata,
@@ -45,7 +47,7 @@ export async function locate(
       const found = await survey.at(leader, (client) =>
         Promise.all([
           listKnownOffsets(client, led, "earliest"),
-          // This goes before the stable offset, so that a gap between them is a transaction's.
+          // Request the end before the last stable offset, so that a gap between them can only be an open transaction.
           listKnownOffsets(client, led, "latest"),
           listKnownOffsets(client, led, "latest", { committed: true }),
         ]),
@@ -62,7 +64,7 @@ export async function locate(
 export interface Inspection {
   readonly metadata: Metadata;
   readonly partitions: readonly LocatedPartition[];
-  /** One request for each. */
+  /** Each filter is sent as a separate events request. */
   readonly events: readonly EventFilter[];
 }
 
@@ -152,7 +154,8 @@ async function directoriesOf(survey: Survey, partitions: readonly LocatedPartiti
     const answer = await survey.at(id, async (broker) => {
       const some = (await describeLogDirs(broker, partitions)).dirs;
       const isFull = diskStatuses(new Map([[id, some]])).some(({ state }) => state === "reserve" || state === "none");
-      return isFull ? (await describeLogDirs(broker)).dirs : some; // what takes the room
+      // If a disk is full, list all replicas to show what is using the space.
+      return isFull ? (await describeLogDirs(broker)).dirs : some;
     });
     if (answer === null && survey.probes.get(id)?.reach === "answered")
       survey.unknown.add(`broker ${id} did not describe its disks`);

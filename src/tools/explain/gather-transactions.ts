@@ -1,4 +1,4 @@
-/** Whose transaction holds the last stable offset of a partition, and since when. */
+/** Finds the open transaction that holds back a partition's last stable offset, and its start time. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { isOpen, listTransactions } from "../../client/admin/transactions.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
@@ -10,7 +10,7 @@ import { hangingTransactions, type OpenTransaction, openTransactions } from "../
 import type { LocatedPartition, TransactionFacts } from "./facts.js";
 import type { Survey } from "./survey.js";
 
-/** By partition. */
+/** The result is keyed by `partitionKey`. */
 export async function holdingTransactions(
   survey: Survey,
   partitions: readonly LocatedPartition[],
@@ -57,7 +57,10 @@ export async function holdingTransactions(
   );
 }
 
-/** Only for an administrator, and if all brokers answer: coordinators leave out the transactions that a user may not see. */
+/**
+ * Detects hanging transactions. This requires all brokers to respond and an administrator's permissions, because
+ * coordinators omit transactions that the user may not describe.
+ */
 async function hangingAmong(survey: Survey, suspects: readonly OpenTransaction[]): Promise<ReadonlySet<string>> {
   if (suspects.length === 0 || !survey.isWhole || !(await survey.first.may("alter"))) return new Set();
   const found = await survey.at("metadata", (broker) =>

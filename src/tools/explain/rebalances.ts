@@ -1,9 +1,9 @@
-/** The rebalances of a group, with their causes in words. */
+/** Reads a group's rebalance history, and describes the cause of each rebalance. */
 import type { Awaited, RebalanceCause, RebalanceReason, Rebalances } from "../../protocol/reports/rebalances.js";
 import { describeRebalances, type ReportedCause } from "../../client/admin/rebalances.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 
-/** To follow "waits for X to". */
+/** Phrases that complete "waits for X to …". */
 export const AWAITED_TEXTS: { readonly [what in Awaited]: string } = {
   join: "rejoin",
   assign: "send the assignment",
@@ -23,7 +23,10 @@ const REASON_TEXTS: { readonly [reason in RebalanceReason]: string } = {
   other: "the coordinator recomputed the assignment",
 };
 
-/** Send it last on its connection. @returns null where the broker does not tell, or has no such group */
+/**
+ * Must be the last request on its connection.
+ * @returns null if the broker does not support the request or does not know the group
+ */
 export async function rebalancesAt(coordinator: KafkaClient, group: string): Promise<Rebalances | null> {
   const history = await describeRebalances(coordinator, group);
   if (history === null) return null;

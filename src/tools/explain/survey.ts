@@ -1,6 +1,6 @@
 /**
- * Reaches the brokers of a cluster that may be in trouble. Every step has a short deadline and a connection of its
- * own, so that one that hangs delays no other.
+ * Probes and queries the brokers of a possibly unhealthy cluster. Each step has a short timeout and its own connection,
+ * so one that hangs does not delay the others.
  */
 import { NetworkFault } from "../../platform/world/network.js";
 import { ZOOKEEPER } from "../../platform/base/wire-phrases.js";
@@ -14,7 +14,7 @@ import type { BrokerFacts, ExplainOptions } from "./facts.js";
 
 const PROBE_MS = 1_500;
 const KNOCK_MS = 500;
-/** The events of a cluster with a frozen node take a second. */
+/** Allows for the events request, which takes a second if a node is frozen. */
 const REQUEST_MS = 2_500;
 
 export interface Probe extends Pick<BrokerFacts, "id" | "isFenced" | "reach" | "state"> {
@@ -22,12 +22,12 @@ export interface Probe extends Pick<BrokerFacts, "id" | "isFenced" | "reach" | "
 }
 
 export class Survey {
-  /** What could not be found out, and why. */
+  /** Notes about information that could not be collected, with the reasons. */
   readonly unknown = new Set<string>();
   readonly #cluster: ClusterClient;
   #noQuorum: Promise<string | null> | null = null;
 
-  /** @param metadataBroker the most reliable one, whose metadata counts */
+  /** @param metadataBroker the healthiest broker, which is used for metadata requests */
   private constructor(
     readonly first: KafkaClient,
     readonly probes: ReadonlyMap<number, Probe>,
@@ -50,19 +50,19 @@ export class Survey {
     return new Survey(first, new Map(probes.map((one) => [one.id, one])), best, maySeeCluster, options);
   }
 
-  /** @throws UserError; Retriable at once for a broker that has not answered before */
+  /** Runs requests on a broker. @throws UserError, or Retriable immediately if the broker failed the initial probe */
   async ask<T>(broker: number | "metadata", run: (client: KafkaClient) => Promise<T>): Promise<T> {
     const found = broker === "metadata" ? this.metadataBroker : this.probes.get(broker);
     if (found?.reach !== "answered") throw new Retriable(`broker ${broker} does not respond`);
     return this.#cluster.atAddress(found.address, run);
   }
 
-  /** Null where that fails. */
+  /** Like `ask`, but returns null on failure. */
   at<T>(broker: number | "metadata", run: (client: KafkaClient) => Promise<T>): Promise<T | null> {
     return answered(this.ask(broker, run));
   }
 
-  /** Do all brokers answer that are not fenced? */
+  /** Whether all unfenced brokers responded. */
   get isWhole(): boolean {
     return [...this.probes.values()].every(({ reach, isFenced }) => isFenced || reach === "answered");
   }
@@ -71,14 +71,14 @@ export class Survey {
     return this.metadataBroker.state !== null && !hasQuorum(this.first);
   }
 
-  /** Why the cluster has no active controller; null if it has one, or does not say. */
+  /** Returns why the cluster has no active controller, or null if it has one or its state is unknown. */
   noQuorum(): Promise<string | null> {
     return (this.#noQuorum ??= this.#askQuorum());
   }
 
   async #askQuorum(): Promise<string | null> {
     const { state } = this.metadataBroker;
-    // A broker without ZooKeeper still names the last controller.
+    // A broker that has lost its ZooKeeper connection still reports the last known controller.
     const lost = state?.troubles.find((text) => text.includes(ZOOKEEPER));
     if (lost !== undefined) return lost;
     const hasNone = state !== null && state.controllerId < 0;
@@ -90,7 +90,7 @@ export class Survey {
   }
 }
 
-/** A broker without a controller has old metadata. */
+/** Ranks a broker as a metadata source; lower is better. A broker without a controller has stale metadata. */
 function unreliability({ reach, state, isFenced }: Probe): number {
   if (reach !== "answered" || state?.isServing === false) return Infinity;
   return ((state?.controllerId ?? 0) < 0 ? 4 : 0) + (state?.troubles.length ? 2 : 0) + (isFenced ? 1 : 0);
@@ -121,11 +121,11 @@ async function probe(reach: ConnectOptions, { id, address }: ListedBroker): Prom
     return (state?.nodeId ?? id) === id ? { reach: "answered", state } : { reach: "unreachable", state: null };
   const hasTimedOut = reach.clock.nowMs() - begunMs >= PROBE_MS * 0.9;
   const port = await knock(reach, address);
-  // A proxy in front of a dead broker accepts too, and closes at once.
+  // A proxy in front of a dead broker also accepts the connection, but closes it immediately.
   return { reach: port === "silent" && !hasTimedOut ? "unreachable" : port, state };
 }
 
-/** What it means if no broker answers at this port. */
+/** Classifies an unresponsive address by opening a plain TCP connection. */
 async function knock({ network }: ConnectOptions, address: Address): Promise<Exclude<Probe["reach"], "answered">> {
   try {
     (await network.connect({ ...address, timeoutMs: KNOCK_MS })).destroy();

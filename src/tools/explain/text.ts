@@ -1,4 +1,4 @@
-/** An explanation for a terminal. */
+/** Formats an explanation for the terminal. */
 import { table } from "../../platform/base/table.js";
 import type { Explanation, Finding } from "../../protocol/reports/explanation.js";
 import { timeText } from "../../platform/format/times.js";

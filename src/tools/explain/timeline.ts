@@ -1,4 +1,4 @@
-/** What has happened to some partitions and their brokers, and to a group. */
+/** Builds a timeline of partition events, their brokers' events, and group rebalances. */
 import type { ClusterEvent } from "../../platform/base/events.js";
 import type { TimelineEntry } from "../../protocol/reports/explanation.js";
 import type { Rebalances } from "../../protocol/reports/rebalances.js";
@@ -10,14 +10,14 @@ import type { PartitionFacts } from "./facts.js";
 type Kind = ClusterEvent["kind"];
 
 const EVENTS_MAX = 25;
-/** Of events that recur, such as deletions by retention. */
+/** The maximum number of entries per kind of recurring event, such as retention deletions. */
 const ALIKE_MAX = 3;
-/** After each election all brokers are without a controller for a moment. */
+/** Shorter controller disconnections are hidden, because every election causes them on all brokers. */
 const RECONNECT_MS = 1_000;
 
-/** They concern every partition. */
+/** Cluster-wide events, which are relevant to every partition. */
 const OF_CLUSTER: ReadonlySet<Kind> = new Set(["controller-elected", "quorum-leader-lost"] as const);
-/** Each comes with another that says more. */
+/** Events that always accompany a more informative event. */
 const REDUNDANT: ReadonlySet<Kind> = new Set([
   "broker-registered",
   "quorum-leader-found",
@@ -31,7 +31,10 @@ const RECURRING: ReadonlySet<Kind> = new Set([
   "unsupported-version",
 ] as const);
 
-/** Since these partitions exist. @param names "named": each event of partitions says which */
+/**
+ * Returns the relevant events since the partitions were created.
+ * @param names "named" prefixes each partition event with its partitions
+ */
 export function eventEntries(
   events: readonly ClusterEvent[],
   partitions: readonly PartitionFacts[],
@@ -66,7 +69,7 @@ function isNoise(event: ClusterEvent, before: readonly ClusterEvent[], after: re
   return REDUNDANT.has(event.kind) || (found?.kind === "controller-found" && found.afterMs < RECONNECT_MS);
 }
 
-/** The oldest first. */
+/** Sorted oldest first. */
 export function rebalanceEntries(history: Rebalances | null): readonly TimelineEntry[] {
   return (history?.rebalances ?? [])
     .toReversed()

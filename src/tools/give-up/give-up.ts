@@ -1,4 +1,7 @@
-/** `kontiki topics give-up`: asks brokers and coordinators what is lost, shows it, and gives it up once that is confirmed. */
+/**
+ * `kontiki topics give-up`: accepts permanent data loss to bring a partition back online. It determines the loss from
+ * brokers and coordinators, and proceeds after confirmation.
+ */
 import { addressText } from "../../platform/world/address.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { type AcceptedLoss, giveUpPartition, type LostPartition } from "../../client/admin/topics.js";
@@ -19,17 +22,17 @@ import { isOpen } from "../../client/admin/transactions.js";
 import { type Facts, type Plan, planGiveUp } from "./plan.js";
 import { doneText, hangingLines, planText } from "./text.js";
 
-/** A leader reads each damaged segment, and writes it again. */
+/** The timeout is long because the leader rewrites every corrupt segment. */
 const REQUEST_MS = 600_000;
 const SETTLING = { forMs: 10_000, everyMs: 200 };
 
 export interface GiveUpOptions {
   readonly firstOffset: number | null;
-  /** Null: only shows what is lost. */
+  /** The confirmation prompt. Null for a dry run. */
   readonly ask: Ask | null;
 }
 
-/** Nothing is given up unless all these partitions can be. */
+/** Plans all partitions first, and changes nothing if any of them is ineligible. */
 export async function giveUp(
   client: KafkaClient,
   partitions: readonly TopicPartition[],
@@ -60,7 +63,10 @@ export async function giveUp(
   }).finally(() => patient.close());
 }
 
-/** Giving up one partition may make its broker register again, which touches its others: they are looked at again, and given up if no more is lost than was confirmed. */
+/**
+ * Replans a partition, and proceeds only if the loss equals what the user confirmed. Giving up an earlier partition can
+ * make its broker re-register, which changes the state of the broker's other partitions.
+ */
 function carryOutIfSame(broker: KafkaClient, confirmed: Plan, replan: () => Promise<Plan>) {
   const lossOf = ({ keep, lostFrom, damaged, replicas }: Plan) => JSON.stringify([keep, lostFrom, damaged, replicas]);
   return retryFor(broker.reach.clock, SETTLING, async () => {
@@ -138,7 +144,10 @@ async function factsOf(
   });
 }
 
-/** Every broker is asked: one of an older build could get a replica, and would give out lost offsets again. */
+/**
+ * Queries every broker, not only the replicas: a broker with an older build could be assigned a replica, and would
+ * reuse the lost offsets.
+ */
 async function copiesOf({ clients, cluster }: ClusterConnections, { topic, partition }: TopicPartition) {
   const which = { topic, partition };
   const silent = cluster.brokers.find(({ brokerId, isFenced }) => !isFenced && !clients.has(brokerId));

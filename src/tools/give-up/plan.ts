@@ -1,24 +1,26 @@
-/** What giving up a partition keeps and loses, from what its brokers and coordinators have said. */
+/**
+ * Computes which records `kontiki topics give-up` keeps and loses, from the state that brokers and coordinators report.
+ */
 import { FIRST_NEW_OFFSET_MAX, type LostPartition, type ReplicaCopy } from "../../client/admin/topics.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 
 /**
- * Nobody knows where a lost log ended: consumers may have read beyond what they committed. New offsets begin at least this far above all that is known, at a number that
- * people recognise.
+ * The end offset of a lost log is unknown, because consumers may have read past their committed offsets. New offsets
+ * therefore start at least this far above every known offset, at a recognizable round number.
  */
 const MARGIN = 1_000_000_000;
 
 export interface Facts extends TopicPartition {
   readonly isInternal: boolean;
   readonly state: Pick<LostPartition, "partitionEpoch" | "leader" | "firstNewOffset" | "replicas">;
-  /** By broker. */
+  /** The state of each replica, by broker id. */
   readonly copies: ReadonlyMap<number, ReplicaCopy>;
-  /** Null where they could not be listed. */
+  /** Null if the groups could not be listed. */
   readonly groups: readonly { readonly group: string; readonly committed: number }[] | null;
-  /** Ids of open transactions that have written here. */
+  /** The transactional ids of open transactions that have written to this partition. */
   readonly transactions: readonly string[] | null;
-  /** Set for a list that lacks the entries of an unavailable coordinator. */
+  /** Names the lists that are incomplete because a coordinator is unavailable. */
   readonly incomplete?: readonly ("groups" | "transactions")[];
 }
 
@@ -32,18 +34,21 @@ export interface Plan extends TopicPartition, Pick<Facts, "isInternal" | "groups
     readonly start: number | null;
     readonly end: number | null;
   }[];
-  /** The broker whose replica leads from now on; null: a new, empty one. */
+  /** The broker whose replica becomes the leader, or null to start with an empty replica. */
   readonly keep: number | null;
-  /** Everything from there on is lost; null where the partition has a leader, and only `damaged` is. */
+  /**
+   * The offset from which all records are lost. Null if the partition has a leader, and only the `damaged` ranges are
+   * lost.
+   */
   readonly lostFrom: number | null;
   readonly damaged: readonly { readonly base: number; readonly next: number; readonly isKept: boolean }[];
-  /** Null: offsets go on where the kept log ends. */
+  /** The offset of the first new record. If null, offsets continue from the end of the surviving log. */
   readonly firstNewOffset: number | null;
-  /** Where transactions begin that the kept log has no marker for. */
+  /** The first offsets of transactions that have no commit or abort marker in the surviving log. */
   readonly openAt: readonly number[];
 }
 
-/** @param firstOffset the operator's choice. @throws UserError */
+/** @param firstOffset the value of `--first-offset` @throws UserError */
 export function planGiveUp(facts: Facts, firstOffset: number | null): Plan {
   const { topic, partition, isInternal, groups, transactions, state, copies } = facts;
   const refuse = (why: string) => new UserError(`cannot give up ${partitionKey(facts)}: ${why}`);
@@ -79,7 +84,8 @@ export function planGiveUp(facts: Facts, firstOffset: number | null): Plan {
     return plan;
   }
   const lostFrom = kept?.end ?? 0;
-  if (isInternal && firstOffset === null) return { ...plan, lostFrom }; // no consumer has a position in it
+  // Internal topics have no consumer positions to skip past.
+  if (isInternal && firstOffset === null) return { ...plan, lostFrom };
   const committed = (groups ?? [])
     .map((group) => group.committed)
     .filter((at) => at + 2 * MARGIN <= FIRST_NEW_OFFSET_MAX);

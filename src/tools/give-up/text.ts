@@ -1,4 +1,4 @@
-/** What `kontiki topics give-up` shows before it asks, and afterwards. */
+/** Formats the confirmation prompt and the result of `kontiki topics give-up`. */
 import { counted } from "../../platform/base/counted.js";
 import { table } from "../../platform/base/table.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -86,7 +86,7 @@ function clientLines({ groups, transactions, incomplete = [], firstNewOffset }: 
   ];
 }
 
-/** For transactions whose markers may be among the lost records. */
+/** Warns about transactions that may hang because their markers were lost. */
 export function hangingLines({ topic, partition, openAt }: Plan): readonly string[] {
   return openAt.map(
     (at) =>

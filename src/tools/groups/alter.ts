@@ -1,4 +1,7 @@
-/** `kontiki groups alter`: changes the settings of a group, which need not exist yet. Values are read as in a cluster's file. */
+/**
+ * `kontiki groups alter`: changes the configs of a group, which need not exist yet. Values are parsed as in a cluster
+ * file.
+ */
 import { table } from "../../platform/base/table.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -13,7 +16,7 @@ export interface AlterGroupOptions {
   readonly removeConfig?: readonly string[];
 }
 
-/** Shows the group's own settings afterwards, also where nothing is changed. */
+/** Returns the group's resulting config overrides, even if nothing changed. */
 export async function alterGroup(
   client: KafkaClient,
   group: string,
@@ -31,7 +34,7 @@ export async function alterGroup(
   return settingsResult(group, new Map([...(settings.get(group) ?? []), ...changes]));
 }
 
-/** @param settings null: not set */
+/** @param settings a null value means that the setting is unset */
 export function settingsResult(group: string, settings: ReadonlyMap<string, string | null>) {
   const own = [...settings]
     .flatMap(([name, value]) => (value === null ? [] : [[name, value] as const]))

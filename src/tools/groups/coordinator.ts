@@ -1,4 +1,4 @@
-/** A group of any type with its offsets, from its coordinator. */
+/** Reads the description and offsets of a group of any type from its coordinator. */
 import { type CommittedOffset, fetchOffsets } from "../../client/admin/committed-offsets.js";
 import { describeGroup, type GroupDescription } from "../../client/admin/groups.js";
 import { fetchStartOffsets } from "../../client/admin/share-groups.js";
@@ -11,7 +11,7 @@ export class UnknownGroup extends UserError {}
 
 export interface GroupState {
   readonly membership: GroupDescription;
-  /** By `partitionKey`. For a share group they are its start offsets. */
+  /** The committed offsets, or a share group's start offsets, by `partitionKey`. */
   readonly committed: ReadonlyMap<string, number>;
 }
 

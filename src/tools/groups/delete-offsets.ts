@@ -22,7 +22,7 @@ const NOTHING = "nothing was deleted";
 export interface OffsetDeletion {
   readonly group: string;
   readonly isShare: boolean;
-  /** They have the form of a reset, so that `groups reset --undo` reads them. */
+  /** Uses the format of an offset reset, so that `groups reset --undo` can restore the offsets. */
   readonly partitions: readonly Change[];
 }
 
@@ -44,7 +44,7 @@ export async function deleteGroupOffsets(
   return { text: `${shown}\ndeleted ${offsets}; to restore them, save this output as FILE and run "${undo}"`, data };
 }
 
-/** Checks all topics, so that a wrong name deletes nothing. @throws UserError */
+/** Validates all topics first, so that nothing is deleted if a name is wrong. @throws UserError */
 export async function planOffsetDeletion(
   client: KafkaClient,
   group: string,
@@ -76,7 +76,7 @@ export async function planOffsetDeletion(
   return { group, isShare, partitions: [...new Set(chosen)].sort(byPartition) };
 }
 
-/** Sends a request for each topic, so that an error can say which are deleted. */
+/** Sends one request per topic, so that an error can list the topics whose offsets were already deleted. */
 export async function applyOffsetDeletion(client: KafkaClient, plan: OffsetDeletion): Promise<void> {
   const { group, isShare } = plan;
   const done: string[] = [];

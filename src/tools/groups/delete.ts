@@ -10,7 +10,7 @@ import { lookUpGroup } from "./coordinator.js";
 import { refuseMembers } from "./reset.js";
 import { unknownGroup } from "./show.js";
 
-/** Checks all groups before the first is deleted, so that a wrong name deletes nothing. */
+/** Validates all groups first, so that nothing is deleted if a name is wrong. */
 export async function deleteGroups(
   client: KafkaClient,
   names: readonly string[],
@@ -35,7 +35,7 @@ export async function deleteGroups(
   return { text: `${shown}\ndeleted ${many}`, data: { groups, deleted: true } };
 }
 
-/** @param done ends the message of an error */
+/** @param done text to append to an error message */
 async function deleteOne(client: KafkaClient, group: string, done: string): Promise<void> {
   try {
     await withCoordinator(client, group, (coordinator) => deleteGroup(coordinator, group));

@@ -1,4 +1,4 @@
-/** What a share group has given up on and nobody has dealt with, in sum and in words. */
+/** Sums and formats a share group's discarded records that have been neither redriven nor dismissed. */
 import { counted, thousands } from "../../platform/base/counted.js";
 import { type GivenUp, openGivenUp } from "../../client/admin/share-groups.js";
 
@@ -10,7 +10,7 @@ export function sumGivenUp(partitions: readonly { readonly givenUp?: GivenUp | n
   return { lettered: sum("lettered"), dropped: sum("dropped"), count: sum("count") };
 }
 
-/** `5 records, with dead letters`. */
+/** Formats the counts, as in `5 records, with dead letters`. */
 export function givenUpText({ lettered, dropped, count }: OpenGivenUp): string {
   const letters = count === 1 ? "a dead letter" : "dead letters";
   const how =

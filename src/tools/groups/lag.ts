@@ -12,7 +12,7 @@ import { partitionKey, type TopicPartition } from "../../client/cluster/topic-pa
 export interface Bounds {
   readonly start: number;
   readonly end: number;
-  /** The first record of `sinceMs` or later; the end offset where there is none, or no time is given. */
+  /** The first offset with a timestamp at or after `sinceMs`. The end offset if there is none or no time was given. */
   readonly since: number;
 }
 
@@ -20,13 +20,13 @@ export interface Progress {
   readonly committed: number | null;
   readonly start: number | null;
   readonly end: number | null;
-  /** Records that are not consumed yet, without those that were deleted. */
+  /** The number of unconsumed records, excluding deleted records. */
   readonly lag: number | null;
-  /** True where the partition does not have the committed offset: its log starts after it, or ends before it. */
+  /** Whether the committed offset is below the log start offset or above the log end offset. */
   readonly outOfRange: boolean;
 }
 
-/** @param offset null or negative if the group has none */
+/** @param offset the committed offset; null or negative if there is none */
 export function progress(
   offset: number | null,
   bounds: Pick<Bounds, "start" | "end"> | null,
@@ -34,7 +34,7 @@ export function progress(
 ): Progress {
   const committed = offset === null || offset < 0 ? null : offset;
   const { start, end } = bounds ?? { start: null, end: null };
-  // The broker sets a share group's start offset at the first fetch, so there is nothing to assume.
+  // A share group without a start offset has no defined lag: the broker sets the offset at the first fetch.
   if (start === null || end === null || (committed === null && type === "share"))
     return { committed, start, end, lag: null, outOfRange: false };
   const outOfRange = committed !== null && (committed < start || committed > end);
@@ -45,7 +45,7 @@ export function progress(
 export const isAssumed = ({ committed, lag }: Pick<Progress, "committed" | "lag">): boolean =>
   committed === null && (lag ?? 0) > 0;
 
-/** States what the lag of these partitions assumes, if anything. */
+/** Returns a note if any lag is counted from the log start because the partition has no committed offset. */
 export function assumptionNotes(partitions: readonly Pick<Progress, "committed" | "lag">[]): readonly string[] {
   const assumed = partitions.filter(isAssumed);
   if (assumed.length === 0) return [];
@@ -56,8 +56,8 @@ export function assumptionNotes(partitions: readonly Pick<Progress, "committed" 
 }
 
 /**
- * @param partitions null: all of the topic
- * @returns by partition; without those that have no leader or do not exist
+ * @param partitions null for all partitions of the topic
+ * @returns the offsets by partition, omitting partitions that have no leader or do not exist
  * @throws UnknownTopic, UserError
  */
 export async function boundsOf(
@@ -75,7 +75,7 @@ export async function boundsOf(
       const at = await leaders.client(leader);
       const starts = await listTopicOffsets(at, topic, led, "earliest");
       const since = sinceMs === null ? null : await listTopicOffsets(at, topic, led, sinceMs);
-      const ends = await listTopicOffsets(at, topic, led, "latest"); // last, so that no other offset is beyond it
+      const ends = await listTopicOffsets(at, topic, led, "latest"); // read last, so that no other offset exceeds it
       for (const [partition, end] of ends) {
         const first = since?.get(partition) ?? -1;
         found.set(partition, { start: Math.min(starts.get(partition) ?? 0, end), end, since: first < 0 ? end : first });
@@ -87,7 +87,7 @@ export async function boundsOf(
   }
 }
 
-/** Partitions whose leader does not answer are left out. */
+/** Omits partitions whose leader does not respond. */
 export async function knownBounds(
   client: KafkaClient,
   wanted: readonly TopicPartition[],

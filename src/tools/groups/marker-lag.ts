@@ -1,6 +1,6 @@
 /**
- * Lag that consists of transaction markers and aborted records is no lag: consumers get nothing there, and many never
- * commit past it. Every command that shows the lag of a consumer group asks here.
+ * Reports lag as zero if it consists only of transaction markers and aborted records. Consumers receive nothing from
+ * those offsets, and many never commit past them. All commands that show consumer lag use this module.
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import { tailsWithoutRecords } from "../../client/admin/markers.js";
@@ -12,24 +12,26 @@ import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 
-/** A longer lag is taken as it is. */
+/** Larger lags are reported without checking for markers. */
 const LAG_MAX = 1_000;
-/** So many are looked into at a time, the shortest first. */
+/** The maximum number of lags checked per call, smallest first. */
 const LAGS_MAX = 5_000;
-/** Groups may stand at different offsets of a partition, and a request reads it from only one. */
+/** The maximum number of fetches per partition. Groups may be at different offsets, and each needs its own Fetch. */
 const ROUNDS_MAX = 4;
 const REQUEST_MS = 5_000;
 
-/** The lag of one group in one partition, as `progress` has it. */
+/** The lag of one group in one partition, as computed by `progress`. */
 export interface Lagging extends TopicPartition {
   readonly end: number | null;
   readonly lag: number | null;
 }
 
-/** Runs requests at a broker. @returns null if it does not answer */
+/** Runs requests on a broker. @returns null if the broker does not respond */
 export type AtBroker = <T>(id: number, requests: (broker: KafkaClient) => Promise<T>) => Promise<T | null>;
 
-/** @returns the lag without markers. It stays as it is where this user may not read the topic, or a leader is silent */
+/**
+ * @returns the corrected lag, or the original lag if this user may not read the topic or the leader does not respond
+ */
 export type LagOf = (lagging: Lagging) => number | null;
 
 const keyOf = (one: Lagging): string => `${partitionKey(one)} ${one.end} ${one.lag}`;
@@ -37,7 +39,7 @@ const keyOf = (one: Lagging): string => `${partitionKey(one)} ${one.end} ${one.l
 export const mayBeMarkers = ({ lag, end }: Lagging): boolean =>
   end !== null && lag !== null && lag > 0 && lag <= LAG_MAX;
 
-/** @param at left out: it connects to the leaders itself */
+/** @param at if omitted, this function opens its own connections to the leaders */
 export async function lagWithoutMarkers(client: KafkaClient, lags: readonly Lagging[], at?: AtBroker): Promise<LagOf> {
   const distinct = [...new Map(lags.filter(mayBeMarkers).map((one) => [keyOf(one), one])).values()];
   const short = distinct.sort((a, b) => (a.lag ?? 0) - (b.lag ?? 0)).slice(0, LAGS_MAX);
@@ -55,7 +57,7 @@ export async function lagWithoutMarkers(client: KafkaClient, lags: readonly Lagg
   return (one) => (keys.size > 0 && keys.has(keyOf(one)) ? 0 : one.lag);
 }
 
-/** The right is checked first, or each look would be a refusal in the audit log. */
+/** Checks the Read permission first, because otherwise every poll would add a denied request to the audit log. */
 async function onlyMarkers(client: KafkaClient, lags: readonly Lagging[], at: AtBroker): Promise<readonly string[]> {
   const described = await describeTopics(client, [...new Set(lags.map(({ topic }) => topic))], "with-rights");
   const readable = new Map(

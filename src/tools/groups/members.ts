@@ -1,4 +1,4 @@
-/** The members of a group of any type, including those that have no partitions. Pure. */
+/** Formats the members of a group of any type, including members without partitions. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import { type GroupMember, releasedName } from "../../client/admin/groups.js";
@@ -15,6 +15,6 @@ function assignmentText({ partitions }: GroupMember): string {
   return topics.map(([topic, own]) => `${topic}:${own.map(({ partition }) => partition).join(",")}`).join(" ") || "-";
 }
 
-/** The `members` of `--json`. */
+/** Builds the `members` field of the `--json` output. */
 export const membersData = (members: readonly GroupMember[]) =>
   members.map(({ id, name, partitions, tasks }) => ({ id, member: releasedName(name), ...tasks, partitions }));

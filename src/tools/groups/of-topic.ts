@@ -1,4 +1,4 @@
-/** Where the groups that read a topic stand in it. */
+/** Reads the committed offsets of all groups for one topic. */
 import { type CommittedOffset, fetchOffsetsOfGroups } from "../../client/admin/committed-offsets.js";
 import { listGroups } from "../../client/admin/groups.js";
 import { fetchStartOffsets } from "../../client/admin/share-groups.js";
@@ -9,9 +9,9 @@ import { silenceText } from "../../client/cluster/fault-text.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 
 export interface OffsetsInTopic {
-  /** By group, in the order of their names, and by partition. Only groups that this user may describe are listed. */
+  /** Offsets by group and partition, sorted by group name. Includes only groups that this user may describe. */
   readonly offsets: ReadonlyMap<string, ReadonlyMap<number, number>>;
-  /** False where a coordinator has not answered. */
+  /** False if any coordinator did not respond. */
   readonly isComplete: boolean;
 }
 
@@ -32,7 +32,7 @@ export async function offsetsInTopic(client: KafkaClient, topic: string): Promis
   return (await answered(asking)) ?? { offsets: new Map(), isComplete: false };
 }
 
-/** Null stands for offsets that cannot be read. */
+/** Returns the offsets of each group on this coordinator, with null for groups whose offsets cannot be read. */
 async function offsetsAt(coordinator: KafkaClient) {
   const groups = await listGroups(coordinator);
   const names = groups.filter(({ type }) => type !== "share").map(({ group }) => group);

@@ -1,14 +1,14 @@
-/** The new offsets of `kontiki groups reset`, and the files that repeat or undo a reset. */
+/** Computes the new offsets for `kontiki groups reset`, and parses the files that repeat or undo a reset. */
 import { decodeText } from "../../platform/base/text-file.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { numberRanges } from "../../platform/format/lists.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import type { Bounds } from "./lag.js";
 
-/** A whole topic, or some of its partitions, as Kafka's own tool takes them: `orders:0,1,4-7`. */
+/** A whole topic or some of its partitions, written in the style of kafka-consumer-groups.sh: `orders:0,1,4-7`. */
 export interface TopicChoice {
   readonly topic: string;
-  /** Null: all. */
+  /** Null selects all partitions. */
   readonly partitions: readonly number[] | null;
 }
 
@@ -23,7 +23,10 @@ export function topicChoice(text: string): TopicChoice {
 
 export type Goal = "earliest" | "latest" | "since" | { readonly offset: number } | { readonly shift: number };
 
-/** The new offset of a group: always one that the partition has, or its end. @throws UsageError where no offset can be shifted */
+/**
+ * Returns the new offset, clamped to the partition's offset range.
+ * @throws UsageError if there is no committed offset to shift
+ */
 export function resetOffset(goal: Goal, { start, end, since }: Bounds, committed: number | null): number {
   if (goal === "earliest") return start;
   if (goal === "latest") return end;
@@ -33,7 +36,7 @@ export function resetOffset(goal: Goal, { start, end, since }: Bounds, committed
   return Math.min(Math.max(wanted, start), end);
 }
 
-/** The offset that was asked for, whether the partition has it or not; null where none was. */
+/** Returns the requested offset before clamping, or null if the goal does not specify an offset. */
 export function askedOffset(goal: Goal, committed: number | null): number | null {
   if (typeof goal === "string") return null;
   return "offset" in goal ? goal.offset : committed === null ? null : committed + goal.shift;
@@ -46,11 +49,12 @@ export interface Change extends TopicPartition {
   readonly after: number | null;
 }
 
-/** Offsets by partition. Null: to be deleted. */
+/** Target offsets by `partitionKey`. Null deletes the committed offset. */
 export type Wanted = ReadonlyMap<string, number | null>;
 
 /**
- * Reads offsets from the output of an earlier reset, with or without `--json`, or of `kafka-consumer-groups.sh --export`.
+ * Reads offsets from the output of an earlier reset, with or without `--json`, or of `kafka-consumer-groups.sh
+ * --export`.
  *
  * @param side "before" undoes the reset
  * @throws UsageError
@@ -89,7 +93,10 @@ function isRead(value: unknown): value is Read {
   return typeof topic === "string" && isOffset(partition) && partition !== null && isOffset(before) && isOffset(after);
 }
 
-/** Lines of our table, `orders 0 12 0`, or of Kafka's tool, `orders,0,12`, where the group may come first. Other lines are ignored. */
+/**
+ * Parses rows of Kontiki's table (`orders 0 12 0`) or of Kafka's CSV export (`orders,0,12`, optionally preceded by the
+ * group). Other lines are ignored.
+ */
 function fromLines(text: string): readonly Read[] {
   const offset = (cell = "-") => (cell === "-" ? null : Number(cell));
   return text.split(/\r?\n/).flatMap((line): Read[] => {

@@ -1,6 +1,6 @@
 /**
- * `kontiki groups reset`: changes the committed offsets of a group, or the start offsets of a share group. The group
- * must have no members, which would commit their own offsets over these.
+ * `kontiki groups reset`: changes a group's committed offsets, or a share group's start offsets. The group must be
+ * empty, because members would overwrite the new offsets.
  */
 import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
@@ -26,12 +26,12 @@ import { similarGroup, unknownGroup } from "./show.js";
 
 export interface ResetOptions {
   readonly goal: { readonly to: StartAt } | { readonly shift: number } | { readonly wanted: Wanted };
-  /** None: all that the group has committed. */
+  /** If empty, all partitions in which the group has committed offsets. */
   readonly topics: readonly TopicChoice[];
-  /** It is a share group, or is created as one. */
+  /** Requires the group to be a share group, or creates it as one. */
   readonly share?: boolean;
   readonly dryRun: boolean;
-  /** Shown all changes before one is made. */
+  /** The confirmation prompt, which shows all changes before any is made. */
   readonly ask: Ask;
   readonly note: (text: string) => void;
 }
@@ -56,7 +56,7 @@ export async function resetGroup(client: KafkaClient, group: string, options: Re
     changed: !options.dryRun,
     partitions: changes.map(({ topic, partition, before, after }) => ({ topic, partition, before, after })),
   };
-  // The same start offset is a change too: what was done beyond it comes again.
+  // For a share group, even an unchanged start offset is a change: acknowledged records after it are redelivered.
   const moved = changes.filter((one) => one.before !== one.after || (isShare && one.after !== null));
   const forgotten = isShare ? forgottenTopics(changes, committed) : [];
   const many = counted(moved.length, "partition");
@@ -117,7 +117,7 @@ export function refuseMembers(group: string, { members }: GroupDescription, afte
 interface PlannedChange extends Change {
   readonly end: number;
   readonly lag: number | null;
-  /** The offset that was asked for, where the partition does not have it. */
+  /** The requested offset, if it was out of range and has been clamped. */
   readonly cutFrom: number | null;
 }
 
@@ -158,7 +158,7 @@ async function planned(
   await findBounds(sinceMs);
   let since = sinceMs;
   if (typeof to === "number" && timeOf(to) !== null && ![...found.values()].some((ones) => hasOffset(ones, to)))
-    await findBounds((since = timeOf(to))); // as "consume --from" reads such a number
+    await findBounds((since = timeOf(to))); // treat the number as a timestamp, as `consume --from` does
   if (since !== null) note(`the first records since ${timeText(since)}`);
   return choices.flatMap((choice) => {
     const bounds = found.get(choice);
@@ -185,7 +185,7 @@ async function planned(
 const hasOffset = (ones: ReadonlyMap<number, Bounds>, offset: number) =>
   [...ones.values()].some(({ end }) => end >= offset);
 
-/** Null: the committed offset is to be deleted. */
+/** Returns null if the committed offset should be deleted. */
 function goalOf(goal: ResetOptions["goal"], sinceMs: number | null, key: string): Goal | null {
   if ("shift" in goal) return goal;
   if ("wanted" in goal) {
@@ -197,7 +197,10 @@ function goalOf(goal: ResetOptions["goal"], sinceMs: number | null, key: string)
   return sinceMs !== null || typeof goal.to !== "number" ? "since" : { offset: goal.to };
 }
 
-/** A share group loses its offsets only in whole topics. @throws UserError where that would take others along */
+/**
+ * Returns the topics whose share group offsets must be deleted, which is only possible for whole topics.
+ * @throws UserError if that would affect partitions outside the reset
+ */
 function forgottenTopics(changes: readonly Change[], committed: ReadonlyMap<string, number>): readonly string[] {
   const topics = new Set(changes.filter((one) => one.after === null && one.before !== null).map((one) => one.topic));
   const named = new Set(changes.map(partitionKey));
@@ -219,7 +222,7 @@ function restart(client: KafkaClient, group: string, changes: readonly Change[],
   });
 }
 
-/** A coordinator whose group has members refuses with one of these. */
+/** The errors that a coordinator returns if the group has members. */
 const JOINED: readonly ErrorName[] = [
   "UNKNOWN_MEMBER_ID",
   "ILLEGAL_GENERATION",

@@ -1,4 +1,4 @@
-/** Settings of groups. They are kept by name, also for a group that does not exist yet. */
+/** Group configs. They are stored by group name, even if the group does not exist yet. */
 import {
   type ConfigChange,
   describeConfigs,
@@ -12,10 +12,10 @@ import { refusalOf, permissionOn } from "../../client/cluster/refusals.js";
 
 export type GroupSettings = ReadonlyMap<string, string>;
 
-/** Groups that may have settings. Null where the cluster cannot list them, or not for this user. */
+/** Lists the groups that may have configs. Null if the cluster does not support this or the user is not authorized. */
 export const configuredGroups = (client: KafkaClient) => listConfigResources(client, "group");
 
-/** @returns the settings that each group has itself, and why those of the other groups cannot be read */
+/** @returns each group's config overrides, and an error for each group whose configs cannot be read */
 export async function ownSettings(client: KafkaClient, groups: readonly string[]) {
   const settings = new Map<string, GroupSettings>();
   const refused = new Map<string, UserError>();
@@ -29,14 +29,14 @@ export async function ownSettings(client: KafkaClient, groups: readonly string[]
   return { settings, refused };
 }
 
-/** Sets those that the group does not have yet. @returns why that was refused, or null */
+/** Sets the configs that the group does not override yet. @returns an error message, or null on success */
 export async function addSettings(client: KafkaClient, group: string, wanted: GroupSettings): Promise<string | null> {
   const { settings, refused } = await ownSettings(client, [group]);
   const missing = [...wanted].filter(([name]) => settings.get(group)?.has(name) === false);
   return (refused.get(group) ?? (await changeSettings(client, group, missing)))?.message ?? null;
 }
 
-/** @returns why that was refused, or null */
+/** @returns the error, or null on success */
 export async function changeSettings(client: KafkaClient, group: string, configs: ConfigChange["configs"]) {
   if (configs.length === 0) return null;
   const [result] = await incrementalAlterConfigs(client, [{ type: "group", name: group, configs }]);

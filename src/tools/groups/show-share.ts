@@ -1,4 +1,7 @@
-/** `kontiki groups describe` for a share group: its progress from the coordinator, and what is in flight from the partitions' leaders. */
+/**
+ * `kontiki groups describe` for a share group: reads its offsets from the coordinator, and its in-flight records from
+ * the partition leaders.
+ */
 import { counted } from "../../platform/base/counted.js";
 import { type Cell, table } from "../../platform/base/table.js";
 import { durationText } from "../../platform/format/durations.js";
@@ -21,7 +24,7 @@ import { givenUpText, type OpenGivenUp, sumGivenUp } from "./given-up.js";
 import { knownBounds } from "./lag.js";
 import { membersData } from "./members.js";
 
-/** Rows of the second table; --json has all. */
+/** The maximum number of in-flight ranges in the text output. `--json` includes all of them. */
 const RANGES_SHOWN = 20;
 
 export async function describeShareGroup(
@@ -38,7 +41,8 @@ export async function describeShareGroup(
     const key = partitionKey(place);
     const [position, held, log] = [positions.get(key), inFlight.partitions.get(key), bounds.get(key)];
     const ranges = held?.ranges ?? (inFlight.unknown === null ? [] : null);
-    const isUnloaded = held === undefined && ranges !== null && (position?.lag ?? 0) > 0; // nothing is held, but some may have failed
+    // The leader has not loaded the share-partition: no records are acquired, but some deliveries may have failed.
+    const isUnloaded = held === undefined && ranges !== null && (position?.lag ?? 0) > 0;
     const count = (...states: readonly string[]) =>
       ranges?.reduce((sum, one) => sum + (states.includes(one.state) ? one.last - one.first + 1 : 0), 0) ?? null;
     const startOffset = held?.startOffset ?? position?.offset ?? null;
@@ -48,7 +52,7 @@ export async function describeShareGroup(
       startOffset,
       start: log?.start ?? null,
       end: log?.end ?? null,
-      lag: lag === null || log === undefined ? lag : Math.min(lag, log.end - log.start), // without deleted records
+      lag: lag === null || log === undefined ? lag : Math.min(lag, log.end - log.start), // Exclude deleted records.
       held: count("held"),
       waiting: isUnloaded ? null : count("waiting", "archiving"),
       givenUp: position?.givenUp == null ? null : openGivenUp(position.givenUp),
@@ -111,7 +115,7 @@ interface PartitionRanges {
   readonly ranges: readonly HeldRange[] | null;
 }
 
-/** What has failed most, and then what is held longest, comes first. */
+/** Formats the in-flight ranges, sorted by descending failure count and then by how long they have been held. */
 function rangesText(partitions: readonly PartitionRanges[]): readonly string[] {
   const all = partitions
     .flatMap((of) => (of.ranges ?? []).map((one) => ({ of, ...one })))
@@ -130,7 +134,7 @@ function rangesText(partitions: readonly PartitionRanges[]): readonly string[] {
   return ["", table(head, rows), ...(more > 0 ? [`and ${more} more; --json lists all of them`] : [])];
 }
 
-/** `unknown`: why a partition that is left out may hold something all the same. */
+/** Reads the in-flight records from all leaders. `unknown` explains why the result may be incomplete. */
 function heldAtLeaders(client: KafkaClient, group: string) {
   return withConnections(client, async ({ clients, cluster }) => {
     const isKontiki = [...clients.values()].some(({ broker }) => broker.greeting.state !== null);

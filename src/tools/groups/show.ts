@@ -27,7 +27,7 @@ import { membersData, membersTable } from "./members.js";
 import { type GroupSettings, ownSettings } from "./settings.js";
 import { describeShareGroup, withReleasedName } from "./show-share.js";
 
-/** @param note reports brokers that do not answer, and offline coordinators */
+/** @param note reports unresponsive brokers and offline coordinators */
 export async function listGroups(
   client: KafkaClient,
   note: (text: string) => void = () => undefined,
@@ -56,7 +56,7 @@ export async function similarGroup(client: KafkaClient, group: string): Promise<
   return didYouMean(group, known);
 }
 
-/** For a group that does not exist. */
+/** Builds the error for a group that does not exist. */
 export async function unknownGroup(client: KafkaClient, group: string): Promise<UserError> {
   if ((await settingsOf(client, group)).size > 0)
     return new UserError(
@@ -69,9 +69,9 @@ export async function unknownGroup(client: KafkaClient, group: string): Promise<
 }
 
 /**
- * The right is checked first, or a misspelt name would be a refusal in the audit log.
+ * Checks the permission first, so that a misspelled name does not add a denied request to the audit log.
  *
- * @returns no settings where they cannot be read
+ * @returns an empty map if the configs cannot be read
  */
 async function settingsOf(client: KafkaClient, group: string): Promise<GroupSettings> {
   const reading = withCoordinator(client, group, async (coordinator) => {
@@ -81,7 +81,7 @@ async function settingsOf(client: KafkaClient, group: string): Promise<GroupSett
   return (await answered(reading)) ?? new Map<string, string>();
 }
 
-/** Settings can be given before the first member joins, and outlast the group. */
+/** Describes a group that has only configs, which can be set before the first member joins and outlive the group. */
 async function describeAbsent(client: KafkaClient, group: string): Promise<CommandResult> {
   const settings = await settingsOf(client, group);
   if (settings.size === 0) throw await unknownGroup(client, group);
@@ -92,7 +92,7 @@ async function describeAbsent(client: KafkaClient, group: string): Promise<Comma
   };
 }
 
-/** @param options.members the text lists the members instead of the partitions. The data always has both */
+/** @param options.members whether the text lists members instead of partitions. The JSON data always has both. */
 export async function describeGroup(
   client: KafkaClient,
   group: string,
@@ -139,7 +139,7 @@ async function describePartitions(
   ]);
   const tasks = members.flatMap(({ id, name, tasks }) => (tasks === undefined ? [] : { id, member: name, ...tasks }));
   const taskRows = tasks.map((one) => [one.member, one.active.join(" ") || "-", one.standby.join(" ") || "-"]);
-  // A member without partitions, such as an idle consumer or a Connect worker, is in no row of the first table.
+  // A member without partitions, such as an idle consumer or a Connect worker, is missing from the partition table.
   const hasUnlisted = members.some((member) => member.partitions.length === 0 && member.tasks === undefined);
   const tables = [
     ...(rows.length === 0 && hasUnlisted
@@ -160,7 +160,7 @@ async function describePartitions(
 
 const NAMED = 3;
 
-/** Where consumers of such a group continue is up to their own setting, which brokers do not know. */
+/** With an out-of-range offset, consumers resume according to their auto.offset.reset, which brokers do not know. */
 function outOfRangeNotes(group: string, partitions: readonly (TopicPartition & Progress)[]): readonly string[] {
   const lost = partitions.filter((one) => one.outOfRange);
   if (lost.length === 0) return [];
@@ -178,7 +178,7 @@ function outOfRangeNotes(group: string, partitions: readonly (TopicPartition & P
   ];
 }
 
-/** Leaves out the topics that members name and this user may not see, since requests about them would fail. */
+/** Omits assigned topics that this user may not describe, because requests for them would fail. */
 async function visible(
   client: KafkaClient,
   places: readonly TopicPartition[],

@@ -1,4 +1,4 @@
-/** What the console's forms share: their fields are read as the options of commands are, and their refusals. */
+/** Shared helpers for console forms: parsing fields like command-line options, and building authorization errors. */
 import { UsageError, UserError } from "../../client/cluster/errors.js";
 import type { Permission } from "../../client/cluster/faults.js";
 import { grantAdvice } from "../../client/cluster/refusals.js";
@@ -12,7 +12,7 @@ export function typed<T>(field: string, text: string, read: (text: string) => T)
   }
 }
 
-/** @param sentence says what the user may not do */
+/** @param sentence describes the denied operation */
 export function denial(sentence: string, right: Permission): UserError {
   const error = DENIALS[right.resource];
   return new UserError(`${sentence} (${error})${grantAdvice(right)}`, { code: "refused", error, detail: null, right });

@@ -1,19 +1,22 @@
 /**
- * A group's lag over time. It is not measured while no view is open, but worked out afterwards:
- * lag then = lag now − offsets appended since + offsets committed since.
+ * Computes a group's lag history. Lag is not sampled while no view is open, so it is reconstructed: past lag = current
+ * lag − offsets appended since then + offsets committed since then.
  */
 import { type Span, SPANS, spanStartMs } from "../../platform/base/history.js";
 import type { Series } from "../../protocol/reports/live.js";
 
-/** By step. */
+/** The number of offsets appended and committed in each time bucket. */
 export interface Moves {
-  /** Both are complete from this wall time on. */
+  /** The wall-clock time from which both series are complete. */
   readonly sinceMs: number;
   readonly appended: readonly number[];
   readonly committed: readonly number[];
 }
 
-/** At the end of each step. @param seen the lags that earlier polls have found, for steps that `moves` does not cover */
+/**
+ * Returns the lag at the end of each time bucket.
+ * @param seen samples from earlier polls, for buckets that `moves` does not cover
+ */
 export function lagSeries(
   { lag, nowMs }: { readonly lag: number | null; readonly nowMs: number },
   span: Span,
@@ -36,11 +39,11 @@ export function lagSeries(
 
 const GROUPS_MAX = 20;
 
-/** Lags that polls have found in the last hour, of the groups that were looked at last. */
+/** The last hour's lag samples for the most recently viewed groups. */
 export class LagSamples {
   readonly #groups = new Map<string, Map<number, number>>();
 
-  /** @returns all of this group by their time, the oldest first */
+  /** @returns all of the group's samples by time, oldest first */
   add(group: string, nowMs: number, lag: number | null): ReadonlyMap<number, number> {
     const samples = this.#groups.get(group) ?? new Map<number, number>();
     this.#groups.delete(group);

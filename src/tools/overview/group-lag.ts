@@ -1,6 +1,6 @@
 /**
- * The lag of every group, for the console and `kontiki top`, and why the worst ones lag. Offsets come from the
- * coordinators first, and then the ends from the leaders, so that no lag is too small.
+ * Computes every group's lag for the console and `kontiki top`, and the cause for the groups with the highest lag.
+ * Committed offsets are read before end offsets, so lag is never underestimated.
  */
 import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
@@ -23,12 +23,14 @@ import type { GroupLag } from "./activity/memory.js";
 import { answeredWithin, COSTS, type Visit } from "./activity/visit.js";
 
 export const NAMED_TOPICS = 3;
-/** At a broker that has no summary each group takes several requests, so only this many are asked for. */
+/**
+ * The maximum number of groups queried on a broker without DescribeActivity, where each group takes several requests.
+ */
 const ASKED_GROUPS_MAX = 200;
 const REQUESTS_PER_GROUP = 3;
-/** Finding a reason may take a second of watching. */
+/** Diagnosing lag may require sampling offsets for one second. */
 const REASONS_WAIT_MS = 1_500;
-/** A view that has taken so long, as with a frozen broker, shows the reasons that it has. */
+/** A view that has already taken this long, for example because of a frozen broker, uses the cached lag reasons. */
 const LATE_MS = 600;
 const REQUESTS_PER_REASON = 15;
 const PARTITION_COST_MS = 0.05;
@@ -39,11 +41,11 @@ export async function groupLags(visit: Visit): Promise<readonly GroupLag[]> {
   return visit.cached(visit.memory.lags, "consumer lag is", await visit.key(), () => load(visit));
 }
 
-/** Records that the group has not done: those that wait, and those that it has given up on. */
+/** The number of unprocessed records: the lag plus the discarded records. */
 export const undoneOf = ({ lag, givenUp }: GroupRow): number | null =>
   givenUp === undefined ? lag : (lag ?? 0) + givenUp;
 
-/** Null if none is known. */
+/** Sums the non-null values. Returns null if there are none. */
 export function sumOfKnown(values: readonly (number | null)[]): number | null {
   return values.reduce<number | null>((sum, value) => (value === null ? sum : (sum ?? 0) + value), null);
 }
@@ -60,7 +62,7 @@ async function load(visit: Visit): Promise<Loaded<readonly GroupLag[]>> {
   const logs = await loadLogs(visit, [
     ...new Set(all.flatMap(({ summary }) => summary.topics.map(({ name }) => name))),
   ]);
-  // A share group's lag comes from brokers, which pass over markers themselves.
+  // Brokers compute a share group's lag, and already exclude transaction markers.
   const consuming = all.filter(({ summary }) => summary.type !== null && summary.type !== "share");
   const short = consuming.flatMap(({ summary }) =>
     summary.topics.flatMap((one) => lagsOf(one, logs.value).filter(mayBeMarkers)),
@@ -79,7 +81,7 @@ async function load(visit: Visit): Promise<Loaded<readonly GroupLag[]>> {
     const givenUp = parts.reduce((sum, one) => sum + one.summary.givenUp, 0);
     const row: GroupRow = {
       name,
-      type: summary.type as GroupType, // or that of a newer broker, which is only shown
+      type: summary.type as GroupType, // an unknown type from a newer broker is only displayed
       state: summary.state,
       coordinator,
       members: summary.members,
@@ -110,7 +112,7 @@ function lagsOf({ name, partitions, offsets }: GroupOffsets["topics"][number], l
   });
 }
 
-/** Asks a broker that has no summaries by Kafka's APIs. */
+/** Builds group summaries with standard Kafka APIs, for a broker without DescribeActivity. */
 async function summariesAt(visit: Visit, coordinator: KafkaClient): Promise<readonly GroupOffsets[]> {
   const groups = await listGroups(coordinator, "groups");
   if (groups.length > ASKED_GROUPS_MAX)
@@ -135,7 +137,7 @@ async function detailsOf(coordinator: KafkaClient, group: string, type: GroupTyp
   return { topics, members: members.length };
 }
 
-/** Adds in a few words what `kontiki explain` finds, as far as the overview can wait for it. */
+/** Adds the brief cause from `kontiki explain` to each group, if it is available in time. */
 export async function withReasons(
   visit: Visit,
   groups: readonly GroupLag[],

@@ -1,4 +1,4 @@
-/** The views of groups: the list, and one group with its members and its lag by partition and over time. */
+/** The console's group list, and the detail view with members, per-partition lag and lag history. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { SPANS } from "../../platform/base/history.js";
 import type {
@@ -69,7 +69,9 @@ export const GROUP_PARTITION_SORTS: { readonly [sort in GroupPartitionSort]: Sor
   member: ({ members }) => members[0] ?? null,
 };
 
-/** @throws UnknownGroup; Retriable while its coordinator does not answer; UserError without the right to describe it */
+/**
+ * @throws UnknownGroup; Retriable if the coordinator does not respond; UserError if the user may not describe the group
+ */
 export async function groupView(
   client: KafkaClient,
   memory: ViewMemory,
@@ -88,8 +90,9 @@ export async function groupView(
     if (places.length === 0 && isAbsent(membership)) throw new UnknownGroup(`group ${name} does not exist`);
     const logs = await loadLogs(visit, [...new Set(places.map(({ topic }) => topic))]);
     visit.spend(logs.costMs + 4 * COSTS.request + (places.length + membership.members.length) * 3 * COSTS.row);
+    // Member assignments can include topics that this user may not describe.
     const measured = places
-      .filter((place) => committed.has(partitionKey(place)) || logs.value.has(place.topic)) // members name hidden topics too
+      .filter((place) => committed.has(partitionKey(place)) || logs.value.has(place.topic))
       .map((place): GroupPartitionRow => {
         const key = partitionKey(place);
         const bounds = logs.value.get(place.topic)?.bounds(place.partition) ?? null;
@@ -137,7 +140,7 @@ async function readGroup(visit: Visit, coordinator: KafkaClient, name: string) {
   return { membership, share, committed: share?.starts ?? offsetsByKey(await fetchOffsets(coordinator, name)) };
 }
 
-/** Brokers do not describe the members of a newer kind of group to a user who may not describe all its topics. */
+/** Brokers describe the members of a consumer, share or streams group only to users who may describe all its topics. */
 async function visibleMembers(visit: Visit, coordinator: KafkaClient, group: string): Promise<GroupDescription> {
   const { memory, clock } = visit;
   if (memory.hidden?.group !== group || memory.hidden.untilMs < clock.nowMs())
@@ -175,7 +178,7 @@ interface Measured {
   readonly lag: number | null;
 }
 
-/** The progress of a share group is spread over the brokers that store its state. */
+/** Queries all brokers, because a share group's progress is spread over the brokers that store its state. */
 async function lagHistory(visit: Visit, group: Measured, logs: Logs, spanName: Span): Promise<Series> {
   const { name, lag } = group;
   const span = SPANS[spanName];
@@ -209,7 +212,7 @@ async function lagHistory(visit: Visit, group: Measured, logs: Logs, spanName: S
   );
 }
 
-/** A share group's progress, and what is in flight at the leaders. `starts` and `lags` are by `partitionKey`. */
+/** Reads a share group's offsets and in-flight records. `starts` and `lags` are keyed by `partitionKey`. */
 async function shareState(visit: Visit, coordinator: KafkaClient, group: string) {
   const stored = await describeShareGroupOffsets(coordinator, group);
   const { clients } = await visit.connections;

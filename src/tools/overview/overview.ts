@@ -1,4 +1,4 @@
-/** The cluster at a glance. */
+/** The console's cluster overview: health, nodes, traffic and lagging groups. */
 import { SPANS } from "../../platform/base/history.js";
 import { addressText } from "../../platform/world/address.js";
 import type { Coordination, NodeRow, Overview, OverviewQuery } from "../../protocol/reports/overview.js";

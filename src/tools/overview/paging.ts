@@ -1,15 +1,15 @@
-/** One page of a long list. */
+/** Sorts, filters and paginates the console's lists. */
 import type { ListQuery, Paged } from "../../protocol/reports/live.js";
 
 export const PAGE_ROWS = { usual: 50, most: 500 } as const;
 
-/** Rows ascend by it; null comes last in both directions. */
+/** Rows sort in ascending key order. Null keys come last in both directions. */
 export type SortKey<Row> = (row: Row) => string | number | null;
 
-/** For amounts: the largest first. */
+/** A sort key that puts the largest amount first. */
 export const largest = (amount: number | null | undefined): number | null => (amount == null ? null : -amount);
 
-/** @param rows in the order for those with equal keys */
+/** @param rows rows with equal keys keep this order */
 export function pageOf<Row>(rows: readonly Row[], key: SortKey<Row>, query: ListQuery<string>): Paged<Row> {
   const direction = query.reverse === true ? -1 : 1;
   const keyed = rows.map((row) => ({ row, key: key(row) }));
@@ -31,5 +31,5 @@ export function matcher({ search = "" }: ListQuery<string>): (name: string) => b
 export const ROW_COST_MS = 0.0008;
 
 export function sortsOf<Sort extends string>(keys: { readonly [sort in Sort]: unknown }): readonly Sort[] {
-  return Object.keys(keys) as Sort[]; // its own keys
+  return Object.keys(keys) as Sort[]; // `keys` has no other properties
 }

@@ -1,6 +1,6 @@
 /**
- * The coordinator of a live cluster. One broker asks the controllers or ZooKeeper, and every other broker reports on
- * itself. Neither needs a leader.
+ * The console's view of the Raft quorum or ZooKeeper. One broker queries the controllers or ZooKeeper, and every other
+ * broker reports its own state. This works without a quorum leader.
  */
 import type { BrokerReport } from "../../protocol/reports/coordinator-report.js";
 import type { QuorumView } from "../../protocol/reports/quorum.js";
@@ -9,9 +9,9 @@ import { answered } from "../../client/cluster/errors.js";
 import { type Address, KafkaClient } from "../../client/cluster/kafka-client.js";
 import { joinBrokers } from "../../protocol/reports/join-reports.js";
 
-/** For each other broker, which responds from memory. */
+/** The timeout for each additional broker, which responds from memory. */
 const BROKER_MS = 700;
-/** As many as the pictures show. */
+/** The maximum number of brokers that the diagrams show. */
 const BROKERS_MAX = 9;
 
 const NOT_ALLOWED = "The quorum is shown only to users with the DESCRIBE permission on the cluster.";

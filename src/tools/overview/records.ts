@@ -1,10 +1,15 @@
 /**
- * The records of a topic, in steps of bounded time and memory. A cursor holds a place in each partition.
+ * Browses and searches a topic's records in steps of bounded time and memory. A cursor holds the position in each
+ * partition.
  *
- *   extents.ts ──▶ merge.ts ──▶ partition-scan.ts ──▶ scan-batch.ts ──▶ shown.ts
- *   where to begin  whose turn   what to fetch          what matches      as plain data
+ * - extents.ts finds the starting offsets.
+ * - merge.ts selects the partition to read next.
+ * - partition-scan.ts decides which offsets to fetch.
+ * - scan-batch.ts finds the matching records.
+ * - shown.ts converts them to plain data.
  *
- * A search by key reads every partition: producers with other partitioners, or from before partitions were added, put a key elsewhere.
+ * A key search reads every partition, because a different partitioner or an earlier partition count may have put the
+ * key anywhere.
  */
 import { Semaphore } from "../../platform/base/semaphore.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
@@ -26,10 +31,12 @@ import { ThroughSchemas } from "./records/through-schemas.js";
 import { TopicReader } from "./records/topic-reader.js";
 
 export const RECORDS_MAX = 100;
-/** Between looks for new records; a millisecond for each partition where that is longer. */
+/** The minimum poll interval for new records. Topics with more partitions than this use 1 ms per partition. */
 const LOOK_MS = 250;
 
-/** A step may hold some 70 MiB of batches, outside any limit of the heap. So only a few of one user's steps read at once. */
+/**
+ * Limits one user's concurrent steps, because each may hold about 70 MiB of batches outside the JavaScript heap limit.
+ */
 export class StepTurns extends Semaphore {
   constructor(atOnce = 3) {
     super(atOnce);
@@ -37,18 +44,18 @@ export class StepTurns extends Semaphore {
 }
 
 export interface StepOptions {
-  /** Null: where the query begins. */
+  /** Null starts at the position that the query specifies. */
   readonly cursor: string | null;
-  /** From 1 to RECORDS_MAX. */
+  /** The maximum number of records to return, from 1 to `RECORDS_MAX`. */
   readonly most: number;
-  /** Left out: the default of merge.ts. */
+  /** The step's byte budget. Defaults to `STEP_BYTES` in merge.ts. */
   readonly stepBytes?: number;
   readonly turns?: StepTurns;
-  /** The user's own. Left out: records are not read through their schemas. */
+  /** The per-user codec cache. If omitted, records are not decoded with schemas. */
   readonly codecs?: CodecCache;
 }
 
-/** @throws UsageError, UnknownTopic, UserError where the user may not read the topic */
+/** @throws UsageError, UnknownTopic, or UserError if the user may not read the topic */
 export async function recordsStep(
   client: KafkaClient,
   query: RecordsQuery,
@@ -92,7 +99,10 @@ export async function recordsStep(
   });
 }
 
-/** Waits up to `waitMs` for records after the cursor, and reads the newest of them: what a step cannot hold is skipped, so that a reader never falls behind. */
+/**
+ * Waits up to `waitMs` for records after the cursor, and returns the newest. Records that do not fit in one step are
+ * skipped, so the live view never falls behind.
+ */
 export async function newRecords(
   client: KafkaClient,
   query: RecordsQuery,
@@ -120,10 +130,10 @@ export async function newRecords(
       merge.add(partition, { at: extent.end, bound: -Infinity }, within(extent, seen));
     }
     const hits = await inTurn(merge, options.turns);
-    // A partition that has failed is read again from where it was, unless some of its records are shown.
+    // A failed partition keeps its cursor position for a retry, unless some of its records were returned.
     const shown = new Set(hits.map(({ partition }) => partition));
     const read = merge.scans.filter(({ partition }) => !reader.failed.has(partition) || shown.has(partition));
-    // Where transactions keep ending, one that is open is no news.
+    // Report open transactions only for partitions whose last stable offset has not advanced.
     const still = [...extents].filter(([partition, { end }]) => end === cursor.places[partition]?.at);
     return {
       records: await shownRecords(hits, IN_LIST, newSchemas()),
@@ -134,7 +144,7 @@ export async function newRecords(
   });
 }
 
-/** One record, uncut. @throws UserError where it is gone */
+/** Returns one record without truncation. @throws UserError if the record no longer exists */
 export function wholeRecord(
   client: KafkaClient,
   topic: string,
@@ -166,7 +176,7 @@ async function withReader<T>(
   await initCodecs();
   const leaders = new TopicLeaders(client, query.topic, "Fetch");
   const { reach, address, timeoutMs } = client;
-  // The registry gets a connection of its own, on first use: no fetch waits behind a request that was given up.
+  // The registry lazily opens a separate connection, so that no fetch queues behind a timed-out registry request.
   const registry = new ClusterClient({ reach, addresses: [address], timeoutMs });
   const newSchemas = () =>
     codecs !== undefined && hasRegistry(client)
@@ -188,7 +198,7 @@ const inTurn = (merge: Merge, turns = new StepTurns()) => turns.run(() => merge.
 
 const within = ({ start, end }: Extent, at: number): number => Math.min(Math.max(at, start), end);
 
-/** Partitions that were not read keep their place. */
+/** Partitions that were not read keep their previous position. */
 function movedTo(
   { leaders }: TopicReader,
   direction: Direction,
@@ -199,7 +209,7 @@ function movedTo(
   return { direction, topicId: leaders.topicId, places };
 }
 
-/** Bounds hold in one direction only. */
+/** Reverses a cursor's direction. Its rank bounds are reset, because they are valid for one direction only. */
 function turned({ direction, topicId, places }: Cursor): Cursor {
   const unbounded = places.map((one) => (one === null ? null : { at: one.at, bound: -Infinity }));
   return { direction: direction === "older" ? "newer" : "older", topicId, places: unbounded };

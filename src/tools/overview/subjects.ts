@@ -1,4 +1,4 @@
-/** The subjects of the cluster's schema registry, as far as the connection's user may read them. */
+/** The console's views of the schema registry subjects that the user may read. */
 import type { ListQuery } from "../../protocol/reports/live.js";
 import type { IdView, SubjectRow, SubjectsView, SubjectVersion, SubjectView } from "../../protocol/reports/subjects.js";
 import { withClusterClient } from "../../client/cluster/cluster-client.js";
@@ -8,7 +8,10 @@ import { NoRegistry, unlessMissing } from "../../client/schemas/errors.js";
 import { RegistryClient, type Version } from "../../client/schemas/registry-client.js";
 import { matcher, pageOf } from "./paging.js";
 
-/** Each row costs a request that brings its schema, so a page of huge ones leaves some rows bare. */
+/**
+ * Each row requires a request that returns the whole schema. Once this budget is used up, the remaining rows show only
+ * the subject name.
+ */
 const ROWS_BUDGET = { ms: 2_000, bytes: 16 << 20 };
 
 export async function subjectsView(client: KafkaClient, query: ListQuery<"name">): Promise<SubjectsView> {
@@ -29,7 +32,7 @@ export async function subjectsView(client: KafkaClient, query: ListQuery<"name">
   return { subjects };
 }
 
-/** @throws RegistryRefusal where the subject or a version does not exist, or may not be read */
+/** @throws RegistryRefusal if the subject or version does not exist, or the user may not read it */
 export async function subjectView(
   client: KafkaClient,
   name: string,
@@ -53,7 +56,10 @@ export async function subjectView(
   return { subject };
 }
 
-/** A version that has this id; null if all are deleted. @param subject is preferred to others */
+/**
+ * Finds a subject version with this schema id, or null if all are deleted.
+ * @param subject preferred if several subjects match
+ */
 export async function versionOfId(client: KafkaClient, id: number, subject: string): Promise<IdView> {
   const all = (await withRegistry(client, (registry) => unlessMissing(registry.versionsOfId(id)))) ?? [];
   return { found: all.find((one) => one.subject === subject) ?? all[0] ?? null };
@@ -63,7 +69,7 @@ export function withClusterRegistry<T>(client: KafkaClient, run: (registry: Regi
   return withClusterClient(client, (cluster) => run(new RegistryClient(clusterTransport(cluster))));
 }
 
-/** @returns null where the registry is off */
+/** @returns null if the registry is disabled */
 async function withRegistry<T>(client: KafkaClient, run: (registry: RegistryClient) => Promise<T>): Promise<T | null> {
   try {
     return await withClusterRegistry(client, run);

@@ -1,4 +1,4 @@
-/** The views of topics: the list, and one topic with its partitions, traffic, settings and readers. */
+/** The console's topic list, and the detail view with partitions, traffic, settings and consumer groups. */
 import { SPANS } from "../../platform/base/history.js";
 import type {
   PartitionRow,
@@ -85,7 +85,7 @@ export const PARTITION_SORTS: { readonly [sort in PartitionSort]: SortKey<Partit
   bytes: ({ bytes }) => largest(bytes),
 };
 
-/** @throws UnknownTopic; UserError without the right to describe it */
+/** @throws UnknownTopic; UserError if the user may not describe the topic */
 export async function topicView(
   client: KafkaClient,
   memory: ViewMemory,

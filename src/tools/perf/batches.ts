@@ -1,11 +1,14 @@
-/** The records of `kontiki perf`. A batch is built once and sent many times, so that the cluster is measured rather than this process. */
+/**
+ * The records of `kontiki perf`. A batch is built once and sent many times, so that the cluster is measured rather than
+ * this process.
+ */
 import { buildBatch, type NewRecord } from "../../protocol/records/builder.js";
 import type { Clock } from "../../platform/world/clock.js";
 import type { Random } from "../../platform/world/random.js";
 import type { PerfOptions } from "./options.js";
 import { RECORD_OVERHEAD_BYTES } from "./plan.js";
 
-/** The header by which an end-to-end test knows a batch again. */
+/** The header that identifies a batch in the end-to-end test. */
 export const MARK = "kontiki-perf";
 
 /** How old a batch's timestamps may be when it is sent. */
@@ -14,10 +17,10 @@ const KEPT_MAX_BYTES = 32 * 2 ** 20;
 const WORDS = 256;
 
 export class Batches {
-  /** Records in a full batch. */
+  /** The number of records in a full batch. */
   readonly most: number;
   readonly #values: readonly Uint8Array[];
-  /** By their number of records. */
+  /** Cached batches, keyed by record count. */
   readonly #kept = new Map<number, Uint8Array>();
   #keptBytes = 0;
   #keptSinceMs = -Infinity;
@@ -32,7 +35,7 @@ export class Batches {
     this.#values = Array.from({ length: this.most }, (_, i) => text.subarray(i * size, (i + 1) * size));
   }
 
-  /** Must not be changed. */
+  /** Returns a cached batch, which the caller must not modify. */
   plain(count: number, nowMs: number): Uint8Array {
     if (nowMs - this.#keptSinceMs > FRESH_MS || this.#keptBytes > KEPT_MAX_BYTES) {
       this.#kept.clear();
@@ -47,7 +50,7 @@ export class Batches {
     return batch;
   }
 
-  /** A new batch whose first record has the mark. */
+  /** Builds a new batch whose first record has the `MARK` header. */
   marked(count: number, mark: string): Uint8Array {
     return this.#build(count, mark);
   }
@@ -62,7 +65,10 @@ export class Batches {
   }
 }
 
-/** Random words of a small vocabulary: it compresses about as well as logs and JSON do, which neither zeros nor noise would. */
+/**
+ * Generates random words from a small vocabulary. Unlike zeros or random bytes, this text compresses about as well as
+ * logs and JSON.
+ */
 function randomText(random: Random, bytes: number): Buffer {
   const letters = (count: number) => Array.from(random.bytes(count), (one) => 97 + (one % 26));
   const words = Array.from({ length: WORDS }, (_, i) => Buffer.from([...letters(3 + (i % 9)), 32]));

@@ -1,4 +1,6 @@
-/** The consumer of `kontiki perf`: fetches from the leaders, in no group, and looks only at the headers of batches. */
+/**
+ * The consumer of `kontiki perf`. It fetches from the leaders without joining a group, and parses only batch headers.
+ */
 import { BufferPool } from "../../platform/base/buffer-pool.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { FetchRequest, FetchResponse } from "../../protocol/wire/messages/01-fetch.js";
@@ -9,20 +11,20 @@ import { GIVE_UP_MS, type Link, Links, RETRY_MS } from "./links.js";
 import { Pump } from "./pump.js";
 import type { Ending, Tally } from "./tally.js";
 
-/** As Kafka's consumers have them, but for a smaller response. */
+/** The Kafka consumer's defaults, except for a smaller maximum response size. */
 const FETCH = { maxWaitMs: 500, minBytes: 1, maxBytes: 15 * 2 ** 20 };
 const PARTITION_BYTES = 2 ** 20;
 const MEMORY = { keepMaxBytes: 128 * 2 ** 20, largestBytes: 16 * 2 ** 20 };
 
 export interface Consumption {
   readonly tally: Tally;
-  /** The batch is lent until this returns. */
+  /** `batch` is valid only during this call. */
   onBatch(batch: Uint8Array, header: BatchHeader, nowMs: number): void;
-  /** Of a fetch that has brought records. */
+  /** Reports the latency of a fetch that returned records. */
   onFetched?(tookMs: number): void;
-  /** Why nothing more is to be fetched; null while something is. */
+  /** Returns the reason to stop fetching, or null to continue. */
   ending(nowMs: number): Ending | null;
-  /** Fetches in flight are not waited for. */
+  /** If true, the run ends without waiting for in-flight fetches. */
   isStopped(): boolean;
 }
 
@@ -31,9 +33,9 @@ interface Cursor {
   offset: number;
   readonly start: number;
   readonly end: number;
-  /** Infinity while a fetch is in flight. */
+  /** The earliest time for the next fetch. Infinity while a fetch is in flight. */
   atMs: number;
-  /** Since when its fetches have brought nothing that it waits for. */
+  /** The time since which the partition has made no progress toward its end offset. */
   stuckMs: number | null;
 }
 
@@ -43,7 +45,7 @@ export class Consumer {
   readonly #cursors: ReadonlyMap<number, Cursor>;
   #inFlight = 0;
 
-  /** @param ranges what to read of each partition; an end of Infinity follows it */
+  /** @param ranges the offsets to read from each partition. An end of Infinity follows new records. */
   constructor(leaders: Leaders, connections: number, ranges: ReadonlyMap<number, Range>) {
     const reach = { ...leaders.reach, memory: this.#memory };
     this.links = new Links(leaders, { connections, inFlight: 1 }, reach);
@@ -55,7 +57,7 @@ export class Consumer {
     );
   }
 
-  /** Between two runs. */
+  /** Resets all partitions to their start offsets. Call only between runs. */
   rewind(): void {
     for (const cursor of this.#cursors.values()) cursor.offset = cursor.start;
   }
@@ -84,7 +86,7 @@ export class Consumer {
       const idle = led
         .flatMap((partition) => this.#cursors.get(partition) ?? [])
         .filter(({ offset, end, atMs }) => offset < end && atMs <= nowMs)
-        .sort((a, b) => a.atMs - b.atMs); // a full response leaves out the last ones
+        .sort((a, b) => a.atMs - b.atMs); // longest waiting first, because a full response omits the last partitions
       const share = Math.ceil(led.length / links.limits.connections);
       for (let link = links.free(broker, nowMs); link !== null && idle.length > 0; link = links.free(broker, nowMs))
         this.#fetch(pump, of, link, idle.splice(0, share));
@@ -117,7 +119,7 @@ export class Consumer {
       (response) => {
         land(sentMs);
         this.#onResponse(of, response, cursors, sentMs);
-        // A partition that a full response has left out is waiting for its turn.
+        // A partition that was omitted from a full response does not count as stuck.
         if (cursors.some(({ stuckMs }) => stuckMs === null))
           for (const cursor of cursors) if (cursor.atMs <= sentMs) cursor.stuckMs = null;
       },
@@ -151,7 +153,8 @@ export class Consumer {
       return this.links.noteRefusal("Fetch", cursor.partition, refusal, tally);
     tally.noteError("OFFSET_OUT_OF_RANGE", `partition ${cursor.partition} no longer has offset ${cursor.offset}`);
     const { leaders } = this.links;
-    cursor.atMs = Infinity; // retention has overtaken it, or a new leader has less
+    // Retention deleted the offset, or a new leader's log is shorter. Pause until the valid range is known.
+    cursor.atMs = Infinity;
     leaders
       .ranges(() => false)
       .then(

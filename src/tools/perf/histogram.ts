@@ -1,8 +1,10 @@
-/** Latencies in 30 KiB, however many there are: to the microsecond below 256 µs, within 0.8 % above. */
+/**
+ * A latency histogram with a fixed size of 30 KiB. It is exact to the microsecond below 256 µs, and within 0.8 % above.
+ */
 
 /** Each power of two has 2^BITS buckets. */
 const BITS = 7;
-/** 71 minutes. Anything longer counts as that, except for the maximum. */
+/** About 71 minutes. Longer latencies are clamped, except in the reported maximum. */
 const MOST_US = 2 ** 32 - 1;
 
 export interface Percentiles {
@@ -25,7 +27,7 @@ export class Histogram {
     if (ms > this.#maxMs) this.#maxMs = ms;
   }
 
-  /** In ms, and never below the true value. Null while it is empty. */
+  /** Returns the percentiles in ms, rounded up, or null if the histogram is empty. */
   percentiles(): Percentiles | null {
     if (this.#count === 0) return null;
     const max = Math.ceil(this.#maxMs * 1_000) / 1_000;

@@ -1,4 +1,7 @@
-/** Who leads the partitions of the measured topic. It is looked up again beside the load, which never waits for it. */
+/**
+ * Tracks the partition leaders of the benchmark topic. Metadata is refreshed in the background, so it never blocks the
+ * workload.
+ */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
@@ -8,7 +11,7 @@ import { errorOf, permissionFor } from "../../client/cluster/refusals.js";
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { listTopicOffsets } from "../../client/admin/offsets.js";
 
-/** A frozen broker must not delay the news of its own replacement. */
+/** A short timeout, so that a frozen broker does not delay the discovery of the new leaders. */
 const METADATA_MS = 1_000;
 const REFRESH_EVERY_MS = 50;
 const OFFSETS_MS = 10_000;
@@ -21,15 +24,15 @@ export interface Range {
 }
 
 export class Leaders {
-  /** How often a partition has got another leader. */
+  /** The number of leader changes observed. */
   changes = 0;
-  /** Why no retry can help any more. */
+  /** Set after a non-retriable error. */
   failure: UserError | null = null;
-  /** Partitions by their leader; -1 for those without one. */
+  /** Partitions by leader id. Leaderless partitions are under -1. */
   byBroker: ReadonlyMap<number, readonly number[]> = new Map();
   readonly cluster: ClusterClient;
   readonly #last = new Map<number, number>();
-  /** The first id that was seen. The load must not move on to another topic of the same name. */
+  /** The first topic id seen. The benchmark must not continue on a recreated topic with the same name. */
   #id: Uuid | null = null;
   #nextMs = 0;
   #isClosed = false;
@@ -58,7 +61,7 @@ export class Leaders {
     return this.cluster.metadata.brokers.get(broker);
   }
 
-  /** Looks the leaders up again soon, since one may have moved. */
+  /** Starts a rate-limited metadata refresh, because a leader may have changed. */
   invalidate(): void {
     const { clock } = this.reach;
     if (this.#isClosed || clock.nowMs() < this.#nextMs) return;
@@ -69,7 +72,10 @@ export class Leaders {
     );
   }
 
-  /** The offsets of each partition, once all have a leader that answers. @throws UserError */
+  /**
+   * Returns each partition's offset range, retrying until every partition has a responsive leader.
+   * @throws UserError
+   */
   ranges(isStopped: () => boolean): Promise<ReadonlyMap<number, Range>> {
     const attempt = async () => {
       await this.#refresh();

@@ -1,4 +1,4 @@
-/** The connections of a producer or a consumer: some to each leader, opened in the background and again after a loss. */
+/** A producer's or consumer's connections to each leader. Lost connections are reopened in the background. */
 import { isRetriable } from "../../client/connection/retriable.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { errorOf, type Refusal, permissionFor } from "../../client/cluster/refusals.js";
@@ -7,23 +7,23 @@ import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
 import type { Leaders } from "./leaders.js";
 import type { Tally } from "./tally.js";
 
-/** Of a request, and of a partition's attempts together. */
+/** The timeout for one request, and for all retries of a partition combined. */
 export const GIVE_UP_MS = 30_000;
 export const RETRY_MS = 50;
-/** A request that takes longer may be at a frozen broker. */
+/** A request that takes longer than this suggests a frozen broker. */
 const SUSPECT_MS = 1_000;
 
 export interface Link {
   readonly client: KafkaClient;
   /** Oldest first. */
   readonly inFlight: { readonly sentMs: number; readonly partitions: readonly number[] }[];
-  /** A quota is exceeded until then (KIP-219). */
+  /** The end of the current quota throttle, before which no request is sent (KIP-219). */
   quietUntilMs: number;
 }
 
 export class Links {
   readonly #open = new Map<number, Link[]>();
-  /** When a broker may be dialled again. */
+  /** The earliest reconnect time, by broker id. */
   readonly #dialAtMs = new Map<number, number>();
   #isClosed = false;
 
@@ -33,12 +33,12 @@ export class Links {
     readonly reach: ConnectOptions = leaders.reach,
   ) {}
 
-  /** Before a test, so that no handshake is measured. */
+  /** Opens the connections before a test, so that handshakes are not measured. */
   async open(): Promise<void> {
     await Promise.all([...this.leaders.byBroker.keys()].map((broker) => this.#dial(broker)));
   }
 
-  /** The least busy connection to a broker, if it has room for a request. */
+  /** Returns the least busy connection to a broker, or null if none can accept another request. */
   free(broker: number, nowMs: number): Link | null {
     let best: Link | null = null;
     for (const link of this.#open.get(broker) ?? [])
@@ -47,7 +47,10 @@ export class Links {
     return best;
   }
 
-  /** Replaces lost connections, and drops those that wait for a broker that leads no longer. @throws UserError if nothing can help */
+  /**
+   * Replaces lost connections, and closes connections that are stalled on a former leader.
+   * @throws UserError on a non-retriable error
+   */
   mend(nowMs: number): void {
     const { leaders } = this;
     if (leaders.failure !== null) throw leaders.failure;
@@ -67,7 +70,9 @@ export class Links {
     }
   }
 
-  /** Whether a partition has waited for too long. A request that was sent in time may finish while it makes progress. */
+  /**
+   * Whether a partition has waited for too long. A request that was sent in time may finish while it makes progress.
+   */
   hasTimedOut(partition: number, sinceMs: number, nowMs: number): boolean {
     if (nowMs - sinceMs <= GIVE_UP_MS) return false;
     return ![...this.#open.values()].flat().some(({ client, inFlight }) => {
@@ -77,7 +82,7 @@ export class Links {
     });
   }
 
-  /** Keeps count of a request until its outcome. */
+  /** Tracks a request as in flight until it settles, and records any throttling. */
   async track<T extends { readonly throttleTimeMs: number }>(
     link: Link,
     { partitions, tally }: { readonly partitions: readonly number[]; readonly tally: Tally },
@@ -98,14 +103,14 @@ export class Links {
     }
   }
 
-  /** Counts a lost request. @throws the error, unless a retry may help */
+  /** Counts a request whose connection was lost. @throws the error, unless it is retriable */
   noteLoss(error: unknown, tally: Tally): void {
     if (!(error instanceof Retriable)) throw error;
     tally.noteError("connection lost", error.message);
     this.leaders.invalidate();
   }
 
-  /** Counts the error of a partition. @throws UserError unless a retry may help */
+  /** Counts a partition-level error. @throws UserError unless it is retriable */
   noteRefusal(api: "Produce" | "Fetch", partition: number, refusal: Refusal, tally: Tally): void {
     const { topic } = this.leaders;
     const name = errorName(refusal.errorCode);

@@ -1,4 +1,4 @@
-/** What a person can ask of `kontiki perf`, and how its values are written. */
+/** The options of `kontiki perf`, and their parsers. */
 import type { CodecName } from "../../protocol/records/batch.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { byteCount, type Reader } from "../common/input-values.js";
@@ -12,10 +12,10 @@ export type Acks = "all" | "1" | "0";
 export interface PerfOptions {
   /** In the order of TESTS. */
   readonly tests: readonly TestName[];
-  /** Of a record's value. */
+  /** The size of each record's value, in bytes. */
   readonly size: number;
   readonly rate?: Rate;
-  /** Of each test, in ms. */
+  /** The duration of each test, in ms. */
   readonly duration?: number;
   readonly records?: number;
   readonly warmUp: number;
@@ -23,9 +23,9 @@ export interface PerfOptions {
   readonly acks: Acks;
   readonly batchSize: number;
   readonly compression: CodecName;
-  /** To each broker. */
+  /** The number of connections per broker. */
   readonly connections: number;
-  /** Produce requests on each connection. */
+  /** The maximum number of in-flight Produce requests per connection. */
   readonly inFlight: number;
   readonly topic?: string;
   readonly writeToExisting?: boolean;
@@ -52,7 +52,10 @@ export function recordCount(text: string): number {
   return count;
 }
 
-/** Bytes end in `B` or `i`. `max`, and Kafka's `-1`: no limit. @throws UsageError */
+/**
+ * Parses a rate. A unit ending in `B` or `i` means bytes instead of records. `max`, or Kafka's `-1`, means unlimited.
+ * @throws UsageError
+ */
 export function rate(text: string): Rate {
   const bare = text.trim().replace(/\s*\/\s*s(ec)?$/i, "");
   if (/^(max|-1)$/i.test(bare)) return { records: Infinity };
@@ -63,10 +66,10 @@ export function rate(text: string): Rate {
   return { records };
 }
 
-/** Half of what a broker takes in one request, unless its socket.request.max.bytes was raised. */
+/** Half of the default socket.request.max.bytes. */
 const SIZE_MAX_BYTES = 50 * 2 ** 20;
 
-/** Of a record or a batch. @throws UsageError */
+/** Parses a record or batch size. @throws UsageError */
 export function size(text: string): number {
   const bytes = byteCount(text);
   if (bytes > SIZE_MAX_BYTES) throw new UsageError("must be at most 50MiB");

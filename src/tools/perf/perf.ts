@@ -1,9 +1,9 @@
 /**
- * `kontiki perf`: measures any Kafka cluster from where it is run.
+ * `kontiki perf`: benchmarks any Kafka cluster from the local machine.
  *
- *     plan ──▶ topic ──▶ tests: warm-up, measured phase ──▶ report ──▶ the topic is removed
- *                          schedule ─▶ producer ─┐
- *                                      consumer ─┴─ links ── leaders
+ *     plan ──▶ create topic ──▶ tests (warm-up, measured phase) ──▶ delete topic ──▶ report
+ *                                 schedule ─▶ producer ─┐
+ *                                             consumer ─┴─ connections ── leaders
  */
 import { thousands } from "../../platform/base/counted.js";
 import type { Uuid } from "../../platform/base/ids.js";
@@ -27,11 +27,11 @@ const PINGS = 5;
 
 export interface Surroundings {
   readonly line: Pick<ProgressLine, "show" | "warn">;
-  /** True from Ctrl-C on. */
+  /** Returns true after Ctrl-C. */
   readonly isStopped: () => boolean;
-  /** How long this thread has worked so far. */
+  /** Returns this thread's total busy time so far. */
   readonly busyMs: () => number;
-  /** Called before a topic is created that is to be removed again. */
+  /** Called before a temporary topic is created. */
   readonly onTemporary?: (topic: string) => void;
 }
 
@@ -53,7 +53,9 @@ export async function perf(client: KafkaClient, options: PerfOptions, around: Su
     if (topic.isOwn && !around.isStopped()) {
       if (options.keep !== true) around.onTemporary?.(topic.name);
       id = await create(client, topic, options).catch((error: unknown) => {
-        isToRemove = error instanceof Retriable && options.topic === undefined; // a name that was given may be another's by now
+        // After a retriable error the topic may exist. Delete it only if its name was generated, because a
+        // user-specified name may belong to another topic.
+        isToRemove = error instanceof Retriable && options.topic === undefined;
         throw error;
       });
       isToRemove = options.keep !== true;
@@ -81,7 +83,7 @@ export async function perf(client: KafkaClient, options: PerfOptions, around: Su
   });
 }
 
-/** The shortest of some small requests. */
+/** Measures the minimum round-trip time over several small requests. */
 async function roundTrip(client: KafkaClient): Promise<number> {
   const { clock } = client.reach;
   let leastMs = Infinity;
@@ -106,7 +108,7 @@ class Run {
     const { bench } = this;
     const { leaders, options, isStopped } = bench;
     if (produces && !isStopped()) {
-      await leaders.ranges(isStopped); // a new topic's leaders take a moment
+      await leaders.ranges(isStopped); // wait for the new topic's leaders
       await this.#test("produce", plan.produce, await produceTest(bench));
     }
     if (options.tests.includes("consume") && !isStopped()) {

@@ -1,16 +1,16 @@
-/** How long each test of `kontiki perf` runs, how fast, and how much it may write. Pure. */
+/** Computes the duration, rate and write limit of each `kontiki perf` test. */
 import { thousands } from "../../platform/base/counted.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { PerfOptions } from "./options.js";
 
-/** A warm-up, or what is measured after it. It ends with the first limit that it reaches. */
+/** A warm-up or measured phase. It ends when it reaches any of its limits. */
 export interface Phase {
-  /** Records; Infinity: as fast as they are taken. */
+  /** Records per second. Infinity means as fast as the cluster allows. */
   readonly perSecond: number;
   readonly forMs: number;
   readonly records: number;
-  /** In the log, before compression. */
+  /** The maximum number of log bytes, before compression. */
   readonly bytes: number;
 }
 
@@ -20,34 +20,37 @@ export interface TestPlan {
 }
 
 export interface Plan {
-  /** What all tests together write to a replica at most. */
+  /** The maximum number of bytes that all tests together write, before replication. */
   readonly limitBytes: number;
   readonly produce: TestPlan;
   readonly consume: TestPlan;
   readonly endToEnd: TestPlan;
 }
 
-/** Lengths, deltas and flags of a record, at most. */
+/** An upper bound for a record's length, delta and attribute fields. */
 export const RECORD_OVERHEAD_BYTES = 16;
-/** A batch's header and the mark of an end-to-end test, at most. */
+/** An upper bound for the batch header plus the end-to-end test's record header. */
 export const BATCH_OVERHEAD_BYTES = 112;
 
 const USUAL_MS = 10_000;
 const USUAL_LIMIT_BYTES = 2 ** 30;
-/** Where the brokers do not say how much room they have. */
+/** The write limit if brokers do not report their free disk space. */
 const BLIND_LIMIT_BYTES = 256 * 2 ** 20;
 const FREE_SHARE = 0.1;
-/** With a little over two reserves free, brokers begin to delete records of other topics before their time. */
+/**
+ * The free disk space to leave, as a multiple of the reserve. At just over twice the reserve, brokers may start
+ * deleting other topics' records early.
+ */
 const KEPT_RESERVES = 3;
-/** Of the bytes that are written, and of the records that can be read. */
+/** The warm-up's share of the write limit, and of the records available to consume. */
 export const WARM_UP_SHARE = 0.1;
-/** Latency is measured far below what a cluster can take. */
+/** The default per-second rate limits of the end-to-end test, which measures latency far below saturation. */
 const END_TO_END = { records: 1_000, bytes: 4 * 2 ** 20 };
 
 /**
- * @param freeBytes on the fullest disk; null if unknown
- * @param produces  the produce test runs, if only for something to consume
- * @throws UsageError if what was asked for does not fit
+ * @param freeBytes the usable space on the fullest disk, or null if unknown
+ * @param produces whether the produce test runs, even if only to create records to consume
+ * @throws UsageError if the requested workload exceeds the write limit
  */
 export function planOf(options: PerfOptions, freeBytes: number | null, produces: boolean): Plan {
   const { size, tests, rate, duration, records = Infinity } = options;
@@ -57,7 +60,8 @@ export function planOf(options: PerfOptions, freeBytes: number | null, produces:
   const paced = {
     perSecond: rate === undefined ? usualRate : perSecond,
     records,
-    forMs: rate === undefined && tests.length > 1 ? (duration ?? USUAL_MS) : asked.forMs, // a count is meant for the fast tests
+    // With several tests, `--records` is intended for the unthrottled ones, so the paced test keeps a time limit.
+    forMs: rate === undefined && tests.length > 1 ? (duration ?? USUAL_MS) : asked.forMs,
   };
   const isPaced = tests.includes("end-to-end");
   const limitBytes = limitOf(options, freeBytes);
@@ -86,13 +90,16 @@ export function planOf(options: PerfOptions, freeBytes: number | null, produces:
   );
 }
 
-/** What may be written to a disk without harm to other topics. Negative if the broker does not say. */
+/**
+ * Returns the bytes that can be written to a disk without affecting other topics. Negative if the broker does not
+ * report its free space.
+ */
 export function spareBytes(disk: { readonly freeBytes: number; readonly reserveBytes: number }): number {
   const { freeBytes: usable, reserveBytes: reserve } = disk;
   return usable < 0 || reserve < 0 ? usable : Math.max(0, usable - KEPT_RESERVES * reserve);
 }
 
-/** Infinity where it depends on the cluster's speed. */
+/** Returns a phase's record count, or Infinity if it depends on the cluster's throughput. */
 export function countOf({ perSecond, forMs, records }: Omit<Phase, "bytes">): number {
   return Math.min(records, Math.ceil((perSecond * forMs) / 1_000));
 }

@@ -1,4 +1,7 @@
-/** The producer of `kontiki perf`: sends what its schedule says to the leaders, and again after an error. It is not idempotent, since order and duplicates do not matter. */
+/**
+ * The producer of `kontiki perf`: sends the scheduled batches to the leaders, and retries on errors. It is not
+ * idempotent, because order and duplicates do not matter.
+ */
 import { ProduceRequest, ProduceResponse } from "../../protocol/wire/messages/00-produce.js";
 import type { Infer } from "../../protocol/wire/schema.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -9,7 +12,7 @@ import { Pump } from "./pump.js";
 import type { Schedule, Slice } from "./schedule.js";
 import type { Ending, Tally } from "./tally.js";
 
-/** A request takes no further batch from here on. */
+/** No more batches are added to a request of this size. */
 const REQUEST_BYTES = 2 ** 20;
 const ACKS_MS = 20_000;
 
@@ -34,18 +37,18 @@ interface Outcome {
   readonly responses: Infer<typeof ProduceResponse>["responses"] | null;
 }
 
-/** Resolves when the schedule has ended and all is acknowledged. @throws UserError */
+/** Resolves when the schedule has ended and all batches are acknowledged. @throws UserError */
 export function produce(production: Production): Promise<Ending> {
   return new Producer(production).pump.done;
 }
 
 class Producer {
   readonly pump: Pump;
-  /** Taken and not acknowledged, oldest first. */
+  /** The unacknowledged batches, oldest first. */
   readonly #open = new Set<Batch>();
-  /** By partition: nothing new is sent while some wait. */
+  /** The batches awaiting a retry, by partition. Such a partition sends no new batches. */
   readonly #again = new Map<number, { readonly batches: Batch[]; atMs: number }>();
-  /** Where each broker's next request begins among its partitions. */
+  /** By broker, the round-robin index of the partition with which the next request starts. */
   readonly #turns = new Map<number, number>();
   #progressMs: number;
 
@@ -79,7 +82,7 @@ class Producer {
     return schedule.nextMs(nowMs);
   }
 
-  /** One batch of each partition that has one. */
+  /** Collects at most one ready batch per partition for a request. */
   #gather(broker: number, led: readonly number[], nowMs: number): readonly Batch[] {
     const batches: Batch[] = [];
     let turn = this.#turns.get(broker) ?? 0;
@@ -131,7 +134,8 @@ class Producer {
       topicData: [{ name, topicId, partitionData }],
     };
     if (acks !== "0") return client.ask(ProduceRequest, ProduceResponse, request);
-    // Without a response, the speed of this machine's socket buffers would be measured. A broker answers in order, and hangs up after an error.
+    // With acks=0, the test would only measure the local socket buffers, so a Metadata request follows as an
+    // acknowledgement. A broker processes requests in order, and closes the connection after a produce error.
     const { connection, versions } = client.broker;
     const version = versions.newest(ProduceRequest);
     if (version === null) throw new UserError("the broker and this command have no Produce API version in common");

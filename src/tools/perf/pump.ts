@@ -1,15 +1,18 @@
-/** Runs the step of a producer or a consumer whenever a response has come or its time is up, until it says that it is done. */
+/**
+ * Drives a producer or consumer: calls its step function after each response or timer, until the function returns an
+ * `Ending`.
+ */
 import type { Clock, Timer } from "../../platform/world/clock.js";
 import type { Ending } from "./tally.js";
 
 /** New leaders, new connections and Ctrl-C are noticed within this time. */
 const TICK_MS = 20;
 
-/** When it wants to run again at the latest, or why it is done. */
+/** Returns the latest time at which to run again, or the reason why the run has ended. */
 export type Step = (nowMs: number) => number | Ending;
 
 export class Pump {
-  /** Rejects with what a step or a handler has thrown. */
+  /** Rejects if the step function or a response handler throws. */
   readonly done: Promise<Ending>;
   #end: { resolve(ending: Ending): void; reject(error: unknown): void } | null = null;
   #timer: Timer | null = null;
@@ -23,7 +26,10 @@ export class Pump {
     this.#arm(clock.nowMs(), clock.nowMs());
   }
 
-  /** Handles the outcome of a request, and steps. Outcomes after the end are dropped. */
+  /**
+   * When the request settles, calls its handler and then the step function. Results that arrive after the run has ended
+   * are ignored.
+   */
   follow<T>(request: Promise<T>, onResponse: (response: T) => void, onError: (error: unknown) => void): void {
     request.then(
       (response) => this.#run(() => onResponse(response)),

@@ -1,4 +1,4 @@
-/** What `kontiki perf` prints: the figures, and whatever a reader must know before believing them. */
+/** Formats the `kontiki perf` report: the measurements, and caveats about their validity. */
 import { counted, thousands } from "../../platform/base/counted.js";
 import { table } from "../../platform/base/table.js";
 import type { CommandResult } from "../common/result.js";
@@ -7,13 +7,19 @@ import type { PerfOptions, TestName } from "./options.js";
 import type { TestResult } from "./result.js";
 import type { Topic } from "./topic.js";
 
-/** As a shell has it after Ctrl-C. */
+/** The conventional exit code after Ctrl-C. */
 export const STOPPED = 130;
-/** A test that a limit ends sooner says little about a disk. */
+/** If the write limit ends a test sooner than this, the result says little about disk performance. */
 const SHORT_SECONDS = 3;
-/** A test at a fixed rate that takes so much longer than planned has not kept up. Less is the latency of its last records. */
+/**
+ * A fixed-rate test that overruns its planned duration by more than this has missed its rate. A smaller overrun is just
+ * the latency of the last records.
+ */
 const OVERRUN = { share: 0.05, seconds: 0.5 };
-/** The network is the limit where it takes this share of a request's time, from this distance on. */
+/**
+ * The network counts as the bottleneck if the round trip takes at least `ms`, and at least `share` of the median
+ * latency.
+ */
 const DISTANT = { share: 0.6, ms: 2 };
 
 export interface Findings {
@@ -95,7 +101,7 @@ function legend(results: readonly TestResult[], { acks, compression }: PerfOptio
   return isClean ? [...lines, "no errors, retries or throttling"] : lines;
 }
 
-/** Why figures may not be those of a healthy cluster at its limit. */
+/** Lists reasons why the results may not reflect the capacity of a healthy cluster. */
 export function notesOn(result: TestResult, { roundTripMs, limitBytes }: Pick<Findings, "roundTripMs" | "limitBytes">) {
   const { askedRate, endedBy, latencyMs, retries, throttled, leaderChanges, unsent, missing } = result;
   const errors = Object.entries(result.errors).map(([name, count]) => `${name} ${thousands(count)} ×`);
@@ -126,7 +132,7 @@ export function notesOn(result: TestResult, { roundTripMs, limitBytes }: Pick<Fi
 const rateText = (rate: number): string =>
   `${rate < 10 ? Number(rate.toFixed(2)) : thousands(Math.round(rate))} records/s`;
 
-/** Three digits, or all before the point. */
+/** Formats milliseconds with three digits, or as a whole number from 100 upward. */
 export function msText(ms: number): string {
   return ms < 10 ? ms.toFixed(2) : ms < 100 ? ms.toFixed(1) : thousands(Math.round(ms));
 }

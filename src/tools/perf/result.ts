@@ -1,4 +1,4 @@
-/** The figures of one test, as `--json` prints them. */
+/** The measurements of one test, as printed by `--json`. */
 import type { Percentiles } from "./histogram.js";
 import type { TestName } from "./options.js";
 import type { Phase } from "./plan.js";
@@ -9,12 +9,12 @@ export interface TestResult {
   readonly endedBy: Ending;
   readonly seconds: number;
   readonly records: number;
-  /** Of values before compression; of whole batches where the records are not ours. */
+  /** The uncompressed size of the values. When consuming an existing topic, the size of the whole batches. */
   readonly bytes: number;
   readonly wireBytes: number;
   readonly recordsPerSecond: number;
   readonly bytesPerSecond: number;
-  /** Records a second; null at full speed. */
+  /** The target rate in records per second, or null if unthrottled. */
   readonly askedRate: number | null;
   readonly latencyMs: Percentiles | null;
   readonly errors: { readonly [name: string]: number };
@@ -24,18 +24,18 @@ export interface TestResult {
   readonly leaderChanges: number;
   readonly unsent: number;
   readonly missing: number;
-  /** The share of the time in which this process worked, from 0 to 1. */
+  /** The fraction of the time during which this process was busy, from 0 to 1. */
   readonly clientBusy: number;
   readonly limitedByClient: boolean;
 }
 
-/** From here on responses wait for this process rather than it for them. */
+/** At or above this busy fraction, the client counts as the bottleneck. */
 const BUSY = 0.85;
 
 interface Circumstances {
   readonly ending: Ending;
   readonly tookMs: number;
-  /** Of each value, if known. */
+  /** The size of each record's value, if known. */
   readonly size: number | null;
   readonly busy: number;
   readonly leaderChanges: number;
@@ -44,7 +44,8 @@ interface Circumstances {
 export function resultOf(test: TestName, { perSecond }: Phase, tally: Tally, how: Circumstances): TestResult {
   const { records, wireBytes, retries, throttled, throttledMs, unsent, missing } = tally;
   const bytes = how.size === null ? wireBytes : records * how.size;
-  const seconds = Math.max(how.tookMs / 1_000, records / perSecond); // the last record's turn lasts beyond its arrival
+  // At a fixed rate, the last record's time slot extends past its arrival.
+  const seconds = Math.max(how.tookMs / 1_000, records / perSecond);
   const rateOf = (count: number) => (count === 0 ? 0 : Number((count / seconds).toPrecision(6)));
   return {
     test,

@@ -1,16 +1,20 @@
 /**
- * Which records of a phase are to be sent now, and since when each has waited. Pure.
+ * Decides which records of a phase are due, and from when their latency is measured. Performs no I/O.
  *
- * At a fixed rate record n is due at n / rate, for partition n % partitions, whatever became of the records before it. Its latency counts from then. So a pause of the
- * cluster shows in every record that it has delayed, and not just in the few that were in flight ("coordinated omission").
+ * At a fixed rate, record n is due at n / rate in partition n % partitions, regardless of earlier records. Its latency
+ * is measured from that time. A cluster pause therefore affects every delayed record, not only those in flight, which
+ * avoids coordinated omission.
  */
 import type { Histogram } from "./histogram.js";
 import { BATCH_OVERHEAD_BYTES, countOf, type Phase } from "./plan.js";
 import type { Ending } from "./tally.js";
 
-/** Timers fire up to a millisecond late, which is not the cluster's latency: records leave a little early instead, and then count from when they left. */
+/**
+ * Timers fire up to 1 ms late, which must not count as cluster latency. Records are therefore sent slightly early, and
+ * are then measured from their actual send time.
+ */
 const EARLY_MS = 2;
-/** How long records that are due may still be sent after the time is over. */
+/** How long overdue records may still be sent after the phase's duration has elapsed. */
 const GRACE_MS = 5_000;
 
 /** The records of one batch. */
@@ -18,21 +22,24 @@ export interface Slice {
   readonly partition: number;
   readonly count: number;
   readonly takenMs: number;
-  /** Of the first; each next one is due `gapMs` later. */
+  /** The first record's due time. Each subsequent record is due `gapMs` later. */
   readonly dueMs: number;
   readonly gapMs: number;
 }
 
 export class Schedule {
-  /** Records that were taken, by partition and in all. */
+  /** The number of records that `take` has returned per partition. `#all` is the total. */
   readonly #taken: number[];
   #all = 0;
   #leftBytes: number;
   readonly #total: number;
-  /** Between two records; 0 at full speed. */
+  /** The interval between records, or 0 if unthrottled. */
   readonly #gapMs: number;
 
-  /** @param shape.recordBytes in the log. @param shape.batchRecords at most */
+  /**
+   * @param shape.recordBytes a record's size in the log
+   * @param shape.batchRecords the maximum number of records per batch
+   */
   constructor(
     readonly phase: Phase,
     readonly shape: { readonly partitions: number; readonly recordBytes: number; readonly batchRecords: number },
@@ -44,7 +51,7 @@ export class Schedule {
     this.#gapMs = 1_000 / phase.perSecond;
   }
 
-  /** Why nothing more is to be taken; null while something is. */
+  /** Returns why the phase has ended, or null if records remain to be sent. */
   ending(nowMs: number): Ending | null {
     if (this.#all >= this.#total) return this.#total === this.phase.records ? "records" : "time";
     if (this.#room() < 1) return "bytes";
@@ -69,13 +76,13 @@ export class Schedule {
     return { partition, count, takenMs: nowMs, dueMs, gapMs: this.#gapMs * partitions };
   }
 
-  /** When one more record can be taken than now. */
+  /** Returns the time at which the next record becomes available to `take`. */
   nextMs(nowMs: number): number {
     const next = this.#gapMs > 0 ? this.#dueBy(nowMs + EARLY_MS) : Infinity;
     return next < this.#total ? this.beganMs + next * this.#gapMs - EARLY_MS : Infinity;
   }
 
-  /** Records that are due and were not taken. */
+  /** The number of records that are due but not yet sent. */
   overdue(nowMs: number): number {
     return this.#gapMs > 0 ? Math.max(0, this.#dueBy(nowMs) - this.#all) : 0;
   }

@@ -1,25 +1,25 @@
-/** What is counted in one phase of a test. */
+/** The counters for one phase of a test. */
 import { Histogram } from "./histogram.js";
 
-/** What has ended a phase. `bytes`: the limit on what is written. `end`: of the topic. */
+/** Why a phase ended. "bytes": it reached the write limit. "end": it reached the end of the topic. */
 export type Ending = "time" | "records" | "bytes" | "end" | "stopped" | "failed";
 
 export class Tally {
   records = 0;
-  /** Of batches as they travel: with headers, and compressed. */
+  /** The size of the batches on the wire, including headers and after compression. */
   wireBytes = 0;
   readonly latency = new Histogram();
-  /** Batches sent again, and partitions fetched again. */
+  /** The number of retried batches and retried partition fetches. */
   retries = 0;
   readonly errors = new Map<string, number>();
-  /** Responses with a throttle time, and the sum of these. */
+  /** The number of throttled responses. `throttledMs` is their total throttle time. */
   throttled = 0;
   throttledMs = 0;
-  /** Due at the fixed rate, and still waiting when the time was over. */
+  /** Records that were due at the fixed rate, but were not sent before the phase ended. */
   unsent = 0;
-  /** Sent, and never seen by the consumer of an end-to-end test. */
+  /** Records that were sent in an end-to-end test, but never reached the consumer. */
   missing = 0;
-  /** The last error that a retry may solve, as a sentence. */
+  /** The message of the latest retriable error. */
   trouble: string | null = null;
 
   noteError(name: string, sentence: string): void {

@@ -1,4 +1,4 @@
-/** The three tests of `kontiki perf`. Each runs its phases, the warm-up and the measured one, over the same connections. */
+/** The three tests of `kontiki perf`. Each uses the same connections for its warm-up and its measured phase. */
 import { toHex } from "../../platform/base/bytes.js";
 import { eachRecord } from "../../protocol/records/record.js";
 import { Batches, MARK } from "./batches.js";
@@ -11,7 +11,7 @@ import { produce } from "./producer.js";
 import { addLatencies, Schedule, type Slice } from "./schedule.js";
 import { type Ending, Tally } from "./tally.js";
 
-/** How long the consumer of an end-to-end test waits for the next of the last records. */
+/** After producing has ended, an end-to-end test stops waiting if no record arrives for this long. */
 const ARRIVAL_MS = 10_000;
 const LOOK_MS = 2;
 
@@ -27,7 +27,7 @@ export interface Bench {
   readonly isStopped: () => boolean;
 }
 
-/** Latency: until a record is acknowledged. */
+/** Measures the latency until a record is acknowledged. */
 export async function produceTest(bench: Bench): Promise<Test> {
   const { links, batches, scheduleOf } = await producerOf(bench);
   return {
@@ -45,13 +45,13 @@ export async function produceTest(bench: Bench): Promise<Test> {
   };
 }
 
-/** Latency: of a fetch. */
+/** Measures the latency of each fetch. */
 export async function consumeTest(bench: Bench, ranges: ReadonlyMap<number, Range>): Promise<Test> {
   const consumer = new Consumer(bench.leaders, bench.options.connections, ranges);
   await consumer.links.open();
   return {
     run({ forMs, records }, tally) {
-      consumer.rewind(); // one fetch of the warm-up may have brought all that there is
+      consumer.rewind(); // the warm-up may have consumed the whole topic in one fetch
       const untilMs = bench.leaders.reach.clock.nowMs() + forMs;
       return consumer.run({
         tally,
@@ -68,7 +68,10 @@ export async function consumeTest(bench: Bench, ranges: ReadonlyMap<number, Rang
   };
 }
 
-/** Latency: until a record is fetched. Both times are read from one clock; the records of others, and duplicates, are passed over. */
+/**
+ * Measures the latency from producing a record to fetching it, on a single clock. Duplicates and other producers'
+ * records are ignored.
+ */
 export async function endToEndTest(bench: Bench, ranges: ReadonlyMap<number, Range>): Promise<Test> {
   const { leaders, options, isStopped } = bench;
   const { clock, random } = leaders.reach;
@@ -81,7 +84,10 @@ export async function endToEndTest(bench: Bench, ranges: ReadonlyMap<number, Ran
   let marks = 0;
   let lastMs = 0;
   let isClosed = false;
-  /** One consumer runs through both phases, since its waiting fetch cannot be called back. */
+  /**
+   * The current phase's counters. One consumer spans both phases, because a pending long-poll fetch cannot be
+   * cancelled.
+   */
   let current = new Tally();
   const consuming = consumer.run({
     get tally() {

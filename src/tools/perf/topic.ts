@@ -1,4 +1,7 @@
-/** The topic that `kontiki perf` measures on: its own, which it removes again, or one that exists, which it only reads unless told otherwise. */
+/**
+ * Manages the benchmark topic: either a temporary topic that is deleted afterward, or an existing topic, which is only
+ * read unless `--write-to-existing` is given.
+ */
 import { toHex } from "../../platform/base/bytes.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import { errorName } from "../../protocol/wire/errors.js";
@@ -16,20 +19,20 @@ import { spareBytes } from "./plan.js";
 
 const PARTITIONS = { perBroker: 2, most: 24 };
 const REPLICAS = 3;
-/** If this process is killed, the records outlive its tests by this much. */
+/** If this process is killed, retention deletes the records about this long after the tests. */
 const RETENTION_MS = 3_600_000;
 const ASK_MS = 3_000;
 const REMOVE_MS = 15_000;
 
 export interface Topic {
   readonly name: string;
-  /** This run creates it. */
+  /** Whether this run creates the topic. */
   readonly isOwn: boolean;
   readonly partitions: number;
   readonly replicas: number;
 }
 
-/** Changes nothing. @throws UsageError, UserError */
+/** Selects the topic without creating it. @throws UsageError, UserError */
 export async function chooseTopic(client: KafkaClient, options: PerfOptions): Promise<Topic> {
   const { topic: named, tests } = options;
   const { brokers, topics } = await client.metadata(named === undefined ? [] : [named]);
@@ -57,27 +60,31 @@ export async function chooseTopic(client: KafkaClient, options: PerfOptions): Pr
   };
 }
 
-/** @returns its id. @throws UserError; Retriable if it may have been created */
+/** @returns the topic id @throws UserError; Retriable if the topic may have been created */
 export async function create(client: KafkaClient, topic: Topic, options: PerfOptions): Promise<Uuid> {
   const configs = new Map([["cleanup.policy", "delete"]]);
   if (options.keep !== true) configs.set("retention.ms", String(RETENTION_MS + 3 * (options.duration ?? 0)));
   for (const [name, value] of options.config ?? []) configs.set(name, value);
   try {
     const { data } = await createTopic(client, topic.name, { ...topic, configs: [...configs] });
-    return (data as { readonly id: Uuid }).id; // createTopic reports it
+    return (data as { readonly id: Uuid }).id; // `createTopic` includes the id in its data
   } catch (error) {
     if (!(error instanceof UserError) || !isDenied(error) || options.topic !== undefined) throw error;
     throw error.append("\n  use --topic to choose a topic name that this user is authorized to create");
   }
 }
 
-/** With the id, another topic of the same name is kept. @returns why it is still there; null if it is gone */
+/**
+ * Deletes the topic. If `id` is given, a recreated topic is left alone.
+ * @returns an error message, or null on success
+ */
 export async function remove(leaders: Leaders, id?: Uuid): Promise<string | null> {
   const { topic } = leaders;
   const deleteOnce = async (broker: KafkaClient) => {
     const [result] = await deleteShown(broker, [{ name: topic, id }]);
-    if (result === undefined || result.error === "UNKNOWN_TOPIC_ID") return; // the name belongs to another topic now
-    if (!hasFailed(result) || result.error === "UNKNOWN_TOPIC_OR_PARTITION") return; // an earlier attempt has worked
+    if (result === undefined || result.error === "UNKNOWN_TOPIC_ID") return; // the topic was recreated
+    // An unknown topic means that an earlier attempt succeeded.
+    if (!hasFailed(result) || result.error === "UNKNOWN_TOPIC_OR_PARTITION") return;
     throw errorOf(`cannot delete topic ${topic}`, result, permissionFor(broker, "DeleteTopics", topic));
   };
   const bootstrap = { reach: leaders.reach, addresses: [leaders.first.address], timeoutMs: REMOVE_MS };
@@ -91,7 +98,7 @@ export async function remove(leaders: Leaders, id?: Uuid): Promise<string | null
   }
 }
 
-/** On the fullest disk that takes writes; null if no broker says. */
+/** Returns the usable space on the fullest online disk, or null if no broker reports it. */
 export async function freeBytes(client: KafkaClient): Promise<number | null> {
   if (!(await mayDescribeLogDirs(client))) return null;
   const leastAt = async (broker: KafkaClient) => {

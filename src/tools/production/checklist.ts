@@ -13,7 +13,7 @@ import { UNDER_PRESSURE } from "../cluster/settings.js";
 import { type Adviser, commandOn } from "../common/advice.js";
 import { DURABLE, type HostFacts, type ProductionFacts, type TopicFacts, UNCLEAN } from "./facts.js";
 
-/** `warning` marks what can be a deliberate choice, and `unknown` what could not be read. */
+/** "warning": the finding may be a deliberate choice. "unknown": the required data could not be read. */
 export type Level = "failed" | "unknown" | "warning";
 
 export interface Finding {
@@ -288,7 +288,10 @@ function onTopics(
   return [{ level, text: `${which}: ${problem}. ${remedy(first)}${others}`, topics: names }];
 }
 
-/** Brokers omit their problems, and the topics that a user may not describe, without an error. */
+/**
+ * Reports missing permissions. Without them, brokers silently omit their own problems and the topics that the user may
+ * not describe.
+ */
 function hiddenState({ seesEverything }: ProductionFacts) {
   return found("unknown", [
     !seesEverything && "this requires the Describe permission on the cluster and on all topics",

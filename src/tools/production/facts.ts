@@ -1,4 +1,4 @@
-/** Reads what the production checklist depends on. A fact that cannot be read is null, and never counts as passed. */
+/** Collects the inputs of the production checklist. A value that cannot be read is null, and never counts as passed. */
 import { describeMetrics, type NodeMetrics } from "../../client/admin/brokers.js";
 import { configValues, type ConfigValues, valuesOf } from "../../client/admin/configs.js";
 import { hasQuorum } from "../../client/admin/quorum.js";
@@ -16,7 +16,7 @@ import { askQuorum } from "../voters/election.js";
 
 export const DURABLE = "kontiki.acks.durable";
 export const UNCLEAN = "unclean.leader.election.enable";
-/** Requests name this topic, but none creates it. */
+/** A topic name used only in probe requests. The topic is never created. */
 const PROBE_TOPIC = "kontiki-production-check";
 
 export interface ProductionFacts {
@@ -29,7 +29,7 @@ export interface ProductionFacts {
   readonly topics: readonly TopicFacts[];
   /** Whether the user may describe the cluster and all topics. */
   readonly seesEverything: boolean;
-  /** The replication factor of a new topic. The controller's configuration decides it, which no API describes. */
+  /** The replication factor of a new topic. It depends on the controller's configuration, which no API exposes. */
   readonly newTopicReplicas: number | null;
 }
 

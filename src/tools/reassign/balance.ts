@@ -1,4 +1,4 @@
-/** `kontiki brokers balance`: spreads replicas over racks and brokers, while clients write and read them. As few as possible move. */
+/** `kontiki brokers balance`: rebalances replicas across racks and brokers online, moving as few as possible. */
 import { reassign, type ReassignOptions } from "./reassign.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { type ClusterState, clusterState, possibleMoves } from "./cluster-state.js";

@@ -1,4 +1,4 @@
-/** Brokers and partitions with their sizes, from which moves of replicas are planned. */
+/** Reads the brokers and partitions with their sizes, as input for planning reassignments. */
 import { describeLogDirs, type LogDir, partitionSizes } from "../../client/admin/log-dirs.js";
 import { listPartitionReassignments, type Reassignment } from "../../client/admin/reassignments.js";
 import { hasFailed, type Result } from "../../client/admin/results.js";
@@ -12,7 +12,7 @@ import type { CandidateBroker, PlacedPartition } from "./placement.js";
 
 export interface BrokerState extends CandidateBroker {
   readonly isUp: boolean;
-  /** Takes no new partitions. */
+  /** A cordoned broker receives no new partitions. */
   readonly isCordoned: boolean;
 }
 
@@ -28,7 +28,7 @@ export interface ClusterState {
   readonly partitions: readonly PartitionState[];
 }
 
-/** Without moves of partitions that have no leader, or a reassignment under way. */
+/** Filters out moves of partitions that have no leader or are already being reassigned. */
 export function possibleMoves<M extends TopicPartition>(
   moves: readonly M[],
   { partitions }: Pick<ClusterState, "partitions">,
@@ -40,7 +40,10 @@ export function possibleMoves<M extends TopicPartition>(
   return moves.filter((move) => keys.has(partitionKey(move)));
 }
 
-/** Repeats a request while the controller does not decide it. @param resultsOf all results in its response */
+/**
+ * Retries a request while the controller returns retriable errors.
+ * @param resultsOf extracts all results from a response
+ */
 export function untilDecided<T>(
   cluster: ClusterClient,
   request: (client: KafkaClient) => Promise<T>,
@@ -48,7 +51,7 @@ export function untilDecided<T>(
 ): Promise<T> {
   return cluster.anyBroker(async (client) => {
     const response = await request(client);
-    // The errors of a partition are final here.
+    // Partition-level errors, which would normally cause a leader lookup, are not retried.
     const passing = resultsOf(response).find(({ error }) => isRetriable(error) && remedyFor(error) !== "find-leader");
     if (passing !== undefined) throw errorOf("the controller does not respond", { error: passing.error });
     return response;
@@ -94,7 +97,7 @@ export async function movingPartitions(cluster: ClusterClient): Promise<readonly
   return listed.reassignments;
 }
 
-/** The log directories of a broker that have not failed; none if it does not answer. */
+/** Returns a broker's online log directories, or an empty list if it does not respond. */
 export async function logDirectories(cluster: ClusterClient, id: number): Promise<readonly LogDir[]> {
   return (await cluster.tryBroker(id, describeLogDirs))?.dirs.filter(({ error }) => error === "NONE") ?? [];
 }

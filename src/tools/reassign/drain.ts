@@ -1,9 +1,10 @@
 /**
- * `kontiki brokers drain`: moves all replicas off brokers that are about to be removed, while clients write and read them.
+ * `kontiki brokers drain`: moves all replicas off brokers that are about to be removed, while the partitions stay
+ * online.
  *
- *     look ──▶ refuse, or ──▶ cordon ──▶ move, some at a time ──▶ look again: is something left?
+ *     read state ──▶ plan, or reject ──▶ cordon ──▶ reassign in batches ──▶ repeat while replicas remain
  *
- * All state is in the cluster itself, so an interrupted command continues when it is run again.
+ * All state is stored in the cluster, so running an interrupted command again resumes it.
  */
 import { counted } from "../../platform/base/counted.js";
 import { named, someNames } from "../../platform/format/lists.js";
@@ -26,11 +27,11 @@ export interface DrainOptions extends ReassignOptions {
 
 const CORDONED = "cordoned.log.dirs";
 const KNOWN_MS = 10_000;
-const LOOK_MS = 500; // each look asks every broker for its folders
-/** How often it looks for replicas that were placed on the brokers meanwhile. */
+const LOOK_MS = 500; // each poll sends DescribeLogDirs to every broker
+/** The maximum number of rounds for moving replicas that were assigned to the brokers during the drain. */
 const ROUNDS = 10;
 
-/** @throws UserError before anything is changed, where the other brokers have no room for the replicas */
+/** @throws UserError before any change if the other brokers lack capacity for the replicas */
 export async function drainBrokers(
   client: KafkaClient,
   ids: readonly number[],
@@ -76,12 +77,14 @@ export async function drainBrokers(
   });
 }
 
-/** Lets brokers get new replicas again. An empty setting overrides a cordon in a broker's own file. */
+/**
+ * Lets brokers receive new replicas again. An empty dynamic value overrides a cordon in a broker's configuration file.
+ */
 export async function uncordon(client: KafkaClient, ids: readonly number[]): Promise<void> {
   await withClusterClient(client, (cluster) => removeCordon(cluster, ids));
 }
 
-/** @throws UserError where a partition cannot move */
+/** @throws UserError if a partition cannot move */
 export function drainMoves({ brokers, partitions }: ClusterState, leaving: ReadonlySet<number>): readonly Move[] {
   const touched = partitions.filter(({ replicas, removing }) =>
     [...replicas, ...removing].some((id) => leaving.has(id)),
@@ -95,7 +98,7 @@ export function drainMoves({ brokers, partitions }: ClusterState, leaving: Reado
   const planned = planDrain(partitions, candidates, leaving, brokers);
   const replanned = new Set(planned.map(partitionKey));
   const seen = new Map(touched.map((one) => [partitionKey(one), one]));
-  // An earlier run began these, and their targets are right: this run waits for them, under its own throttle.
+  // An earlier run started these moves, and their targets are still valid. This run applies its throttle and waits.
   const underWay = touched.filter((one) => !replanned.has(partitionKey(one)));
   return [
     ...underWay.map((one): Move => ({ ...one, before: beforeOf(one) })),
@@ -123,7 +126,7 @@ async function cancelDrain(cluster: ClusterClient, leaving: ReadonlySet<number>)
 }
 
 async function removeCordon(cluster: ClusterClient, ids: readonly number[]): Promise<void> {
-  await cluster.describe(); // learns the brokers' addresses
+  await cluster.describe(); // discovers the brokers' addresses
   const changes = ids.map(async (id): Promise<ConfigChange> => {
     const [own] = await brokerConfigs(cluster, id, [CORDONED]);
     const byFile = own?.synonyms.some(({ source, value }) => source === "file" && value !== "");
@@ -133,7 +136,8 @@ async function removeCordon(cluster: ClusterClient, ids: readonly number[]): Pro
   const untilMs = cluster.clock.nowMs() + KNOWN_MS;
   const isUncordoned = async () =>
     (await clusterState(cluster)).brokers.every(({ id, isCordoned }) => !ids.includes(id) || !isCordoned);
-  while (!(await isUncordoned()) && cluster.clock.nowMs() < untilMs) await cluster.clock.sleep(LOOK_MS); // brokers apply the setting a moment later
+  // Brokers apply the setting asynchronously.
+  while (!(await isUncordoned()) && cluster.clock.nowMs() < untilMs) await cluster.clock.sleep(LOOK_MS);
 }
 
 function refuseUnknown({ brokers, partitions }: ClusterState, ids: readonly number[]): void {

@@ -26,7 +26,7 @@ export interface ElectOptions {
 }
 
 interface Move extends TopicPartition {
-  /** -1: it had no leader. */
+  /** The previous leader, or -1 if there was none. */
   readonly from: number;
   readonly to: number;
 }

@@ -1,4 +1,4 @@
-/** `kontiki topics move`: the replicas of a topic go to other brokers while clients write and read it. */
+/** `kontiki topics move`: reassigns a topic's replicas to other brokers, while the topic stays online. */
 import { counted } from "../../platform/base/counted.js";
 import { nodeId, type NodeId } from "../../platform/base/ids.js";
 import { named } from "../../platform/format/lists.js";
@@ -21,11 +21,11 @@ const LOOK_MS = 500;
 const MIN_ISR = "min.insync.replicas";
 
 interface MoveOptions extends ReassignOptions {
-  /** Brokers that hold the topic afterwards; null: cancel the moves in progress. */
+  /** The target brokers. Null cancels the moves in progress. */
   readonly to: readonly number[] | null;
-  /** How many replicas a partition has afterwards; null: as many as now. */
+  /** The target replication factor. Null keeps the current one. */
   readonly replicas: number | null;
-  /** Null or left out: all. */
+  /** The partitions to move. If null or omitted, all partitions. */
   readonly partitions?: readonly number[] | null;
 }
 
@@ -80,7 +80,7 @@ async function move(
   };
 }
 
-/** A move for each of the partitions, also for those that stay where they are. @throws UserError */
+/** Returns a move for each selected partition, even if its replicas do not change. @throws UserError */
 export async function plannedMoves(
   cluster: ClusterClient,
   name: string,
@@ -108,9 +108,10 @@ export async function plannedMoves(
 }
 
 /**
- * The replicas of each partition after the move. Brokers of `to` that have a replica keep it; the others are chosen by rack, then so that all hold and lead about as many.
+ * Computes each partition's target replicas. Existing replicas on the brokers in `to` are kept. The rest are chosen by
+ * rack, and then to balance replica and leader counts.
  *
- * @param now replicas by partition, the preferred leader first
+ * @param now the current replicas by partition, preferred leader first
  * @throws UserError
  */
 export function targetsOf(
@@ -147,20 +148,23 @@ export function targetsOf(
   });
 }
 
-/** Counts partitions without their new replicas. Metadata may be a moment behind the controller, so it looks again for a while. */
+/**
+ * Counts the partitions that lack their target replicas. Polls for up to `METADATA_MS`, because broker metadata may lag
+ * the controller.
+ */
 async function notMoved(cluster: ClusterClient, moves: readonly Move[]): Promise<number> {
   const { clock } = cluster;
   for (const untilMs = clock.nowMs() + METADATA_MS; ; await clock.sleep(LOOK_MS)) {
     const now = new Map((await clusterState(cluster)).partitions.map((one) => [partitionKey(one), one.replicas]));
     const left = moves.filter((one) => {
-      const held = now.get(partitionKey(one)) ?? one.replicas; // a topic that was deleted meanwhile is no error
+      const held = now.get(partitionKey(one)) ?? one.replicas; // a concurrently deleted topic is not an error
       return one.replicas.some((id) => !held.includes(id));
     });
     if (left.length === 0 || clock.nowMs() >= untilMs) return left.length;
   }
 }
 
-/** Where all replicas have to acknowledge a record, any broker that fails stops producers. */
+/** Warns if min.insync.replicas requires all replicas, because any broker failure then blocks acks=all producers. */
 export async function minIsrWarning(cluster: ClusterClient, name: string, replicas: number): Promise<string | null> {
   const values = await cluster.anyBroker((broker) => configValues(broker, "topic", [name], [MIN_ISR]));
   const least = Number(values.get(name)?.get(MIN_ISR) ?? 1);

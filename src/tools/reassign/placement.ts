@@ -1,6 +1,6 @@
 /**
- * Where replicas go when brokers are drained or added: pure functions from the state of a cluster to moves. Replicas move only if they must; racks come first, then
- * numbers of replicas, then their sizes; and no disk is filled beyond a limit.
+ * Pure functions that plan replica moves when brokers are drained or added. Replicas move only if necessary. The
+ * priorities are rack spread, then replica counts, then sizes. No disk is filled beyond `MAX_DISK_USAGE`.
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import { UserError } from "../../client/cluster/errors.js";
@@ -9,7 +9,7 @@ import { counted } from "../../platform/base/counted.js";
 import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 
-/** A partition as it will be once moves in progress are complete: its replicas, the preferred leader first. */
+/** A partition after ongoing reassignments complete. The first replica is the preferred leader. */
 export interface PlacedPartition {
   readonly topic: string;
   readonly partition: number;
@@ -29,7 +29,7 @@ export interface Move extends PlacedPartition {
   readonly before: readonly number[];
 }
 
-/** Moves fill disks only up to this share, which leaves room for new records. */
+/** Moves fill a disk only up to this fraction, to leave space for new records. */
 export const MAX_DISK_USAGE = 0.8;
 
 class Tally<K> {
@@ -44,7 +44,7 @@ class Tally<K> {
   }
 }
 
-/** What each broker holds in the plan so far. */
+/** Tracks each broker's replica count, leader count and added bytes while a plan is built. */
 class Loads {
   readonly #held = new Tally<number>();
   readonly #led = new Tally<number>();
@@ -76,7 +76,7 @@ class Loads {
   of = (id: number, topic: string): number => this.#topics.get(topic)?.of(id) ?? 0;
   added = (id: number): number => this.#added.of(id);
 
-  /** Would this many more bytes stay within the limit? */
+  /** Whether the broker's disk stays within `MAX_DISK_USAGE` after adding `bytes`. */
   fits({ id, disk }: CandidateBroker, bytes: number): boolean {
     return bytes === 0 || disk === null || disk.usedBytes + this.added(id) + bytes <= disk.totalBytes * MAX_DISK_USAGE;
   }
@@ -85,8 +85,8 @@ class Loads {
 /**
  * Moves all replicas of the brokers in `leaving` to `candidates`.
  *
- * @param brokers all brokers, for the racks of those that are not candidates
- * @throws UserError with the numbers, where a partition has more replicas than brokers are left, or a disk would be too full
+ * @param brokers all brokers, to look up the racks of non-candidates
+ * @throws UserError if a partition has more replicas than there are remaining brokers, or a disk would be too full
  */
 export function planDrain(
   held: readonly PlacedPartition[],
@@ -106,10 +106,10 @@ export function planDrain(
   throw tooFull(concerned, candidates, leaving, tries[0]?.stuck ?? null);
 }
 
-/** The broker with the lowest numbers is chosen. */
+/** Returns a candidate's sort key. The broker with the lexicographically smallest key is chosen. */
 type Order = (candidate: CandidateBroker, topic: string, loads: Loads) => readonly number[];
 const byReplicas: Order = ({ id }, topic, loads) => [loads.held(id), loads.of(id, topic), loads.added(id), id];
-/** For disks whose sizes differ much. */
+/** The fallback order, for clusters with very different disk sizes. */
 const byDiskUsage: Order = ({ id, disk }, topic, loads) => [
   disk === null ? 0 : (disk.usedBytes + loads.added(id)) / disk.totalBytes,
   ...byReplicas({ id, disk, rack: null }, topic, loads),
@@ -149,7 +149,7 @@ function drainedBy(
   return { moves, stuck: null };
 }
 
-/** Adds replicas to partitions that have fewer than `factor` says. Ends where no broker has room. */
+/** Adds replicas to partitions that have fewer than `factor`. Stops at the first partition that fits on no broker. */
 export function planMoreReplicas(
   held: readonly PlacedPartition[],
   candidates: readonly CandidateBroker[],
@@ -167,7 +167,7 @@ export function planMoreReplicas(
   ).moves;
 }
 
-/** The one with the lowest numbers; the first that differs decides. */
+/** Returns the element with the lexicographically smallest key. */
 function least<T>(among: readonly T[], of: (one: T) => readonly number[]): T | null {
   let best: { readonly one: T; readonly by: readonly number[] } | null = null;
   for (const one of among) {
@@ -239,7 +239,8 @@ export function planBalance(
 ): readonly Move[] {
   const now = held.map((one): Planned => ({ before: one, replicas: one.replicas }));
   const plan = { now, candidates, loads: new Loads(held), racks: new Racks(brokers) };
-  // One move can enable another. The loop ends because each improves the spread, or keeps it and evens the counts.
+  // One move can enable another. The loop terminates because each move improves the rack spread, or preserves it and
+  // evens out the replica counts.
   do repairRacks(plan);
   while (balanceReplicas(plan));
   balanceLeaders(plan);
@@ -261,7 +262,9 @@ function replace(loads: Loads, one: Planned, from: number, to: number): void {
   one.replicas = replicas;
 }
 
-/** Moves from the fullest rack of a partition to its emptiest, which takes the fewest moves. */
+/**
+ * Moves each partition's replicas from its most used rack to its least used rack, which minimizes the number of moves.
+ */
 function repairRacks({ now, candidates, loads, racks }: Plan): void {
   const ids = new Set(candidates.map(({ id }) => id));
   const next = ({ before: { topic, bytes }, replicas }: Planned) =>
@@ -269,7 +272,7 @@ function repairRacks({ now, candidates, loads, racks }: Plan): void {
       racks.repairs(replicas, candidates).filter(({ to }) => loads.fits(to, bytes)),
       ({ from, to }) => [
         racks.sharing(to.id, replicas) - racks.sharing(from, replicas),
-        Number(ids.has(from)), // a broker that is down or cordoned gives up its replica first
+        Number(ids.has(from)), // prefer moving replicas off brokers that are down or cordoned
         loads.held(to.id) - loads.held(from),
         loads.of(to.id, topic) - loads.of(from, topic),
         Number(from === replicas[0]),
@@ -281,7 +284,7 @@ function repairRacks({ now, candidates, loads, racks }: Plan): void {
 
 /** @returns whether a replica moved */
 function balanceReplicas({ now, candidates, loads, racks }: Plan): boolean {
-  /** Replicas that each broker had at the start of this pass and still has: each moves at most once in it. */
+  /** Each broker's replicas that have not yet moved in this pass. A replica moves at most once per pass. */
   const own = new Map(candidates.map(({ id }) => [id, byTopic(now.filter(({ replicas }) => replicas.includes(id)))]));
   const give = (from: CandidateBroker, to: CandidateBroker): boolean => {
     const able = ({ before, replicas }: Planned) =>
@@ -326,13 +329,16 @@ interface Planned {
   replicas: readonly number[];
 }
 
-/** The smallest first. */
+/** Groups partitions by topic, each group sorted by ascending size. */
 function byTopic(some: readonly Planned[]): ReadonlyMap<string, Planned[]> {
   const sorted = [...some].sort((a, b) => a.before.bytes - b.before.bytes);
   return groupBy(sorted, ({ before }) => before.topic);
 }
 
-/** Moves from the broker that has most to the one that has least, or between the next pair, until no pair differs by two or more. */
+/**
+ * Repeatedly moves load from the most loaded to the least loaded broker, falling back to other pairs, until no pair
+ * that differs by two or more has a valid move.
+ */
 function balance(
   candidates: readonly CandidateBroker[],
   has: (id: number) => number,
@@ -341,7 +347,8 @@ function balance(
   let hasMoved = false;
   for (let moved = true; moved;) {
     moved = false;
-    const stuck = new Set<string>(); // the search is expensive: a pair without a move is tried again only once no others are left
+    // Pairs without a valid move. The search is expensive, so they are retried only after all other pairs.
+    const stuck = new Set<string>();
     for (let pair = widestGap(candidates, has, stuck); pair !== null; pair = widestGap(candidates, has, stuck)) {
       if (give(pair.from, pair.to)) hasMoved = moved = true;
       else stuck.add(pairKey(pair.from, pair.to));

@@ -1,4 +1,4 @@
-/** Carries out moves of replicas, some at a time, under a throttle that ends with them, and shows the progress. */
+/** Executes reassignments in batches with a temporary replication throttle, and reports their progress. */
 import { counted } from "../../platform/base/counted.js";
 import { durationText } from "../../platform/format/durations.js";
 import { named } from "../../platform/format/lists.js";
@@ -16,24 +16,24 @@ import { logDirectories, movingPartitions, type PartitionState, untilDecided } f
 import type { Move } from "./placement.js";
 import { clearThrottles, type EarlierRates, endThrottle, setThrottle } from "./throttle.js";
 
-/** Partitions that move at a time: each needs disk space for one more copy meanwhile. */
+/** The number of partitions that move concurrently. Each temporarily needs disk space for an extra replica. */
 const PORTION = 100;
 const LOOK_MS = 500;
 const NOTE_MS = 15_000;
 
 export interface ReassignOptions {
-  /** Bytes per second that each broker sends, and receives, for it; null or left out: no limit. */
+  /** The replication throttle in bytes per second, per broker and direction. If null or omitted, there is no limit. */
   readonly throttle?: number | null;
-  /** False: ends once all moves have begun. */
+  /** If false, returns as soon as all moves have started. */
   readonly wait?: boolean;
-  /** Shows progress, every `everyMs`: four times a minute when left out. */
+  /** Shows progress every `everyMs`, which defaults to 15 s. */
   readonly note?: (text: string) => void;
   readonly everyMs?: number;
-  /** Shows what needs an administrator; left out: as `note` does. */
+  /** Reports problems that need an administrator's attention. Defaults to `note`. */
   readonly warn?: (text: string) => void;
 }
 
-/** @throws UserError when a move is refused: those in progress are cancelled then, and no throttle stays */
+/** @throws UserError if a move is rejected, after cancelling the moves in progress and removing the throttle */
 export async function reassign(
   cluster: ClusterClient,
   moves: readonly Move[],
@@ -54,7 +54,7 @@ export async function reassign(
       const rates = earlier;
       await cancelReassignment(cluster, portion)
         .then(() => (rates === null ? undefined : endThrottle(cluster, portion, rates)))
-        .catch(() => undefined); // the first error is the one to report
+        .catch(() => undefined); // report the original error, not a cleanup failure
       throw error;
     }
     if (wait && earlier !== null) await endThrottle(cluster, portion, earlier);
@@ -75,7 +75,7 @@ export function beforeOf(one: Pick<PartitionState, "replicas" | "adding" | "remo
   return [...one.replicas.filter((id) => !one.adding.includes(id)), ...one.removing];
 }
 
-/** A move that is complete is no error, nor is a topic that was deleted meanwhile. */
+/** Results that are not failures, including a move that already completed and a concurrently deleted topic. */
 const IGNORED: readonly string[] = ["NONE", "NO_REASSIGNMENT_IN_PROGRESS", "UNKNOWN_TOPIC_OR_PARTITION"];
 
 async function submit(cluster: ClusterClient, targets: readonly ReassignmentTarget[]): Promise<void> {
@@ -106,7 +106,7 @@ class Progress {
   #doneMoves = 0;
   #doneBytes = 0;
   #blocked = "";
-  /** At the last line, for the rate. */
+  /** The progress when the previous line was shown, for computing the rate. */
   #before: { readonly bytes: number; readonly atMs: number };
 
   constructor(
@@ -156,7 +156,7 @@ class Progress {
     this.#blocked = blocked;
   }
 
-  /** @param silent brokers that receive replicas and do not answer */
+  /** @param silent the target brokers that do not respond */
   async #blockedBy(left: readonly TopicPartition[], silent: readonly number[]): Promise<string> {
     const names = [...new Set(left.map(({ topic }) => topic))];
     const { brokers, topics } = await this.cluster.anyBroker((client) => describeMetadata(client, names));
@@ -177,7 +177,7 @@ class Progress {
   }
 }
 
-/** Why moves do not progress; empty where they do. */
+/** Explains why moves are blocked. Returns an empty string if they are not. */
 export function blockedText(
   topic: string,
   brokers: {

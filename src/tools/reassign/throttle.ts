@@ -1,6 +1,7 @@
 /**
- * The throttle of a move, as Kafka's own tool sets it: rates on the brokers, and for each topic the replicas that they limit. A command that is killed
- * leaves it behind, so the next one removes the throttle of all partitions that are not moving.
+ * Manages reassignment throttles as kafka-reassign-partitions.sh does: rates on the brokers, and lists of throttled
+ * replicas on each topic. A killed command leaves its throttle behind, so the next command removes it from partitions
+ * that are no longer moving.
  */
 import { type ConfigChange, configValues, incrementalAlterConfigs } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
@@ -15,7 +16,7 @@ import type { Move } from "./placement.js";
 const RATES = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"] as const;
 const [LED, FOLLOWED] = ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"] as const;
 
-/** @throws UserError when a change is refused, except for a topic that was deleted meanwhile */
+/** @throws UserError if a change is rejected, unless its topic was deleted concurrently */
 export async function alterSettings(cluster: ClusterClient, all: readonly ConfigChange[]): Promise<void> {
   const changes = all.filter(({ configs }) => configs.length > 0);
   if (changes.length === 0) return;
@@ -29,12 +30,12 @@ export async function alterSettings(cluster: ClusterClient, all: readonly Config
 type Lists = Readonly<Record<typeof LED | typeof FOLLOWED, string>>;
 const ALL = "*";
 /**
- * An entry in each list that a command of ours has written, which is no replica. It distinguishes lists that a killed command left behind from those that an
- * administrator has set.
+ * A sentinel entry in every throttled-replica list that a Kontiki command writes. It distinguishes lists left by a
+ * killed command from lists set by an administrator.
  */
 const MARK = "2147483647:2147483647";
 
-/** Topics without a list are left out. */
+/** Returns each topic's throttled-replica lists, omitting topics that have none. */
 async function listsOf(cluster: ClusterClient, topics: readonly string[]): Promise<ReadonlyMap<string, Lists>> {
   const found = await cluster.anyBroker((broker) => configValues(broker, "topic", topics, [LED, FOLLOWED]));
   const lists = [...found].map(([topic, own]): [string, Lists] => {
@@ -43,7 +44,7 @@ async function listsOf(cluster: ClusterClient, topics: readonly string[]): Promi
   return new Map(lists.filter(([, one]) => one[LED] !== "" || one[FOLLOWED] !== ""));
 }
 
-/** The rates of each broker before a move; null: it had none. */
+/** Each broker's throttle rates before a move. Null if a rate was not set. */
 export type EarlierRates = ReadonlyMap<number, readonly (readonly [name: string, value: string | null])[]>;
 
 async function ratesOf(cluster: ClusterClient, ids: readonly number[]): Promise<EarlierRates> {
@@ -56,7 +57,10 @@ async function ratesOf(cluster: ClusterClient, ids: readonly number[]): Promise<
   return rates;
 }
 
-/** For exactly these moves. The lists come first, since a rate without them limits nothing. @returns the rates for `endThrottle` */
+/**
+ * Throttles exactly these moves. The replica lists are set first, because a rate has no effect without them.
+ * @returns the previous rates, for `endThrottle`
+ */
 export async function setThrottle(cluster: ClusterClient, moves: readonly Move[], rate: number): Promise<EarlierRates> {
   const wanted = new Map<string, Record<keyof Lists, string[]>>();
   for (const { topic, partition, before, replicas } of moves) {
@@ -79,11 +83,17 @@ export async function setThrottle(cluster: ClusterClient, moves: readonly Move[]
   return earlier;
 }
 
-/** Lists that a command may change: not `*`, which an administrator has set, and which throttles a move as well. */
+/**
+ * Returns the lists that a command may change. A list set to `*` by an administrator is kept, and already throttles the
+ * move.
+ */
 const sidesOf = (own: Lists | undefined): readonly (keyof Lists)[] =>
   ([LED, FOLLOWED] as const).filter((side) => own?.[side] !== ALL);
 
-/** Rates first: if the command is killed in between, the next one finds the lists. */
+/**
+ * Restores the rates before removing the lists. If the command is killed in between, the next command still finds the
+ * lists.
+ */
 export async function endThrottle(
   cluster: ClusterClient,
   moves: readonly Move[],
@@ -108,8 +118,8 @@ async function dropLists(cluster: ClusterClient, topics: Iterable<readonly [stri
 }
 
 /**
- * Removes all throttles that a command of ours has left behind, and the lists of the topics in `over`. Lists that an administrator has set for other
- * topics stay, as does `*`, and the rates with them.
+ * Removes throttles left by earlier Kontiki commands, and the throttled-replica lists of the topics in `over`. An
+ * administrator's lists on other topics and `*` lists are kept, and while any remain, so are the rates.
  */
 export async function clearThrottles(
   cluster: ClusterClient,
@@ -132,7 +142,7 @@ export async function clearThrottles(
   await dropLists(cluster, idle);
 }
 
-/** Do the topic's own settings throttle all its replicas? */
+/** Whether the topic's configs throttle all its replicas with `*`. */
 export async function isThrottledByRule(cluster: ClusterClient, topic: string): Promise<boolean> {
   const own = (await listsOf(cluster, [topic])).get(topic);
   return own !== undefined && sidesOf(own).length < 2;

@@ -1,4 +1,4 @@
-/** Compares a schema with earlier versions as a level demands, and says in words what breaks. Pure. */
+/** Checks a schema against earlier versions under a compatibility level, and describes each incompatibility. */
 import type { Level } from "../../../protocol/schemas/levels.js";
 import type { Incompatibility, SchemaSource, SchemaType } from "../../../protocol/schemas/format.js";
 import { formatOf } from "../../../protocol/schemas/formats.js";
@@ -9,9 +9,9 @@ export interface TypedSource extends SchemaSource {
 }
 
 export interface Break extends Incompatibility {
-  /** Null where the registry has found it, and has its own words for it. */
+  /** The conflicting version, or null if the incompatibility and its message come from the registry. */
   readonly version: number | null;
-  /** backward: the new schema cannot read what that version has written. */
+  /** "backward": the new schema cannot read data written with `version`. */
   readonly direction: "backward" | "forward" | null;
 }
 

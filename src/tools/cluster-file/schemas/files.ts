@@ -1,6 +1,6 @@
 /**
- * Reads the files of schemas, and those that they import. An import becomes a subject of its own, named as Confluent's
- * serializers name it: by the import's path, the `$ref`, or Avro's full name.
+ * Reads schema files and their imports. Each import becomes a separate subject, named as in Confluent's serializers: by
+ * the Protobuf import path, the `$ref`, or the Avro full name.
  */
 import { decodeText } from "../../../platform/base/text-file.js";
 import { listed } from "../../../platform/format/lists.js";
@@ -12,11 +12,11 @@ import { attempt, Mistake } from "../yaml.js";
 import { avroNames, importsOf, jsonIds, listedAvroNames, typeOfFile } from "./imports.js";
 import type { SchemaEntry, WantedReference, WantedSchema, WantedSubject } from "./wanted.js";
 
-/** UTF-16 takes twice the bytes of the text that is sent. */
+/** Doubled because a UTF-16 file is twice as large as the text sent to the registry. */
 export const SCHEMA_FILE_MAX_BYTES = 2 * SCHEMA_LIMITS.textBytes;
 
 export interface LoadedSchemas {
-  /** Each once. */
+  /** Contains no duplicates. */
   readonly subjects: readonly WantedSubject[];
   /** Absolute paths of the files that are named or imported. */
   readonly paths: ReadonlySet<string>;
@@ -33,17 +33,20 @@ export function loadSchemas(entries: readonly SchemaEntry[]): LoadedSchemas {
   return { subjects: [...files.subjects.values()], paths: files.paths, problems };
 }
 
-/** Without a byte-order mark, and with LF at the ends of lines. */
+/** Decodes a schema file, removing the byte-order mark and normalizing line endings to LF. */
 export const schemaTextOf = (bytes: Uint8Array): string => decodeText(bytes).text.replace(/\r\n?/g, "\n");
 
 interface Trail {
-  /** The files that have led here, the nearest first. */
+  /** The chain of importing files, starting with the direct importer. */
   readonly importers: readonly string[];
-  /** Those of the entry, which hold for the imports of its imports too. */
+  /** The top-level entry's explicit references, which also apply to transitive imports. */
   readonly references: readonly WantedReference[];
 }
 
-/** The names under which a file can be imported: its outermost Avro type, the types of its list, or its `$id`. */
+/**
+ * The names under which a file can be imported: its outermost Avro type, the types of a top-level Avro array, or its
+ * `$id`.
+ */
 type Declared = { readonly [kind in "outermost" | "listed" | "id"]: readonly string[] };
 
 const ABSOLUTE = /^([a-z][a-z\d+.-]*:|\/)/i;
@@ -51,7 +54,7 @@ const ABSOLUTE = /^([a-z][a-z\d+.-]*:|\/)/i;
 class SchemaFiles {
   readonly subjects = new Map<string, WantedSubject>();
   readonly paths = new Set<string>();
-  /** By path. */
+  /** Caches the names that each file declares, by path. */
   readonly #declared = new Map<string, Declared>();
 
   constructor(private readonly entries: readonly SchemaEntry[]) {}
@@ -99,7 +102,7 @@ class SchemaFiles {
       if (given !== undefined) references.push(given);
       else if (file === null) missing.push(name);
       else if (!imported.has(file)) {
-        // One reference brings all types of a list, and a second would define them twice.
+        // One reference imports all Avro types in a file. A second reference would define them twice.
         if (type === "AVRO") imported.add(file);
         const subject = name.replace(/^(\.\.?\/)+/, "");
         const stated = this.entries.find((other) => other.subject === subject)?.references ?? [];
@@ -123,19 +126,19 @@ class SchemaFiles {
     return schemaTextOf(bytes);
   }
 
-  /** @returns null if no file has it */
+  /** @returns the path of the file that provides the import, or null if none is found */
   #find(line: number, type: SchemaType, name: string, importers: readonly string[]): string | null {
     const folders = importers.map((path) => pathBeside(path, ".."));
     const [beside] = folders;
     if (beside === undefined || /\p{Cc}/u.test(name)) return null;
     if (ABSOLUTE.test(name)) return type === "JSON" ? this.#findById(line, name, beside) : null;
     if (type === "AVRO") return this.#findAvro(line, name, beside);
-    // Protobuf's paths begin at the root of all files, which may lie above.
+    // Protobuf import paths are relative to the source root, which may be an ancestor directory.
     const roots = type === "JSON" ? [beside] : [...folders, ...(name.includes("/") ? foldersAbove(beside) : [])];
     return roots.map((root) => pathBeside(root, name)).find(isFile) ?? null;
   }
 
-  /** Of several files that define the type, the one that is named after it. */
+  /** If several files define the type, selects the file that is named after the type. */
   #findAvro(line: number, name: string, folder: string): string | null {
     const outermost = this.#declaring(folder, "outermost", name);
     const defining = outermost.length > 0 ? outermost : this.#declaring(folder, "listed", name);
@@ -181,7 +184,7 @@ function foldersAbove(folder: string): readonly string[] {
   return parent === folder ? [] : [parent, ...foldersAbove(parent)];
 }
 
-/** A name that is too long for a path is in no file either. */
+/** Also returns false if the read throws, for example because the name is too long for a path. */
 function isFile(path: string): boolean {
   try {
     return !("wrong" in readInputFile(path, SCHEMA_FILE_MAX_BYTES));

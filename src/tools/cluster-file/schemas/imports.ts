@@ -1,20 +1,20 @@
-/** What a schema's text needs of other files, found without parsing it as a schema. Pure. */
+/** Extracts the imports from a schema's text without fully parsing the schema. */
 import { SchemaError, type SchemaType } from "../../../protocol/schemas/format.js";
 import { isJsonArray, isJsonObject, type Json, parseJson, printJson } from "../../../protocol/schemas/json-text.js";
 
 const AVRO_PRIMITIVES = /^(null|boolean|int|long|float|double|bytes|string)$/;
 const AVRO_NAMED = /^(record|error|enum|fixed)$/;
-/** Every registry knows these. */
+/** Imports that are built into every registry. */
 const PROTOBUF_BUILT_IN = /^(google\/(protobuf|type)|confluent)\//;
-/** Comments and strings are matched too, so that an import within them is passed over. */
+/** Also matches comments and strings, so that `import` inside them is skipped. */
 const PROTOBUF_PART =
   /\/\/.*|\/\*[^]*?(?:\*\/|$)|\bimport\s*(?:(?:public|weak|option)\s*)?(?:"([^"\n]*)"|'([^'\n]*)')|"(?:\\.|[^"\\\n])*"?|'(?:\\.|[^'\\\n])*'?/g;
-/** Keywords of JSON Schema whose values are data. */
+/** JSON Schema keywords whose values are data, not subschemas. */
 const JSON_DATA = /^(const|default|enum|examples)$/;
-/** Those whose keys are names that a user has chosen. */
+/** JSON Schema keywords whose values are maps with user-defined keys. */
 const JSON_MAPS = /^(properties|patternProperties|definitions|\$defs|dependencies|dependentSchemas)$/;
 
-/** The names of its references, each once, in the order of the text. None for a text that is no JSON, if it has to be. */
+/** Returns the distinct imported names in order of appearance. Empty if an Avro or JSON schema is not valid JSON. */
 export function importsOf(type: SchemaType, text: string): readonly string[] {
   if (type === "AVRO") {
     const { used, defined } = avroNames(text);
@@ -25,7 +25,7 @@ export function importsOf(type: SchemaType, text: string): readonly string[] {
   return [...new Set(paths)].filter((path) => !PROTOBUF_BUILT_IN.test(path));
 }
 
-/** Full names. The first that is defined is the outermost. */
+/** Returns the full names that an Avro schema defines and uses. The first defined name is the outermost type. */
 export function avroNames(text: string): { readonly defined: readonly string[]; readonly used: readonly string[] } {
   const [defined, used]: [string[], string[]] = [[], []];
   const full = (name: string, space: string) => (name.includes(".") || space === "" ? name : `${space}.${name}`);
@@ -46,13 +46,13 @@ export function avroNames(text: string): { readonly defined: readonly string[]; 
   return { defined, used };
 }
 
-/** The full names of the types at the top of a text that is a list of types. */
+/** If the schema is a JSON array of Avro types, returns the full name of each element. */
 export function listedAvroNames(text: string): readonly string[] {
   const json = jsonOf(text);
   return isJsonArray(json) ? json.flatMap((type) => avroNames(printJson(type)).defined.slice(0, 1)) : [];
 }
 
-/** The `$id` of a JSON Schema, without a fragment. @param depth "all" adds those of the schemas inside it */
+/** Returns a JSON Schema's `$id` without the fragment. @param depth "all" includes the ids of subschemas */
 export function jsonIds(text: string, depth: "root" | "all"): readonly string[] {
   const visit = (json: Json): readonly string[] => {
     const id = isJsonObject(json) ? (json.get("$id") ?? json.get("id")) : null;
@@ -62,7 +62,9 @@ export function jsonIds(text: string, depth: "root" | "all"): readonly string[] 
   return visit(jsonOf(text));
 }
 
-/** By the extension. Avro is JSON too, and is often saved as that. */
+/**
+ * Infers the schema type from the extension. JSON files are inspected, because Avro schemas are often saved as .json.
+ */
 export function typeOfFile(path: string, text: string): SchemaType | null {
   if (/\.avsc$/i.test(path)) return "AVRO";
   if (/\.proto$/i.test(path)) return "PROTOBUF";

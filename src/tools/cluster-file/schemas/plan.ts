@@ -1,8 +1,8 @@
 /**
- * What a registry lacks of the wanted subjects, and whether it would take that. It changes nothing.
+ * Determines which of the desired schemas a registry lacks and whether it would accept them, without changing anything.
  *
- * A registry can only check a schema whose imports it has, under the level that is in force. So schemas are compared
- * here too, and where the registry can be asked its verdict counts.
+ * A registry can only check a schema whose imports are already registered, and only under the current compatibility
+ * level. Compatibility is therefore also checked locally. The registry's result takes precedence when it is available.
  */
 import { isRefusal, REGISTRY_CODES, RegistryRefusal, unlessMissing } from "../../../client/schemas/errors.js";
 import type { RegistryClient } from "../../../client/schemas/registry-client.js";
@@ -17,43 +17,43 @@ import { TYPE_NAMES, type WantedReference, type WantedSchema, type WantedSubject
 
 export interface SubjectPlan {
   readonly wanted: WantedSubject;
-  /** Null is the registry's default. */
+  /** The change of compatibility level, if any. A null level means the registry's default. */
   readonly levelChange: { readonly from: Level | null; readonly to: Level | null } | null;
-  /** In force after that change. */
+  /** The effective compatibility level after `levelChange`. */
   readonly level: Level;
   /** Null for a subject without versions. */
   readonly latest: number | null;
-  /** The version that has the wanted schema already. */
+  /** The registered version that already matches the desired schema. */
   readonly found: RegisteredSchema | null;
-  /** What is to be registered. A reference without a version is to a schema that is registered before it. */
+  /** The schema to register. A reference without a version points to a schema registered earlier in the same plan. */
   readonly added: WantedSchema | null;
   readonly breaks: readonly Break[];
 }
 
 export interface SchemasPlan {
-  /** Each after those that it refers to. */
+  /** In dependency order: each subject follows the subjects that it references. */
   readonly subjects: readonly SubjectPlan[];
-  /** Subjects that have no plan, and why. Nothing may be changed unless there are neither these nor breaks. */
+  /** Errors of subjects that could not be planned. Nothing may be changed unless this and all `breaks` are empty. */
   readonly problems: readonly Problem[];
 }
 
-/** Ends the planning of one subject. Without a message: a subject that it refers to has the problem. */
+/** Aborts the planning of one subject. An empty message means that the error was reported for a referenced subject. */
 class Unplanned extends Error {}
 
-/** @throws NoRegistry, and the errors of the transport */
+/** @throws NoRegistry, or a transport error */
 export async function planSchemas(registry: RegistryClient, wanted: readonly WantedSubject[]): Promise<SchemasPlan> {
   const planner = new Planner(registry, wanted);
   for (const subject of wanted) await planner.plan(subject, []);
   return { subjects: planner.plans, problems: planner.problems };
 }
 
-/** One for each break. */
+/** Returns one problem per incompatibility. */
 export function breakProblems({ wanted: { line, subject, schema }, level, breaks }: SubjectPlan): readonly Problem[] {
   const what = `subject ${subject}: ${schema?.path ?? "the schema"} breaks ${level} compatibility`;
   return breaks.map((found) => ({ line, message: `${what}: ${breakText(found)}` }));
 }
 
-/** @returns null while a version is not known */
+/** @returns null if the version of any reference is still unknown */
 export function asRegistered({ type, text, references }: WantedSchema): Schema | null {
   const isKnown = (reference: WantedReference): reference is SchemaReference => reference.version !== null;
   return references.every(isKnown) ? { type, text, references } : null;
@@ -61,7 +61,7 @@ export function asRegistered({ type, text, references }: WantedSchema): Schema |
 
 interface Planned {
   readonly plan: SubjectPlan;
-  /** Of a schema that is to be registered. */
+  /** The schema's text and imports. Null if there is nothing to register. */
   readonly source: TypedSource | null;
 }
 
@@ -79,7 +79,7 @@ class Planner {
     this.#wanted = new Map(wanted.map((subject) => [subject.subject, subject]));
   }
 
-  /** @param trail the subjects that have led here. @returns null if there is a problem */
+  /** @param trail the chain of referencing subjects, for cycle detection @returns null if planning failed */
   async plan(wanted: WantedSubject, trail: readonly string[]): Promise<Planned | null> {
     const { line, subject } = wanted;
     let planned = this.#planned.get(subject);
@@ -139,7 +139,10 @@ class Planner {
     );
   }
 
-  /** Tolerates what the registry does: any flaw if validation is off, and by default those of the latest version. */
+  /**
+   * Validates the schema as the registry would: leniently if `validateNewSchemas` is off, and by default tolerating
+   * defects that the latest version already has.
+   */
   async #requireValid(subject: string, added: WantedSchema, source: TypedSource, latest: number | null): Promise<void> {
     if (flawOf(added, source, "strict") === null) return;
     const { registry } = this;
@@ -190,7 +193,7 @@ class Planner {
     return { type, text, imports: [...imports.values()] };
   }
 
-  /** Those with the newest version that has any. */
+  /** Returns the incompatibilities with the newest conflicting version. */
   async #breaks(subject: string, level: Level, next: TypedSource, versions: readonly number[]) {
     for (const version of versions) {
       const earlier = await this.registry.version(subject, version);
@@ -201,11 +204,11 @@ class Planner {
   }
 }
 
-/** The others would be the same for every subject. */
+/** Whether the error is specific to one subject. Other errors would repeat for every subject. */
 const isAboutSubject = (error: unknown): error is RegistryRefusal =>
   error instanceof RegistryRefusal && (error.status === 403 || error.status === 422);
 
-/** The parser here says what is wrong, and names the file. */
+/** Ignores the registry's invalid-schema error, because the local parser reports the problem with the file name. */
 function ifInvalid(error: unknown): null {
   if (isRefusal(error, REGISTRY_CODES.invalidSchema)) return null;
   throw error;
@@ -230,7 +233,7 @@ function flawOf(
   }
 }
 
-/** Confluent's registry adds the whole earlier schema to its reasons. */
+/** Filters the registry's messages, because Confluent's registry includes the entire previous schema in them. */
 function reportedBreak(messages: readonly string[]): Break {
   const reasons = messages.filter((message) => !/^\{(oldSchema|validateFields|compatibility)\b/.test(message));
   const message = reasons.join("; ") || "the registry reported no reason";

@@ -1,4 +1,4 @@
-/** Reads an entry of the section `schemas`. All functions throw a Mistake. */
+/** Parses an entry of the `schemas` section. All functions throw a `Mistake` on invalid input. */
 import { LEVELS } from "../../../protocol/schemas/levels.js";
 import { wholeNumber } from "../../../platform/format/amounts.js";
 import { SCHEMA_TYPES } from "../../../protocol/schemas/format.js";
@@ -11,7 +11,7 @@ const FIELDS = ["file", "schema", "type", "compatibility", "references"] as cons
 const SYNONYMS = { level: "compatibility", compatibilitylevel: "compatibility", schematype: "type" } as const;
 const VERSION_MAX = 2 ** 31 - 1;
 
-/** A single value is the file. */
+/** A scalar value is shorthand for `{file: …}`. */
 export function readSchemaEntry(entry: Entry): SchemaEntry {
   const { line, key: subject, value } = entry;
   if (subject === "" || /\p{Cc}/u.test(subject)) throw new Mistake(line, "the name is empty or has control characters");
@@ -31,7 +31,7 @@ export function readSchemaEntry(entry: Entry): SchemaEntry {
   };
 }
 
-/** A value has at most 32 KiB, so a longer text is a list of its pieces. */
+/** Values are limited to 32 KiB, so a longer schema is written as a list of chunks. */
 function schemaText(entry: Entry): string {
   const pieces = itemsOf(entry.value);
   if (pieces.length > 0 && pieces.every((piece) => piece.kind === "text"))

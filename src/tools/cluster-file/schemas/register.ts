@@ -1,13 +1,13 @@
-/** Carries out the plans of subjects, in their order. */
+/** Executes subject plans in dependency order. */
 import { UserError } from "../../../client/cluster/errors.js";
 import type { RegistryClient } from "../../../client/schemas/registry-client.js";
 import type { RegisteredSchema } from "../../../client/schemas/responses.js";
 import { assert } from "../../../platform/base/assert.js";
 import { asRegistered, type SubjectPlan } from "./plan.js";
 
-/** Each method throws the errors of RegistryClient. */
+/** All methods propagate the errors of `RegistryClient`. */
 export class Registrar {
-  /** By subject, of the schemas that it has registered. */
+  /** The versions that this instance has registered, by subject. */
   readonly #versions = new Map<string, number>();
 
   constructor(private readonly registry: RegistryClient) {}
@@ -19,7 +19,7 @@ export class Registrar {
       : this.registry.setLevel(subject, levelChange.to));
   }
 
-  /** @returns the version that has the wanted schema; null for a plan without one */
+  /** @returns the registered version of the desired schema, or null if the plan has no schema */
   async register({ wanted: { subject }, found, added }: SubjectPlan): Promise<RegisteredSchema | null> {
     if (added === null) return found;
     const references = added.references.map((reference) => ({

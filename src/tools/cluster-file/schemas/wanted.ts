@@ -1,5 +1,5 @@
 /**
- * Schemas that a person wants in a registry, from a cluster's file or from `kontiki schemas`.
+ * Types for the desired registry state, as declared in a cluster file or passed to `kontiki schemas`.
  *
  *     read.ts ─▶ SchemaEntry ─▶ files.ts, imports.ts ─▶ WantedSubject ─▶ plan.ts ─▶ SubjectPlan ─▶ register.ts
  */
@@ -9,31 +9,31 @@ import type { SchemaType } from "../../../protocol/schemas/format.js";
 export interface WantedReference {
   readonly name: string;
   readonly subject: string;
-  /** Null: the schema that is wanted for that subject, or else its latest. */
+  /** Null selects the schema that the same input declares for the subject, or else the subject's latest version. */
   readonly version: number | null;
 }
 
-/** As it is written, before any file is read. */
+/** A `schemas` entry as written, before any schema file is read. */
 export interface SchemaEntry {
   readonly line: number;
   readonly subject: string;
-  /** Null: as it is. */
+  /** The compatibility level. Null leaves it unchanged. */
   readonly level: Level | "default" | null;
-  /** Null: the entry has only a level. */
+  /** Null if the entry only sets the compatibility level. */
   readonly source: { readonly file: string } | { readonly text: string } | null;
-  /** Null: as the file's name says. */
+  /** If null, the type is inferred from the file extension. */
   readonly type: SchemaType | null;
-  /** These imports are not looked for in files. */
+  /** Explicit references. These imports are not resolved from files. */
   readonly references: readonly WantedReference[];
 }
 
 export interface WantedSchema {
-  /** Null for one that is written in the cluster's file. */
+  /** Null for a schema that is inline in the cluster file. */
   readonly path: string | null;
   readonly type: SchemaType;
   readonly text: string;
   readonly references: readonly WantedReference[];
-  /** What it seems to import, and no file has. The parser decides whether that is an error. */
+  /** Apparent imports for which no file was found. The parser decides whether they are errors. */
   readonly missing: readonly string[];
 }
 

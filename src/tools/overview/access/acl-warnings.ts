@@ -1,4 +1,4 @@
-/** Whom a change of ACLs locks out, or lets in, beyond what its rules say at first sight. */
+/** Warns about non-obvious effects of an ACL change: users who lose or gain access. */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { type Acl, ANY, ANY_USER, resourceText } from "../../../protocol/security/acl/acl.js";
 import { AclIndex } from "../../../protocol/security/acl/acl-index.js";
@@ -7,12 +7,12 @@ import { isLoopback } from "../../../node/addresses.js";
 import { resourceWords } from "../../access/acls.js";
 
 export interface AclChange {
-  /** Of the user who makes the change, and who may alter the cluster before it. Null without a login. */
+  /** The user making the change, who currently has Alter on the cluster. Null if unauthenticated. */
   readonly user: string | null;
   readonly before: readonly Acl[];
   readonly added: readonly Acl[];
   readonly removed: readonly Acl[];
-  /** Null where this user may not read the brokers' settings. */
+  /** Null if this user may not describe broker configs. */
   readonly settings: { readonly superUsers: ReadonlySet<string>; readonly allowsUnruled: boolean } | null;
 }
 
@@ -34,7 +34,7 @@ export function aclWarnings({ user, before, added, removed, settings }: AclChang
   const principal = `User:${user ?? "ANONYMOUS"}`;
   const gone = new Set(removed);
   const [was, is] = [indexOf(before), indexOf([...before.filter((rule) => !gone.has(rule)), ...added])];
-  // Rules with a host do not count: the console refuses users to whom they would apply.
+  // Host-specific ACLs are ignored, because the console rejects users to whom they apply.
   const judge = (index: AclIndex, operation: Operation, type: ResourceType = "cluster", name = CLUSTER) =>
     index.judge({ principals: [principal], host: ANY }, operation, type, name);
   const isSuper = settings?.superUsers.has(principal) ?? judge(was, "alter") === "denied";
@@ -44,14 +44,15 @@ export function aclWarnings({ user, before, added, removed, settings }: AclChang
     return verdict === "unruled" ? allowsUnruled : verdict === "allowed";
   };
   const lost = isSuper ? [] : CLUSTER_RIGHTS.filter(([operation]) => allows(was, operation) && !allows(is, operation));
-  // Logins are refused by login.ts of the console's server.
+  // The console server's login.ts rejects users with such host-specific ACLs.
   const bound = user === null ? [] : added.filter(isBoundToHost).map((rule) => rule.principal);
   const refused = [...new Set(bound)].filter((one) => !(settings?.superUsers.has(one) ?? false));
   const isRefused = !isSuper && refused.some((one) => one === principal || one === ANY_USER);
   const locksOut = isRefused || lost.some(([operation]) => operation === "alter");
   const unless = settings === null ? ", unless you are a super user" : "";
   const unruled = (index: AclIndex, rules: readonly Acl[]) => {
-    const open = rules.filter(({ type, name }) => judge(index, "describe", type as ResourceType, name) === "unruled"); // the index takes any type
+    // The cast is safe, because the index accepts any resource type.
+    const open = rules.filter(({ type, name }) => judge(index, "describe", type as ResourceType, name) === "unruled");
     return settings?.allowsUnruled === true ? [...new Set(open.map(resourceWords))] : [];
   };
   const notes = [

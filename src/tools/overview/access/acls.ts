@@ -1,4 +1,4 @@
-/** The console's list of ACLs, and its changes. A form becomes the options of `kontiki acls`, and those become the rules. */
+/** The console's ACL list and ACL changes. A form is converted to `kontiki acls` options, and from those to ACLs. */
 import { counted } from "../../../platform/base/counted.js";
 import type { AclRow, AclsView, AddAcls, RemoveAcls } from "../../../protocol/reports/access.js";
 import type { Applied, Preview } from "../../../protocol/reports/changes.js";
@@ -21,7 +21,10 @@ import { type AclChange, aclWarnings } from "./acl-warnings.js";
 import { ACCESS_RIGHTS, checkMayChange, restricted } from "./restricted.js";
 
 export interface AclsQuery extends ListQuery<string> {
-  /** Part of a principal. Rules for all users match too, as `search` finds those for all names and for its prefixes. */
+  /**
+   * Filters by a substring of the principal. Wildcard principals always match, just as `search` also matches wildcard
+   * and prefixed resources.
+   */
   readonly user?: string;
 }
 
@@ -99,7 +102,7 @@ async function removePlan(client: KafkaClient, form: RemoveAcls) {
   return { words, before, removed };
 }
 
-/** All but the operations. @throws UsageError */
+/** Converts all form fields except the operations to `kontiki acls` options. @throws UsageError */
 function wordsOf({ principal, name, host, ...form }: RemoveAcls): RuleWords {
   const type = typed("type", form.type, oneOf("topic", "group", "transactional-id", "cluster")) ?? "topic";
   if (principal === "") throw new UsageError("user: must be a name, or * for all users");
@@ -120,7 +123,7 @@ function operationsOf(form: RemoveAcls) {
   return [...new Set(chosen)];
 }
 
-/** An ACL with a host's name would never apply. */
+/** Requires an IP address, because an ACL with a host name would never match. */
 function hostOf(text: string): string {
   if (text === ANY || plainAddress(text) !== null) return text;
   throw new UsageError("must be one IP address, such as 10.0.0.5, or empty for all");

@@ -1,4 +1,4 @@
-/** The console's list of brokers' settings, and the change of one. It neither shows nor takes a secret. */
+/** The console's view for listing and changing broker settings. It neither shows nor accepts secrets. */
 import { valueWithAmount } from "../../../platform/format/amounts.js";
 import { named } from "../../../platform/format/lists.js";
 import type { BrokerSettingRow, BrokerSettingsView, ConfigureBrokers } from "../../../protocol/reports/access.js";
@@ -14,13 +14,13 @@ import { checkPreviewed, commandText, digestOf, firstRows, sentence } from "../c
 import { typed } from "../forms.js";
 import { checkMayChange, CONFIG_RIGHTS, restricted } from "./restricted.js";
 
-/** These decide who can connect. */
+/** Matches the settings that control which clients can connect. */
 const OF_CONNECTIONS = /^(max\.connection|(advertised\.)?listener|ssl\.|sasl\.|principal\.)/;
 
 export interface BrokerSettingsQuery extends ListQuery<string> {
-  /** Null: all. */
+  /** Null selects all brokers. */
   readonly broker: number | null;
-  /** Also those that have their default, as with a search. */
+  /** Whether to include settings that have their default value. A search always includes them. */
   readonly all: boolean;
 }
 
@@ -88,13 +88,15 @@ async function planOf(client: KafkaClient, form: ConfigureBrokers) {
 
 async function isSecret(client: KafkaClient, name: string, value: string): Promise<boolean> {
   if (scrubbed(`${name}=${value}`) !== `${name}=${value}`) return true;
-  // A listener's own setting is as secret as the general one.
+  // A per-listener setting is sensitive if the unprefixed setting is.
   const general = name.replace(/^listener\.name\.[^.]+\./, "");
   const { settings } = await readBrokerSettings(client, { broker: null, all: true, name: general });
   return settings.some((one) => one.isSecret && one.name === general);
 }
 
-/** The counts of records in the losses grow while producers write. */
+/**
+ * The parts of a plan that must match the preview. Record counts are excluded, because they grow while producers write.
+ */
 const comparable = ({ broker, changes, losses }: Awaited<ReturnType<typeof planBrokerChange>>) => [
   broker,
   changes,

@@ -1,4 +1,4 @@
-/** The console's list of quotas, and its changes. */
+/** The console's view for listing and changing quotas. */
 import type { QuotaRow, Restricted, SetQuotas } from "../../../protocol/reports/access.js";
 import type { Applied, Preview } from "../../../protocol/reports/changes.js";
 import type { ListQuery } from "../../../protocol/reports/live.js";

@@ -1,4 +1,7 @@
-/** Lists and changes that need a right on the cluster. The rights are asked for first, so brokers log no denied request for a view. */
+/**
+ * Helpers for views and changes that require a cluster permission. Permissions are checked first, so opening a view
+ * does not cause denied requests in the broker logs.
+ */
 import { addressText } from "../../../platform/world/address.js";
 import type { Restricted } from "../../../protocol/reports/access.js";
 import type { ListQuery } from "../../../protocol/reports/live.js";
@@ -15,16 +18,16 @@ export interface Rights {
   readonly change: ClusterRight;
 }
 
-/** Of users and ACLs. */
+/** The permissions required for users and ACLs. */
 export const ACCESS_RIGHTS: Rights = { see: "describe", change: "alter" };
-/** Of quotas and brokers' settings. */
+/** The permissions required for quotas and broker settings. */
 export const CONFIG_RIGHTS: Rights = { see: "describe-configs", change: "alter-configs" };
 
 const POLL_MS = 3_000;
-/** A long list is asked for less often. */
+/** Longer lists are polled less often. */
 const POLL_MS_PER_ROW = 2;
 
-/** @param read returns all rows, in their order */
+/** @param read returns all rows, already sorted */
 export async function restricted<Row>(
   client: KafkaClient,
   { see, change }: Rights,

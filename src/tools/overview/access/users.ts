@@ -1,4 +1,6 @@
-/** The console's list of users, and its changes. A password is in no preview, plan or command. */
+/**
+ * The console's view for listing and changing users. Passwords never appear in a preview, plan or suggested command.
+ */
 import type { Restricted, SetPassword, UserRow } from "../../../protocol/reports/access.js";
 import type { Applied, Preview } from "../../../protocol/reports/changes.js";
 import type { ListQuery } from "../../../protocol/reports/live.js";

@@ -1,31 +1,34 @@
 /**
- * Caches a result for so long that loading it again and again takes a small share of a core. After each load comes a
- * pause in proportion to its cost, so in a small cluster nothing is cached.
+ * Caches a result long enough that repeated loads use only a small fraction of a CPU core. Each load is followed by a
+ * pause proportional to its cost, so nothing is cached in a small cluster.
  */
 
-/** The share of a core that loading one kind of result may use. An open view needs three kinds at most. */
+/** The fraction of a core that one cache's loads may use. An open view uses at most three caches. */
 const CORE_SHARE = 0.001;
-/** Do not cache for less than this. */
+/** Pauses shorter than this are ignored, and the value is reloaded. */
 const PAUSE_MIN_MS = 1_000;
 
 export interface Loaded<T> {
   readonly value: T;
-  /** The CPU time of brokers and client. It is estimated from counts, since measured times vary with the load. */
+  /**
+   * The combined CPU time of the brokers and the client. It is estimated from counts, because measured times vary with
+   * system load.
+   */
   readonly costMs: number;
-  /** A broker has failed to answer, so the value is not cached. */
+  /** Set if a broker did not respond. A partial value is not cached. */
   readonly isPartial?: boolean;
 }
 
 export interface CacheOptions {
-  /** The least time between two loads. */
+  /** The minimum time between loads. */
   readonly minMs?: number;
-  /** So many loads may follow the first without a pause. */
+  /** The number of additional loads allowed without a pause. */
   readonly burst?: number;
 }
 
 export class CostCache<T> {
   #last: { readonly key: string; readonly value: T; readonly atMs: number } | null = null;
-  /** The pauses of all loads so far are over at this time. */
+  /** The time at which the accumulated pauses end. */
   #pausedUntilMs = -Infinity;
   #longestPauseMs = 0;
 
@@ -36,7 +39,7 @@ export class CostCache<T> {
     return this.#last?.value ?? null;
   }
 
-  /** @param key if it differs from the last one, the value is loaded at once */
+  /** @param key a changed key forces an immediate reload */
   async get(
     nowMs: number,
     key: string,

@@ -12,20 +12,20 @@ import type { TopicTotals } from "./memory.js";
 import { flows } from "./traffic.js";
 import { type BrokerActivities, COSTS, type Visit } from "./visit.js";
 
-/** For more, all are asked for. */
+/** Above this count, the request asks for all topics instead of listing their names. */
 const NAMED_TOPICS_MAX = 1_000;
 
-/** A broker that is not Kontiki tells only the offsets. */
+/** Non-Kontiki brokers report only the offsets. */
 type Led = LedLogs | Pick<LedLogs, "name" | "partitions" | "starts" | "ends">;
 
 export const NO_TOTALS: TopicTotals = { records: null, bytes: null, rates: null };
 
-/** By partition, with holes where no leader has answered. */
+/** Arrays indexed by partition, with holes for partitions whose leader did not respond. */
 export class TopicLogs {
   readonly starts: number[] = [];
   readonly ends: number[] = [];
   readonly bytes: number[] = [];
-  /** Wall time since which the same brokers lead, and have counted all traffic. */
+  /** The wall-clock time since which the leaders are unchanged, and have therefore counted all traffic. */
   ledSinceMs = 0;
   #rates: Flows<number> | null = null;
 
@@ -58,7 +58,7 @@ export class TopicLogs {
 
 export type Logs = ReadonlyMap<string, TopicLogs>;
 
-/** @param names null: all. Topics that this user may not describe are left out */
+/** Omits topics that this user may not describe. @param names null for all topics */
 export async function loadLogs(visit: Visit, names: readonly string[] | null): Promise<Loaded<Logs>> {
   if (names?.length === 0) return { value: new Map(), costMs: 0 };
   const topics = names === null || names.length > NAMED_TOPICS_MAX ? null : names;
@@ -67,7 +67,7 @@ export async function loadLogs(visit: Visit, names: readonly string[] | null): P
   return { ...logs, costMs: answers.costMs + logs.costMs };
 }
 
-/** From answers to `wantsLogs`; the other brokers are asked here. */
+/** Combines the responses to a `wantsLogs` query. Brokers without DescribeActivity are queried with ListOffsets. */
 export async function logsIn(
   visit: Visit,
   asked: BrokerActivities,

@@ -1,4 +1,4 @@
-/** The lag without transaction markers, on the connections of a view. */
+/** Computes lag without transaction markers, using a view's existing connections. */
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { type Lagging, lagWithoutMarkers, mayBeMarkers } from "../../groups/marker-lag.js";
 import { COSTS, type Visit } from "./visit.js";

@@ -1,4 +1,4 @@
-/** What the views keep between two polls of one user. It holds no connection. */
+/** The per-user state that console views cache between polls. It holds no connections. */
 import type { LagReason } from "../../../protocol/reports/explanation.js";
 import type { GroupRow } from "../../../protocol/reports/groups.js";
 import type { Flows } from "../../../protocol/reports/live.js";
@@ -12,7 +12,7 @@ import { CostCache } from "./cache.js";
 /** The health of all partitions. */
 export interface Census {
   readonly assessment: Assessment;
-  /** The worst come first. */
+  /** Sorted by descending severity. */
   readonly troubles: readonly Trouble[];
   /** The topics with partitions that are not healthy. */
   readonly topics: ReadonlyMap<string, { readonly health: PartitionHealth; readonly unhealthy: number }>;
@@ -38,20 +38,23 @@ export interface GroupLag {
 }
 
 export class ViewMemory {
-  /** A failure changes the metadata several times in a row. */
+  /** Allows a burst of reloads, because one failure causes several consecutive metadata changes. */
   readonly layout = new CostCache<KnownLayout>({ burst: 2 });
-  /** Brokers whose disks have something to tell. */
+  /** The ids of brokers that report disk warnings. */
   readonly diskNotes = new CostCache<readonly number[]>({ minMs: 10_000 });
   readonly disks = new CostCache<DiskFindings>();
   readonly settings = new CostCache<SettingFindings>({ minMs: 60_000 });
   readonly totals = new CostCache<ReadonlyMap<string, TopicTotals>>();
   readonly lags = new CostCache<readonly GroupLag[]>();
-  /** Why the groups that lag most do, by group. */
+  /** The cause of lag for the groups with the highest lag, by group. */
   readonly reasons = new CostCache<ReadonlyMap<string, LagReason>>({ minMs: 10_000 });
   readonly lagSamples = new LagSamples();
   census: { readonly key: string; readonly value: Census } | null = null;
-  /** Until when a broker is taken for an older build, by its id. */
+  /** By broker id, the time until which the broker is assumed not to support DescribeActivity. */
   readonly olderUntilMs = new Map<number, number>();
-  /** The last group whose members this user may not see: each attempt would be in the audit log. */
+  /**
+   * The last group whose members this user was not authorized to see. Cached because each retry would be logged in the
+   * audit log.
+   */
   hidden: { readonly group: string; readonly untilMs: number } | null = null;
 }

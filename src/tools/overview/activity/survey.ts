@@ -1,4 +1,7 @@
-/** The health of all partitions or of one topic's, as `kontiki status` judges it, from the brokers' summaries. */
+/**
+ * Computes the health of all partitions, or of one topic's, from the brokers' summaries. It uses the same rules as
+ * `kontiki status`.
+ */
 import type { PartitionHealth } from "../../../protocol/reports/topics.js";
 import type { LogDir } from "../../../client/admin/log-dirs.js";
 import type { ActivityQuery, TopicSummary } from "../../../client/admin/activity.js";
@@ -15,23 +18,26 @@ import type { Loaded } from "./cache.js";
 import type { Census, KnownLayout } from "./memory.js";
 import { answeredWithin, type BrokerActivities, COSTS, type Visit } from "./visit.js";
 
-/** Brokers answer DescribeQuorum within 900 ms. */
+/** Brokers respond to DescribeQuorum within 900 ms. */
 const QUORUM_MS = 2_000;
-/** CPU time in ms for a partition: in a summary; in Metadata, or for a replica in DescribeLogDirs. */
+/**
+ * Estimated CPU time in ms. `summary`: per partition in a layout summary. `listed`: per partition in Metadata, or per
+ * replica in DescribeLogDirs.
+ */
 const PARTITION_COSTS = { summary: 0.003, listed: 0.015 } as const;
 const NAMED_PARTITIONS = 5;
 
-/** The best first. */
+/** Ordered from best to worst. */
 export const HEALTHS: readonly PartitionHealth[] = ["healthy", "degraded", "impaired", "offline"];
 
 export interface Survey extends Census {
   readonly quorum: QuorumAnswer;
   readonly replication: Replication;
-  /** With the disks, and what else was asked. */
+  /** The brokers' DescribeActivity responses, with disk states and any additionally requested data. */
   readonly answers: BrokerActivities;
 }
 
-/** @param topic null: all. @param also asked of each broker in the same request */
+/** @param topic null for all topics @param also additional data to request from each broker in the same request */
 export async function survey(visit: Visit, topic: string | null, also: ActivityQuery = {}): Promise<Survey> {
   const { client, memory, cluster } = visit;
   visit.spend(2 * COSTS.request);
@@ -80,7 +86,7 @@ async function layoutOf(visit: Visit, topic: string | null): Promise<Layout> {
   return value.topics;
 }
 
-/** From the client's own broker if it can be, like the list of brokers. */
+/** Loads the layout from the connected broker if possible, which also supplied the broker list. */
 async function loadLayout(
   visit: Visit,
   topics: readonly string[] | null,
@@ -108,14 +114,14 @@ function withMoves(topic: TopicSummary): TopicLayout {
 
 const WELL = diskFindings(new Map());
 
-/** Only a broker whose disks have something to tell is asked for the list of its replicas. */
+/** Sends DescribeLogDirs only to brokers that report a disk problem or do not support DescribeActivity. */
 async function disksOfCluster(visit: Visit, { answers, others }: BrokerActivities): Promise<DiskFindings> {
   const { memory } = visit;
   const shown = [...answers].filter(([, { disks }]) => disks.length > 0).map(([id]) => id);
   const noted = await visit.cached(memory.diskNotes, null, shown.join(), async () => {
     const checked = await visit.ask({ wantsDisks: true, checksDisks: true }, shown);
     const value = [...checked.answers].filter(([, one]) => one.hasDiskNotes).map(([id]) => id);
-    return { value, costMs: checked.costMs * 2 }; // with the names in its folders
+    return { value, costMs: checked.costMs * 2 }; // the broker also lists its log directories
   });
   const statesOf = (id: number) => answers.get(id)?.disks.map(({ state }) => state) ?? [];
   const ids = [

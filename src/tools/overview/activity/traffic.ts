@@ -1,4 +1,4 @@
-/** The traffic of all brokers together. */
+/** Aggregates the traffic of all brokers. */
 import { type Span, SPANS, spanStartMs } from "../../../platform/base/history.js";
 import { named } from "../../../platform/format/lists.js";
 import type { Flows, Traffic } from "../../../protocol/reports/live.js";
@@ -11,13 +11,16 @@ export const flows = <T>(of: (flow: keyof Flows<T>) => T): Flows<T> => ({
   recordsOut: of("recordsOut"),
 });
 
-/** Amounts by step, as a broker has them at its own time. */
+/** One broker's totals per time bucket, as of `nowMs` on that broker's clock. */
 export interface Steps {
   readonly nowMs: number;
   readonly values: readonly number[];
 }
 
-/** For the span that ends at `nowMs`. A broker may be in the step before; one whose clock is further off counts as if it were. */
+/**
+ * Sums the brokers' buckets for the span that ends at `nowMs`. A broker whose clock is in an earlier bucket is treated
+ * as exactly one bucket behind.
+ */
 export function sumOfSteps(all: readonly Steps[], span: Span, nowMs: number): readonly number[] {
   const behind = (one: Steps) => (spanStartMs(span, one.nowMs) < spanStartMs(span, nowMs) ? 1 : 0);
   return Array.from({ length: span.steps }, (_, i) =>
@@ -25,14 +28,14 @@ export function sumOfSteps(all: readonly Steps[], span: Span, nowMs: number): re
   );
 }
 
-/** One kind of amount in the answers to `wantsTraffic`. */
+/** Extracts one metric from the responses to a `wantsTraffic` query. */
 export function stepsOf({ answers }: BrokerActivities, kind: keyof Flows<number> | "markers"): readonly Steps[] {
   return [...answers.values()].flatMap(({ nowMs, traffic }) =>
     traffic === null ? [] : { nowMs, values: traffic[kind] },
   );
 }
 
-/** Null if no broker reports it. */
+/** Returns null if no broker reports traffic. */
 export function trafficOf(visit: Visit, asked: BrokerActivities, span: Span): Traffic | null {
   const answers = [...asked.answers.values()];
   const sent = answers.flatMap(({ traffic }) => traffic ?? []);
@@ -47,7 +50,8 @@ export function trafficOf(visit: Visit, asked: BrokerActivities, span: Span): Tr
     const values = sumOfSteps(stepsOf(asked, flow), span, nowMs).map((amount, i) => {
       const [fromMs, toMs] = [startMs + i * stepMs, startMs + (i + 1) * stepMs];
       const countedMs = Math.min(toMs, nowMs) - Math.max(fromMs, sinceMs);
-      if (toMs > nowMs && countedMs < SPANS["5m"].stepMs) return now[flow]; // too short for a rate of its own
+      // The current bucket is still too short to compute a rate.
+      if (toMs > nowMs && countedMs < SPANS["5m"].stepMs) return now[flow];
       return countedMs <= 0 ? null : rounded((amount * 1_000) / Math.max(countedMs, SPANS["5m"].stepMs));
     });
     return { startMs, stepMs, values };

@@ -1,4 +1,4 @@
-/** The requests for one view: connections to the brokers that answer in time, and notes of what is missing. */
+/** One poll of a console view: holds connections to the responsive brokers, and collects notes about missing data. */
 import { durationText } from "../../../platform/format/durations.js";
 import { named } from "../../../platform/format/lists.js";
 import type { Clock } from "../../../platform/world/clock.js";
@@ -17,41 +17,45 @@ import type { ClusterDescription } from "../../../client/cluster/lookups.js";
 import type { CostCache, Loaded } from "./cache.js";
 import type { ViewMemory } from "./memory.js";
 
-/** How much longer than three times the fastest broker another may take to accept a connection. */
+/**
+ * Each broker must accept a connection within three times the fastest broker's connect time, plus this grace period.
+ */
 const GRACE_MS = 700;
 /** The timeout of the first connection, and of each request. */
 const ANSWER_MS = 5_000;
-/** A broker that does not know DescribeActivity is not asked again for so long. */
+/** How long to wait before retrying DescribeActivity on a broker that does not support it. */
 const OLDER_BUILD_MS = 60_000;
-/** In a large cluster, the rare large requests need most of what the console may cost. */
+/**
+ * Large clusters are polled less often, because their occasional large requests use most of the console's CPU budget.
+ */
 const POLL_MIN_MS = { small: 2_000, large: 10_000 } as const;
 const LARGE_PARTITIONS = 10_000;
-/** The share of a core that polling may use. */
+/** The fraction of a CPU core that polling may use. */
 const POLL_SHARE = 0.003;
 /** A view warns of a cached result that is older than this. */
 const STALE_MS = 10_000;
 
-/** Estimates of CPU time in ms, for code that runs too seldom to be optimised. */
+/** Estimated CPU times in ms, for code that runs too rarely to be JIT-optimized. */
 export const COSTS = {
   request: 1,
-  /** A broker looks at one replica or offset. */
+  /** The cost for a broker to examine one replica or committed offset. */
   visit: 0.001,
-  /** One topic or group is sent and read. */
+  /** The cost of sending and decoding one topic or group. */
   row: 0.008,
 } as const;
 
 export interface BrokerActivities {
-  /** By the broker's id. */
+  /** Keyed by broker id. */
   readonly answers: ReadonlyMap<number, Activity>;
-  /** These brokers do not know DescribeActivity, and have to be asked by Kafka's APIs. */
+  /** The brokers that do not support DescribeActivity, and must be queried with standard Kafka APIs. */
   readonly others: ReadonlyMap<number, KafkaClient>;
-  /** It does not include the fixed cost of each request. */
+  /** The estimated CPU time, excluding the fixed cost per request. */
   readonly costMs: number;
-  /** A broker has failed to answer. */
+  /** Whether any broker failed to respond. */
   readonly isPartial: boolean;
 }
 
-/** @returns null if it takes longer, or the broker does not answer */
+/** @returns null if `work` exceeds `limitMs` or the broker does not respond */
 export function answeredWithin<T>(clock: Clock, limitMs: number, work: Promise<T>): Promise<T | null> {
   return within(clock, limitMs, answered(work, Retriable), null);
 }
@@ -60,13 +64,16 @@ export class Visit {
   readonly clock: Clock;
   readonly beganMs: number;
   readonly cluster: ClusterDescription["cluster"];
-  /** Resolves within about a second, whatever the brokers do. */
+  /** Resolves within about a second, even if some brokers hang. */
   readonly connections: Promise<ClusterConnections>;
   readonly #clients = new Map<number, KafkaClient>();
   readonly #reconnects = new Map<number, Promise<KafkaClient | null>>();
   readonly #gaps = new Set<string>();
   readonly #silent = new Set<number>();
-  /** It begins with the browser's request, the first connection and DescribeCluster. */
+  /**
+   * This poll's estimated CPU time. The initial value covers the HTTP request, the first connection and
+   * DescribeCluster.
+   */
   #costMs = 4 * COSTS.request;
   readonly #brokers: ClusterClient;
 
@@ -83,12 +90,12 @@ export class Visit {
     this.connections = this.#connectAll(description);
   }
 
-  /** A key for caches, which changes when a broker begins or ceases to answer. */
+  /** A cache key that changes whenever the set of responsive brokers changes. */
   async key(): Promise<string> {
     return [...(await this.connections).clients.keys()].sort((a, b) => a - b).join();
   }
 
-  /** @param to the ids of the brokers to ask; all that answer unless given */
+  /** Sends DescribeActivity. @param to the broker ids to query; by default all responsive brokers */
   async ask(query: ActivityQuery, to?: readonly number[]): Promise<BrokerActivities> {
     const { clients } = await this.connections;
     const asked = [...clients].filter(([id]) => to?.includes(id) ?? true).sort(([a], [b]) => a - b);
@@ -107,7 +114,7 @@ export class Visit {
     return { answers, others, costMs, isPartial: answers.size + others.size < asked.length };
   }
 
-  /** Awaits requests to one broker. @returns null if it does not answer in time */
+  /** Awaits requests to one broker. @returns null if the broker does not respond in time */
   async at<T>(id: number, work: Promise<T>): Promise<T | null> {
     this.#spendRequest(id);
     const progressMs = () => this.#clients.get(id)?.broker.connection.progressMs ?? -Infinity;
@@ -116,7 +123,7 @@ export class Visit {
     return result;
   }
 
-  /** @param subject of the staleness warning, with its verb: "the lags are". Null for no warning */
+  /** @param subject the start of the staleness warning, such as "the lags are", or null for no warning */
   async cached<T>(
     cache: CostCache<T>,
     subject: string | null,
@@ -129,7 +136,7 @@ export class Visit {
     return value;
   }
 
-  /** Counts work that is done at each poll. The more there is, the later the next poll comes. */
+  /** Adds to the cost of this poll. A higher cost delays the next poll. */
   spend(costMs: number): void {
     this.#costMs += costMs;
   }
@@ -138,7 +145,7 @@ export class Visit {
     this.#gaps.add(gap);
   }
 
-  /** Call it last. */
+  /** Returns the next poll delay and the notes about missing data. Call it after all other work. */
   live(): Live {
     const silent = [...this.#silent].sort((a, b) => a - b);
     const isLarge = (this.memory.census?.value.assessment.partitions ?? 0) >= LARGE_PARTITIONS;
@@ -150,7 +157,9 @@ export class Visit {
     };
   }
 
-  /** The console runs in its own broker's process, so that process pays for both halves of a request. */
+  /**
+   * A request to the local broker costs twice as much, because this process runs both the client and the server side.
+   */
   #spendRequest(id: number): void {
     this.spend(id === this.client.broker.greeting.state?.nodeId ? COSTS.request : COSTS.request / 2);
   }
@@ -167,7 +176,7 @@ export class Visit {
     return { ...description, clients: this.#clients };
   }
 
-  /** @returns a connection where the broker does not know the API */
+  /** @returns the response, or a connection for fallback requests if the broker does not support DescribeActivity */
   async #ask(id: number, client: KafkaClient, query: ActivityQuery) {
     const isOlder = (this.memory.olderUntilMs.get(id) ?? -Infinity) > this.clock.nowMs();
     if (isOlder || client.broker.greeting.state === null) return client;
@@ -175,7 +184,10 @@ export class Visit {
     return this.at<Activity | KafkaClient | null>(id, asking);
   }
 
-  /** An older build has closed the connection, or the broker has just died. */
+  /**
+   * Reconnects after DescribeActivity closed the connection. Success indicates an older build rather than a dead
+   * broker.
+   */
   #reconnect(id: number): Promise<KafkaClient | null> {
     const again =
       this.#reconnects.get(id) ??

@@ -1,4 +1,6 @@
-/** Adds a schema to a subject, as `kontiki schemas add` does. Imports come from subjects, never from the node's files. */
+/**
+ * Adds a schema to a subject, as `kontiki schemas add` does. Imports come from subjects, never from the node's files.
+ */
 import { quoted } from "../../../platform/format/shell.js";
 import type { AddSchema, Applied, Preview } from "../../../protocol/reports/changes.js";
 import { describeTopic } from "../../../client/admin/topics.js";

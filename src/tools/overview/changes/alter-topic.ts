@@ -43,7 +43,9 @@ export async function applyConfigure(client: KafkaClient, form: ConfigureTopic, 
   return { summary: `In topic ${topic}, ${name} ${state} now.` };
 }
 
-/** The plan holds whether records go, and not how many: a retention deletes more of them with every moment. */
+/**
+ * The plan records whether records would be deleted but not how many, because the count grows as more records expire.
+ */
 async function settingPlan(client: KafkaClient, { topic, name, value: given }: ConfigureTopic) {
   const { id } = await permittedTopic(client, topic, "alter-configs", "change the settings of");
   const value = given === null ? null : withoutUnit(name, given.trim());
@@ -91,12 +93,12 @@ async function partitionsPlan(client: KafkaClient, { topic, partitions: given }:
   return { id, from, to };
 }
 
-/** The controller checks the change. @returns sentences about the records that it deletes */
+/** Validates the change with the controller. @returns descriptions of the records that it would delete */
 async function dryRun(client: KafkaClient, topic: string, options: AlterOptions) {
   const { data } = await alterAfterAsking(client, topic, options, {
     dryRun: true,
     deleteSchemas: true,
     ask: () => Promise.resolve(false),
   });
-  return data as { readonly losses: readonly string[]; readonly schemaLoss?: string }; // the released form of --json
+  return data as { readonly losses: readonly string[]; readonly schemaLoss?: string }; // The stable `--json` format.
 }

@@ -1,4 +1,4 @@
-/** Creates a topic. The controller checks the request for the preview, and fills in the cluster's defaults. */
+/** Creates a topic. For the preview, the controller validates the request and fills in the cluster's defaults. */
 import { counted } from "../../../platform/base/counted.js";
 import { withoutUnit } from "../../../platform/format/amounts.js";
 import type { Applied, CreateTopic, Preview } from "../../../protocol/reports/changes.js";
@@ -55,7 +55,7 @@ async function planOf(client: KafkaClient, form: CreateTopic) {
     throw new UserError(`cannot create topic ${name}: ${checked.message}`);
   if (hasFailed(checked))
     throw refusalOf(`cannot create topic ${name}`, checked, permissionFor(client, "CreateTopics", name));
-  // The answer has the counts only for users who may describe the topic's settings.
+  // The response includes the counts only if the user may describe the topic's configs.
   return {
     ...{ name, configs },
     partitions: Math.max(partitions, checked.partitions),

@@ -32,7 +32,7 @@ export async function previewDeleteGroup(client: KafkaClient, { group }: DeleteG
     notes: offsets.length === 0 ? [] : [restartNote(isShare)],
     command: commandText("groups delete", group, []),
     plan: digestOf(plan),
-    confirm: /^[ -~]+$/.test(group) ? group : "delete", // a group's name may have characters that nobody can type
+    confirm: /^[ -~]+$/.test(group) ? group : "delete", // a group name may contain untypable characters
   };
 }
 

@@ -1,4 +1,4 @@
-/** Deletes a topic, as `kontiki topics delete` does, unless another topic has taken its name after the preview. */
+/** Deletes a topic, as `kontiki topics delete` does, unless it was recreated after the preview. */
 import { counted } from "../../../platform/base/counted.js";
 import { someNames } from "../../../platform/format/lists.js";
 import type { Applied, DeleteTopic, Preview } from "../../../protocol/reports/changes.js";
@@ -16,7 +16,7 @@ import { permittedTopic } from "./topic-rights.js";
 export async function previewDelete(client: KafkaClient, { topic }: DeleteTopic): Promise<Preview> {
   const id = await idOf(client, topic);
   const { data } = await deleteAfterAsking(client, topic, { dryRun: true, ask: () => Promise.resolve(false) });
-  const { schemaLoss, ...loss } = data as TopicLoss & { readonly schemaLoss?: string }; // the released form of --json
+  const { schemaLoss, ...loss } = data as TopicLoss & { readonly schemaLoss?: string }; // the stable `--json` format
   const { offsets, isComplete } = await offsetsInTopic(client, topic);
   const groups = [...offsets.keys()];
   return {
@@ -44,7 +44,7 @@ export async function applyDelete(client: KafkaClient, { topic }: DeleteTopic, p
     throw new UserError(
       `nothing was deleted, because the schemas in ${topic} have changed after the preview: preview it again`,
     );
-  // By its id, because this broker may not have heard yet that the name is another topic's.
+  // Delete by id, because this broker's metadata may not yet show that the topic was recreated.
   const [result] = planOf(id, hasSchemas) === previewed ? await deleteTopics(client, [{ id }]) : [null];
   if (result === null || result.error === "UNKNOWN_TOPIC_ID")
     throw new UserError(`nothing was deleted, because topic ${topic} was deleted or recreated after the preview`);

@@ -1,4 +1,7 @@
-/** Deletes records, as `kontiki topics empty` does. The plan holds the very offsets of the preview, so records that arrive later stay. */
+/**
+ * Deletes records, as `kontiki topics empty` does. The plan stores the previewed offsets, so records that arrive later
+ * are kept.
+ */
 import { counted, thousands } from "../../../platform/base/counted.js";
 import { numberRanges } from "../../../platform/format/lists.js";
 import type { Applied, EmptyTopic, Preview } from "../../../protocol/reports/changes.js";

@@ -1,4 +1,4 @@
-/** What the previews of changes share. */
+/** Shared helpers for previewing changes in the console. */
 import { createHash } from "node:crypto";
 import type { Preview } from "../../../protocol/reports/changes.js";
 import { commandOn } from "../../common/advice.js";
@@ -7,7 +7,7 @@ import { quoted } from "../../../platform/format/shell.js";
 
 const ROWS_MAX = 200;
 
-/** The user types this in place of `--delete-schemas`. */
+/** The confirmation phrase that is the console's equivalent of `--delete-schemas`. */
 export const SCHEMAS_CONSENT = "delete schemas";
 
 export function firstRows(rows: readonly (readonly (string | number)[])[]): Pick<Preview, "rows" | "moreRows"> {
@@ -15,7 +15,7 @@ export function firstRows(rows: readonly (readonly (string | number)[])[]): Pick
   return { rows: shown, moreRows: rows.length - shown.length };
 }
 
-/** @param options null: left out; true: without a value */
+/** @param options a null value omits the option, and true makes it a flag without a value */
 export function commandText(
   command: string,
   name: string,
@@ -27,7 +27,7 @@ export function commandText(
   return commandOn(command, name, ...given);
 }
 
-/** Stands for a plan that is made again before it is applied. */
+/** Hashes a plan. The plan is recomputed before it is applied, and must have the same digest. */
 export function digestOf(plan: unknown): string {
   return createHash("sha256").update(JSON.stringify(plan)).digest("base64url");
 }
@@ -38,12 +38,14 @@ export function checkPreviewed(plan: unknown, digest: string, subject: string): 
     throw new UserError(`nothing was changed, because ${subject} changed after the preview: preview it again`);
 }
 
-/** A plan that carries an offset for each partition, where a second look would find later ones. */
+/**
+ * Appends the previewed offset of each partition to a digest, for changes where replanning would find later offsets.
+ */
 export function planWith(digest: string, offsets: ReadonlyMap<number, number>): string {
   return [digest, ...[...offsets].map(([partition, offset]) => `${partition}=${offset}`)].join(" ");
 }
 
-/** Reads what `planWith` has made. @throws UsageError */
+/** Parses the output of `planWith`. @throws UsageError */
 export function offsetsIn(plan: string): { readonly digest: string; readonly offsets: ReadonlyMap<number, number> } {
   const [digest = "", ...rest] = plan.split(" ");
   const entries = rest.map((one): [number, number] => {
@@ -54,7 +56,10 @@ export function offsetsIn(plan: string): { readonly digest: string; readonly off
   return { digest, offsets: new Map(entries) };
 }
 
-/** A note of a command, as the page shows it. Only a first word that cannot be a name gets a capital. */
+/**
+ * Turns a command's note into a sentence for the console. The first word is capitalized only if it cannot be a resource
+ * name.
+ */
 export function sentence(note: string): string {
   const isWord = /^(a|cannot|each|every|group|it|not|other|the|these|topic) /.test(note);
   return `${isWord ? note.charAt(0).toUpperCase() : note.charAt(0)}${note.slice(1)}.`;

@@ -98,7 +98,10 @@ async function limitsOf(client: KafkaClient, topic: string) {
   }
 }
 
-/** As `kontiki consume --json` writes it, in ASCII: a shell then needs plain quotes only, and no character hides or reorders others. */
+/**
+ * Formats a record as `kontiki consume --json` does, with non-ASCII characters escaped. Plain shell quoting then
+ * suffices, and no invisible or bidirectional characters can disguise the command.
+ */
 function jsonOf({ key, value, headers }: RecordParts): string {
   const fields = {
     ...{ key: textOrBase64(key), value: textOrBase64(value) },

@@ -1,4 +1,6 @@
-/** Encodes the parts of a form's record that are JSON for a schema, and checks the others against the topic's subjects. */
+/**
+ * Encodes a form's JSON key and value with their schemas, and checks raw keys and values against the topic's subjects.
+ */
 import { within } from "../../../platform/world/within.js";
 import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/changes.js";
 import { readFramed, type RecordPart, type SchemaId } from "../../../protocol/schemas/framing.js";
@@ -21,12 +23,12 @@ const PARTS = ["key", "value"] as const;
 
 export interface EncodedRecord {
   readonly record: RecordParts;
-  /** `kontiki produce` writes the same record from this input with these options. */
+  /** With `options`, this input makes `kontiki produce` write the same record. */
   readonly input: RecordParts;
   readonly options: readonly (readonly [option: string, value: string | null])[];
   readonly encoders: { readonly [part in RecordPart]: PartEncoder | null };
   readonly notes: readonly string[];
-  /** The record that was edited has data that its JSON lacks. */
+  /** Whether the edited record's original has data that its JSON form omits. */
   readonly dropsData: boolean;
 }
 
@@ -49,7 +51,8 @@ export async function encodedRecord(client: KafkaClient, topic: string, form: Pr
       const read = source && (await decoder.decode(part, source[part], source.headers, { topic: form.source?.topic }));
       if (read?.kind === "unread" && read.cause === "unavailable") throw new UserError(read.reason);
       const original = read?.kind === "decoded" ? read : null;
-      // Encoding is not canonical, and a key with other bytes is another key. So an unedited part keeps its bytes.
+      // An unedited key or value keeps its original bytes. Re-encoding could change them, which would make it a
+      // different key.
       if (source !== null && original !== null && named === null && isUnedited(form[part], original)) {
         input[part] = source[part];
         continue;
@@ -78,7 +81,7 @@ function encode(input: RecordParts, encoders: EncodedRecord["encoders"]): Record
   }
 }
 
-/** The page only adds white space between tokens. */
+/** Compares JSON tokens, because the console page adds whitespace between them. */
 function isUnedited({ text, message = "" }: TypedBytes, original: Extract<Decoded, { kind: "decoded" }>): boolean {
   const tokens = (json: string) => json.match(/"[^"\\]*(?:\\[^][^"\\]*)*"?|[{}[\],:]|[^\s"{}[\],:]+/g)?.join(" ");
   return message.trim() === (original.message ?? "") && tokens(text) === tokens(original.json);
@@ -92,7 +95,7 @@ async function versionWithId(registry: RegistryClient, id: SchemaId, preferred: 
   return found;
 }
 
-/** The registry does not list versions by GUID, so only `subject` is searched for one. */
+/** The registry cannot list versions by GUID, so a GUID is looked up only in `subject`. */
 async function versionsWithId(registry: RegistryClient, id: SchemaId, subject: string) {
   if (typeof id === "number") return (await unlessMissing(registry.versionsOfId(id))) ?? [];
   const schema = await unlessMissing(registry.schemaByGuid(id));
@@ -100,7 +103,10 @@ async function versionsWithId(registry: RegistryClient, id: SchemaId, subject: s
   return found === null ? [] : [{ subject, version: found.version }];
 }
 
-/** Warns about parts that the consumers of a topic with a subject cannot read. A registry that is down blocks no write. */
+/**
+ * Warns if the topic has a subject that the key or value does not conform to. An unavailable registry does not block
+ * the write.
+ */
 export async function subjectWarnings(
   client: KafkaClient,
   topic: string,

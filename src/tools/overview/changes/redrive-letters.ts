@@ -1,4 +1,7 @@
-/** A share group's dead letters, listed and put back as `kontiki dead-letters` does. The plan holds where they ended at the preview, so later ones wait. */
+/**
+ * Lists and redrives a share group's dead letters, as `kontiki dead-letters` does. The plan stores the previewed end
+ * offsets, so later dead letters are left for the next redrive.
+ */
 import { counted, thousands } from "../../../platform/base/counted.js";
 import { someNames } from "../../../platform/format/lists.js";
 import type { Applied, Preview, RedriveLetters } from "../../../protocol/reports/changes.js";
@@ -13,9 +16,9 @@ import { checkPreviewed, commandText, digestOf, firstRows, offsetsIn, planWith, 
 import { permittedTopic } from "./topic-rights.js";
 
 const LISTED_MAX = 100;
-/** Of a reason in the list. */
+/** The maximum length of a failure reason in the list. */
 const REASON_MAX = 500;
-/** Records of one change, which has to end within the time of a request. */
+/** The maximum number of records per redrive, which must complete within one HTTP request. */
 const PUT_BACK_MAX = 10_000;
 const QUIET = { show: () => undefined, warn: () => undefined };
 
@@ -71,7 +74,8 @@ export async function applyRedrive(client: KafkaClient, form: RedriveLetters, pr
 async function planOf(client: KafkaClient, form: RedriveLetters, ends: ReadonlyMap<number, number>) {
   const to = typed("topic", form.to, (name) => name);
   const max = typed("at most", form.max, (text) => wholeNumber(text, [1, PUT_BACK_MAX]));
-  const ask = () => Promise.resolve(true); // the preview has shown the warnings, and they are a part of the plan
+  // The preview already showed the warnings, and the plan's digest covers them.
+  const ask = () => Promise.resolve(true);
   const options = { topics: [], ...(to !== null && { to }), max: max ?? PUT_BACK_MAX, ends, ask };
   const tried: Redriven = (await redrive(client, form.group, { ...options, dryRun: true }, QUIET)).data;
   for (const target of tried.targets) await permittedTopic(client, target, "write", "write to");

@@ -1,4 +1,7 @@
-/** Resets the offsets of a group. The plan holds the very offsets of the preview, since "latest" and "-1h" move on while somebody reads it. */
+/**
+ * Resets a group's offsets. The plan stores the previewed offsets, because "latest" and "-1h" advance while the user
+ * reads the preview.
+ */
 import { counted, thousands } from "../../../platform/base/counted.js";
 import type { Applied, Preview, ResetOffsets } from "../../../protocol/reports/changes.js";
 import { UsageError } from "../../../client/cluster/errors.js";
@@ -81,10 +84,11 @@ async function reset(
   notes: string[] = [],
 ): Promise<{ readonly partitions: readonly Change[] }> {
   const all = { ...options, ask: () => Promise.resolve(true), note: (text: string) => void notes.push(text) };
-  return (await resetGroup(client, group, all)).data as { readonly partitions: readonly Change[] }; // the released form of --json
+  // The stable `--json` format.
+  return (await resetGroup(client, group, all)).data as { readonly partitions: readonly Change[] };
 }
 
-/** In one order, however the partitions were named. */
+/** Sorts the changes, so that the digest does not depend on the order of the partitions. */
 function planOf(group: string, changes: readonly Change[]): unknown {
   return [group, changes.map((one) => `${partitionKey(one)} ${one.before} ${one.after}`).sort()];
 }

@@ -1,4 +1,4 @@
-/** Previews ask for the user's rights, so that nobody confirms a change that is then refused. */
+/** Checks topic permissions during a preview, so that users do not confirm a change that would be denied. */
 import type { Operation } from "../../../protocol/security/acl/operation.js";
 import type { TopicDescription } from "../../../client/admin/topics.js";
 import { isAuthorized } from "../../../client/cluster/authorized-operations.js";
@@ -7,7 +7,10 @@ import { permissionOn } from "../../../client/cluster/refusals.js";
 import { existingTopic } from "../../cluster/topics.js";
 import { denial } from "../forms.js";
 
-/** @param verb is followed by the topic, such as "add partitions to". @throws UserError unless it exists, and this user may do that */
+/**
+ * @param verb precedes the topic in error messages, such as "add partitions to"
+ * @throws UserError if the topic does not exist or the user is not authorized
+ */
 export async function permittedTopic(
   client: KafkaClient,
   name: string,

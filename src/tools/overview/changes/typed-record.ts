@@ -1,4 +1,4 @@
-/** The bytes of a record that a form describes. */
+/** Converts the console's produce form to a record's key, value and headers. */
 import type { NewRecord } from "../../../protocol/records/builder.js";
 import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/changes.js";
 import type { ShownBytes } from "../../../protocol/reports/records.js";
@@ -8,7 +8,10 @@ import { wholeRecord } from "../records.js";
 
 export type RecordParts = Required<Pick<NewRecord, "key" | "value" | "headers">>;
 
-/** A part with a schema stays JSON. Reads the form's source only for unchanged parts. @throws UserError */
+/**
+ * A key or value that uses a schema is left as JSON. The source record is fetched only for unchanged parts.
+ * @throws UserError
+ */
 export async function recordOf(client: KafkaClient, form: ProduceRecord): Promise<RecordParts> {
   let source: RecordParts | undefined;
   const same = async () => (source ??= await sourceRecord(client, form));

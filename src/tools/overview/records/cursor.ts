@@ -1,32 +1,35 @@
-/** A place in a topic, which the page holds between steps, so that the server keeps nothing. */
+/** A position in a topic. The browser holds it between steps, so the server is stateless. */
 import type { Direction } from "../../../protocol/reports/records.js";
 import { UserError, UsageError } from "../../../client/cluster/errors.js";
 
 export interface Place {
-  /** Between records: this offset is the first of the newer ones. */
+  /** A position between two records, given as the offset of the newer record. */
   readonly at: number;
-  /** No record ahead has a lower rank, so the partition need not be read before its turn. -Infinity: unknown. */
+  /**
+   * A lower bound on the rank (see scan-batch.ts) of the unread records, which lets the merge defer fetching this
+   * partition. -Infinity if unknown.
+   */
   readonly bound: number;
 }
 
 export interface Cursor {
   readonly direction: Direction;
   readonly topicId: string;
-  /** By partition. Null where it could not be read so far. */
+  /** Indexed by partition. Null if the partition could not be read yet. */
   readonly places: readonly (Place | null)[];
 }
 
 const RADIX = 36;
 const PLACE = /^(?:([0-9a-z]{1,10})(?:~(-?[0-9a-z]{1,13}))?)?$/;
 
-/** `older.ID.5k~-m3x9,0,,12`. */
+/** Serializes a cursor, as in `older.ID.5k~-m3x9,0,,12`. */
 export function cursorText({ direction, topicId, places }: Cursor): string {
   const textOf = ({ at, bound }: Place) =>
     at.toString(RADIX) + (Number.isFinite(bound) ? `~${bound.toString(RADIX)}` : "");
   return `${direction}.${topicId}.${places.map((one) => (one === null ? "" : textOf(one))).join(",")}`;
 }
 
-/** @throws UsageError; UserError for a cursor of an earlier topic with this name */
+/** @throws UsageError if the cursor is malformed, or UserError if the topic was recreated */
 export function readCursor(text: string, topicId: string): Cursor {
   const wrong = () => new UsageError("cursor: must be a value returned by an earlier response");
   const [direction, id, list] = text.split(".", 3);

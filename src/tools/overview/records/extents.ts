@@ -1,4 +1,4 @@
-/** The offsets that the partitions of a topic have, and where a query begins in them. */
+/** Reads the offset range of each partition of a topic, and resolves a query's starting offsets. */
 import { counted } from "../../../platform/base/counted.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { timeOf } from "../../../platform/format/times.js";
@@ -8,19 +8,19 @@ import type { Place } from "./cursor.js";
 import { rankOf } from "./scan-batch.js";
 import type { TopicReader } from "./topic-reader.js";
 
-/** So many partitions are simply fetched to learn whose turn it is. */
+/** Up to this many partitions are all fetched to determine the merge order, without timestamp lookups. */
 const FEW_PARTITIONS = 32;
 
 export interface Extent {
   readonly start: number;
   readonly end: number;
-  /** Offsets after `end`, which an open transaction holds back. */
+  /** The number of offsets after `end` that an open transaction hides. */
   readonly held: number;
 }
 
 export type Extents = ReadonlyMap<number, Extent>;
 
-/** Without the partitions that have failed. */
+/** Omits partitions that could not be read. */
 export async function extentsOf(reader: TopicReader, partitions: readonly number[]): Promise<Extents> {
   const starts = await reader.offsets(partitions, "earliest");
   const ends = await reader.offsets(partitions, "latest");
@@ -34,7 +34,10 @@ export async function extentsOf(reader: TopicReader, partitions: readonly number
   return extents;
 }
 
-/** Records may have arrived between the two requests: a transaction holds a partition back only if its stable end has stayed. */
+/**
+ * Reports offsets hidden by open transactions. Records produced between two ListOffsets requests also cause a gap, so a
+ * partition is reported only if its last stable offset is still unchanged.
+ */
 export async function heldNotes(reader: TopicReader, extents: Extents): Promise<readonly string[]> {
   const suspects = [...extents].filter(([, { held }]) => held > 0);
   const partitions = suspects.map(([partition]) => partition);
@@ -47,7 +50,10 @@ export async function heldNotes(reader: TopicReader, extents: Extents): Promise<
   return [`An open transaction hides ${counted(count, "offset")} of ${where}: "Include uncommitted" shows them.`];
 }
 
-/** Where `from` lies in each partition. A number that is no offset of any, but may be a time, is read as a time, as "kontiki consume" does. */
+/**
+ * Resolves `from` to an offset in each partition. As in `kontiki consume`, a number beyond every end offset is treated
+ * as a timestamp if it is a plausible one.
+ */
 export async function beginnings(reader: TopicReader, extents: Extents, from: StartAt): Promise<Map<number, number>> {
   const each = (at: (extent: Extent, partition: number) => number) =>
     new Map([...extents].map(([partition, extent]) => [partition, at(extent, partition)]));
@@ -65,7 +71,10 @@ export async function beginnings(reader: TopicReader, extents: Extents, from: St
   });
 }
 
-/** Among many partitions, the brokers' time indexes tell which come first, so that a page fetches few of them. */
+/**
+ * With many partitions, uses timestamp lookups to determine the merge order, so that a page needs to fetch only a few
+ * partitions.
+ */
 export async function withBounds(
   reader: TopicReader,
   direction: Direction,

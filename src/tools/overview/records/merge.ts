@@ -1,4 +1,7 @@
-/** One step through the partitions of a topic, merged by rank. A partition is fetched when its turn may have come, together with those that are next. */
+/**
+ * Runs one step of a record search by merging a topic's partitions in rank (timestamp) order. A partition is fetched
+ * only when it may hold the next record, together with the partitions that follow it in that order.
+ */
 import { thousands } from "../../../platform/base/counted.js";
 import { Heap } from "../../../platform/base/heap.js";
 import type { Direction } from "../../../protocol/reports/records.js";
@@ -9,7 +12,7 @@ import type { Matches } from "./search.js";
 import type { ThroughSchemas } from "./through-schemas.js";
 import type { TopicReader, Wanted } from "./topic-reader.js";
 
-/** A step ends after so many bytes or so much time, once it has got anywhere. */
+/** A step ends when it exceeds `STEP_BYTES` or `STEP_MS`, provided that it has made progress. */
 const STEP_BYTES = 32 << 20;
 const STEP_MS = 400;
 const ROUND_PARTITIONS = 128;
@@ -44,7 +47,7 @@ export class Merge implements Step {
     this.#queue(scan);
   }
 
-  /** Offsets ahead, in the partitions that can be read. */
+  /** The number of offsets left to scan in the readable partitions. */
   get left(): number {
     const open = this.scans.filter(({ partition }) => !this.reader.failed.has(partition));
     return open.reduce((sum, { place, stop }) => sum + Math.abs(stop - place.at), 0);
@@ -54,7 +57,7 @@ export class Merge implements Step {
     const what = end - from === 1 ? `Offset ${from}` : `Offsets ${from} to ${end - 1} (${thousands(end - from)})`;
     if (this.notes.length < NOTES_MAX)
       this.notes.push(`${what} of partition ${partition} ${end - from === 1 ? "is" : "are"} omitted: ${why}.`);
-    else this.leftBytes = 0; // the next step names the others
+    else this.leftBytes = 0; // end this step, so that the next step can report further omissions
   }
 
   async run(): Promise<readonly PartitionHit[]> {
@@ -101,7 +104,10 @@ export class Merge implements Step {
     for (const one of next) this.#queue(one);
   }
 
-  /** Brokers do not say where damage ends: looks ever further for an offset that is served, then bisects. */
+  /**
+   * Brokers do not report where a corrupt range ends, so this finds the next readable offset by exponential and then
+   * binary search.
+   */
   async #skipDamage(scan: PartitionScan): Promise<void> {
     const { at } = scan.place;
     const isOlder = this.direction === "older";

@@ -1,8 +1,8 @@
 /**
- * The scan of one partition: what to fetch next, and what to make of the answer. Pure.
+ * Scans one partition: decides what to fetch next and processes the response. Performs no I/O.
  *
- * Kafka only reads forward. So towards older records a window of offsets is fetched, which counts only if the answer reaches the place of the scan. The window follows the size of
- * the records.
+ * Kafka can only read forward. A backward scan therefore fetches a window of earlier offsets, and uses the response
+ * only if it reaches the current position. The window adapts to the record size.
  */
 import { AbortedRecords, type AbortedTransaction } from "../../../protocol/records/aborted.js";
 import { type BatchHeader, isIntact, readBatchHeader, splitBatches } from "../../../protocol/records/batch.js";
@@ -15,34 +15,37 @@ import { beyond, type Hit, scanBatch } from "./scan-batch.js";
 import type { Matches } from "./search.js";
 import type { ThroughSchemas } from "./through-schemas.js";
 
-/** Of one batch, decompressed. */
+/** The maximum decompressed size of one batch. */
 export const BATCH_MAX_BYTES = 32 << 20;
 const MARKER_MAX_BYTES = 1 << 10;
 const SEARCH_WINDOW = 1_024;
 const WINDOW_GROWTH = 8;
-/** A window is meant to fill this share of an answer. */
+/** The target fraction of the fetch size limit that a window fills. */
 const FILL = 0.75;
 
-/** What the scans of a step share. */
+/** The state shared by all partition scans of one step. */
 export interface Step {
   readonly direction: Direction;
   readonly matches: Matches | null;
-  /** What `matches` reads through; null without a registry. */
+  /** The schema decoder that `matches` uses. Null without a registry. */
   readonly schemas: Pick<ThroughSchemas, "isWaiting" | "isSpent"> | null;
-  /** Records that are still wanted. */
+  /** The number of records that the step still needs. */
   most: number;
   /** Bytes that may still be fetched and decompressed. */
   leftBytes: number;
-  /** Offsets `from` up to `end` are not shown. */
+  /** Reports that the offsets from `from` up to, but excluding, `end` were skipped. */
   leaveOut(partition: number, from: number, end: number, why: string): void;
 }
 
 export interface Answer {
   readonly bytes: Uint8Array;
   readonly aborted: readonly AbortedTransaction[];
-  /** What was asked for. */
+  /** The fetch's size limit for this partition. */
   readonly maxBytes: number;
-  /** It has a whole batch if there is any (KIP-74). Otherwise it may be empty for lack of room. */
+  /**
+   * Whether the partition was first in the fetch, which guarantees at least one whole batch (KIP-74). Later partitions
+   * may be empty because of the size limits.
+   */
   readonly isFirst: boolean;
 }
 
@@ -53,13 +56,13 @@ interface Batch {
 }
 
 export class PartitionScan {
-  /** How far it has been read. */
+  /** The position up to which the partition has been scanned. */
   #read: Place;
-  /** Read and not taken yet; the next one last. */
+  /** Matches that `take` has not returned yet, in reverse order. */
   #hits: Hit[] = [];
   #window: number;
 
-  /** @param stop where it ends: the lowest offset towards older records, otherwise the end */
+  /** @param stop the offset at which the scan ends: the lowest offset for a backward scan, otherwise the end offset */
   constructor(
     readonly step: Step,
     readonly partition: number,
@@ -70,7 +73,7 @@ export class PartitionScan {
     this.#window = step.matches === null ? step.most : SEARCH_WINDOW;
   }
 
-  /** Where the next step goes on. */
+  /** The position at which the next step resumes. */
   get place(): Place {
     const next = this.#hits.at(-1);
     if (next === undefined) return this.#read;
@@ -98,7 +101,7 @@ export class PartitionScan {
     return this.#hits.pop();
   }
 
-  /** The answer for `fetchOffset`. At least one batch is read, whatever bytes are left. */
+  /** Processes the response for `fetchOffset`. At least one batch is scanned, even if the byte budget is exhausted. */
   onAnswer(answer: Answer): void {
     const { step } = this;
     const [from, { at }] = [this.fetchOffset, this.#read];
@@ -118,14 +121,17 @@ export class PartitionScan {
     this.#readAll(wanted, low);
   }
 
-  /** The broker refuses `fetchOffset` as damaged. @returns whether that is the very next offset; otherwise what lies before it is fetched first */
+  /**
+   * Handles a corruption error at `fetchOffset` by halving the window.
+   * @returns whether the corrupt offset is the next one to scan. If not, the intervening offsets are fetched first.
+   */
   onDamage(): boolean {
     const window = this.#read.at - this.fetchOffset;
     this.#window = Math.max(1, Math.floor(window / 2));
     return window <= 1;
   }
 
-  /** Goes on at `at`, past damaged offsets. */
+  /** Skips corrupt offsets, and resumes at `at`. */
   skipDamage(at: number): void {
     this.#leaveOut(at, "corrupt on disk");
   }
@@ -153,7 +159,7 @@ export class PartitionScan {
       const section = recordsSection(bytes, header, BATCH_MAX_BYTES);
       if (header.codec !== 0) this.step.leftBytes -= section.length;
       const { hits, at, bound } = scanBatch(header, section, scan);
-      if (this.step.schemas?.isWaiting === true) return []; // it is read again, with its schemas
+      if (this.step.schemas?.isWaiting === true) return []; // the batch is rescanned once its schemas are loaded
       this.#read = { at, bound };
       return hits;
     } catch (error) {
@@ -175,7 +181,7 @@ export class PartitionScan {
   }
 }
 
-/** Its whole batches. Markers, aborted records and batches without records are hidden. */
+/** Splits a response into complete batches. Control batches, aborted batches and empty batches are marked as hidden. */
 function batchesOf({ bytes: all, aborted }: Answer): readonly Batch[] {
   const transactions = new AbortedRecords(aborted);
   return splitBatches(all).spans.map(({ position, bytes: size }): Batch => {

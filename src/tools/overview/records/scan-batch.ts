@@ -1,8 +1,8 @@
 /**
- * The matching records of one batch, in the order of a direction.
+ * Finds the matching records of one batch, in scan order.
  *
- * Partitions are merged by rank. A record's rank is its timestamp, negated towards older records, but never less than that of a record before it: clocks of producers differ,
- * and a partition is always shown in the order of its offsets.
+ * Partitions are merged by rank. A record's rank is its timestamp, negated in a backward scan, and raised to at least
+ * the previous record's rank. This keeps each partition in offset order even if producers' clocks differ.
  */
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import { RecordCursor } from "../../../protocol/records/record.js";
@@ -24,7 +24,7 @@ export interface BatchScan extends Place {
   /** Where the scan of the partition ends. */
   readonly stop: number;
   readonly matches: Matches | null;
-  /** At least 1. */
+  /** The maximum number of matches to return. At least 1. */
   readonly most: number;
 }
 
@@ -32,7 +32,7 @@ export interface Scanned extends Place {
   readonly hits: readonly Hit[];
 }
 
-/** A record without a timestamp stays with the one before it. */
+/** A record without a timestamp gets -Infinity, so it inherits the previous record's rank. */
 export function rankOf(direction: Direction, timestamp: number): number {
   return timestamp < 0 ? -Infinity : direction === "older" ? -timestamp : timestamp;
 }
@@ -67,7 +67,7 @@ export function scanBatch(batch: BatchHeader, section: Uint8Array, scan: BatchSc
   return { hits, bound: Math.max(bound, rest), at: beyond(batch, scan) };
 }
 
-/** The place after the whole batch. */
+/** Returns the position just past the batch in the scan direction. */
 export function beyond(batch: BatchHeader, { direction, at, stop }: Pick<BatchScan, "direction" | "at" | "stop">) {
   return direction === "older"
     ? Math.max(stop, Math.min(at, batch.baseOffset))

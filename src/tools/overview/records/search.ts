@@ -1,4 +1,4 @@
-/** Which records a search finds. */
+/** Builds the record filter for a key or text search. */
 import { latin1TextOf } from "../../../platform/format/latin1.js";
 import type { RecordCursor } from "../../../protocol/records/record.js";
 import { asBuffer } from "../../../protocol/records/batch.js";
@@ -6,17 +6,20 @@ import type { RecordsQuery } from "../../../protocol/reports/records.js";
 import type { RecordPart } from "../../../protocol/schemas/framing.js";
 import { UsageError } from "../../../client/cluster/errors.js";
 
-/** Of the cursor's current record. */
+/** Tests the cursor's current record. */
 export type Matches = (record: RecordCursor) => boolean;
-/** The JSON of a part that has a schema. */
+/** Returns a key or value decoded to JSON, or null if it has no schema. */
 type JsonOf = (part: RecordPart, record: RecordCursor) => string | null;
 
 const TEXT_MAX_LENGTH = 1_000;
 const HEX = /^0x((?:[0-9a-f]{2})*)$/i;
-/** Of one record: each takes two bytes in a batch, and far more in memory. */
+/**
+ * The maximum number of headers read per record. A header can be as small as two bytes in a batch, but uses far more
+ * memory.
+ */
 export const HEADERS_MAX = 10_000;
 
-/** Null: all records. @throws UsageError */
+/** Returns null if the query matches all records. @throws UsageError */
 export function searchOf(
   { key, text }: Pick<RecordsQuery, "key" | "text">,
   jsonOf: JsonOf = () => null,
@@ -26,7 +29,10 @@ export function searchOf(
   return tests.length === 0 ? null : (record) => tests.every((test) => test(record));
 }
 
-/** A key is found as the page shows it: as text in UTF-8 or Latin-1, in hex, as the number of an integer or a long, or as the JSON of its schema, where a string needs no quotes. */
+/**
+ * Matches a key in any form that the console displays: UTF-8 or Latin-1 text, hex, a 32-bit or 64-bit integer, or
+ * schema-decoded JSON, in which a string's quotes are optional.
+ */
 function hasKey(key: string, jsonOf: JsonOf): Matches {
   const hex = HEX.exec(key)?.[1];
   const inLatin1 = Buffer.from(key, "latin1");
@@ -85,7 +91,7 @@ function textMatcher(text: string): (content: string) => boolean {
 
 function hasText(text: string, jsonOf: JsonOf): Matches {
   const matches = textMatcher(text);
-  const isAscii = /^\p{ASCII}*$/u.test(text); // then it has the same bytes in Latin-1
+  const isAscii = /^\p{ASCII}*$/u.test(text); // ASCII is identical in UTF-8 and Latin-1
   const isIn = (bytes: Uint8Array, at = 0, length = bytes.length) => {
     if (length <= 0) return false;
     const inUtf8 = asBuffer(bytes).toString("utf8", at, at + length);

@@ -1,4 +1,4 @@
-/** A record as plain data, cut to a size that a list can hold. */
+/** Converts records to plain data for display, truncating large keys, values and headers. */
 import { CODECS } from "../../../protocol/records/batch.js";
 import { RecordCursor } from "../../../protocol/records/record.js";
 import type { ShownBytes, ShownRecord } from "../../../protocol/reports/records.js";
@@ -12,14 +12,17 @@ interface Limits {
   readonly keyBytes: number;
   readonly valueBytes: number;
   readonly headers: number;
-  /** Of its name, and of its value. */
+  /** Applies separately to a header's name and value. */
   readonly headerBytes: number;
 }
 
 export const IN_LIST: Limits = { keyBytes: 1 << 10, valueBytes: 16 << 10, headers: 32, headerBytes: 512 };
 export const WHOLE: Limits = { keyBytes: Infinity, valueBytes: Infinity, headers: HEADERS_MAX, headerBytes: Infinity };
 
-/** Of a whole record's JSON. The page draws less, and its bytes are never cut. */
+/**
+ * Limits the decoded JSON in the single-record view. The page renders less than this, and the raw bytes are never
+ * truncated.
+ */
 const JSON_MAX_LENGTH = 2 << 20;
 
 /** @param schemas null without a registry */
@@ -43,7 +46,7 @@ async function shownRecord(hit: PartitionHit, limits: Limits, schemas: ThroughSc
     return shown === null || schema == null ? shown : { ...shown, schema };
   };
   const [key, value] = [await shownPart("key", limits.keyBytes), await shownPart("value", limits.valueBytes)];
-  // Read alone, the record may get further through its schema than it has in a list.
+  // Decoding that failed or was truncated in a list may succeed when the record is fetched individually.
   const lacksJson = [key?.schema, value?.schema].some((one) => one !== undefined && ("problem" in one || one.isCut));
   const some = record.headers(limits.headers).filter((one) => one.key.length <= limits.headerBytes);
   const headers = some.map((one) => ({ key: one.key, value: shownBytes(one.value, limits.headerBytes) }));
@@ -64,7 +67,7 @@ async function shownRecord(hit: PartitionHit, limits: Limits, schemas: ThroughSc
 function shownBytes(bytes: Uint8Array | null, maxBytes: number): ShownBytes | null {
   if (bytes === null) return null;
   let end = Math.min(bytes.length, maxBytes);
-  // Text that is cut within a character would be no text any more.
+  // Truncate at a UTF-8 character boundary, so that text remains valid.
   for (let back = 0; back < 3 && ((bytes[end] ?? 0) & 0xc0) === 0x80; back++) end--;
   return { data: textOrBase64(bytes.subarray(0, end)) ?? "", bytes: bytes.length, isCut: end < bytes.length };
 }

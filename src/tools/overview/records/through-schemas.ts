@@ -1,6 +1,6 @@
 /**
- * Keys and values through their schemas, for one search or one list. Its time and memory are bounded: where the
- * registry is away, or a schema or a record is too much work, the bytes are still searched and shown.
+ * Decodes keys and values with their schemas for one search or list, within time and memory limits. If the registry is
+ * unavailable or a limit is reached, the raw bytes are still searched and shown.
  */
 import { isPromise } from "../../../platform/base/realm.js";
 import { sizeText } from "../../../platform/format/sizes.js";
@@ -17,7 +17,7 @@ import type { CodecCache } from "../../schemas/codec-cache.js";
 import { type Decoded, RecordDecoder } from "../../schemas/record-decoder.js";
 import { HEADERS_MAX } from "./search.js";
 
-/** Each counts from the first record that names a schema. */
+/** Time limits, each measured from the first record that references a schema. */
 export const SCHEMA_TIMES = { pauseMs: 400, registryMs: 3_000, allMs: 4_000 } as const;
 const SCHEMAS_MAX_BYTES = 32 << 20;
 const LOOKUPS_AT_ONCE = 16;
@@ -32,7 +32,7 @@ export class ThroughSchemas {
   #beginMs: number | null = null;
   #schemaBytes = 0;
 
-  /** @param cache the user's own */
+  /** @param cache the per-user codec cache */
   constructor(
     transport: RegistryTransport,
     private readonly clock: Clock,
@@ -42,17 +42,17 @@ export class ThroughSchemas {
     this.#decoder = new RecordDecoder(new RegistryClient(this.#bounded(transport)), clock, cache);
   }
 
-  /** A search has met schemas that are still on their way: it repeats the batch after `arrived`. */
+  /** Whether schema lookups are pending. If so, the search awaits `arrived` and rescans the batch. */
   get isWaiting(): boolean {
     return this.#lookups.length > 0;
   }
 
-  /** A search should end its step after this batch. */
+  /** Whether the time budget is used up, so that the search should end its step after this batch. */
   get isSpent(): boolean {
     return this.#beginMs !== null && this.#elapsedMs() >= SCHEMA_TIMES.pauseMs;
   }
 
-  /** What a search may have missed. */
+  /** Notes about records that were searched without being decoded. */
   get notes(): readonly string[] {
     return [...this.#reasons].map((reason) => `Some records were searched only as bytes: ${reason}.`);
   }
@@ -61,7 +61,7 @@ export class ThroughSchemas {
     await Promise.all(this.#lookups.splice(0));
   }
 
-  /** For a search. Null if the part has no schema, or none that is known yet. */
+  /** Decodes a key or value for a search. Returns null if it has no schema or the schema is not loaded yet. */
   jsonOf(part: RecordPart, record: RecordCursor): string | null {
     if (this.#lookups.length >= LOOKUPS_AT_ONCE) return null;
     const decoded = this.#decode(part, record);
@@ -74,7 +74,7 @@ export class ThroughSchemas {
     return null;
   }
 
-  /** Null if the part names no schema that exists. */
+  /** Decodes a key or value for display. Returns null if it does not reference an existing schema. */
   async shown(part: RecordPart, record: RecordCursor, maxLength: number): Promise<ShownSchema | null> {
     const decoded = await this.#decode(part, record);
     if (decoded?.kind !== "decoded") return problemOf(decoded);
@@ -84,7 +84,7 @@ export class ThroughSchemas {
     );
     const findings = { ...(message !== undefined && { message }), ...(warnings.length > 0 && { warnings }) };
     const isCut = json.length > maxLength;
-    // A copy, since a slice would keep the whole text in memory.
+    // Copy the truncated text, because a slice would keep the whole string in memory.
     return { id, type, isCut, ...findings, json: isCut ? Buffer.from(json.slice(0, maxLength)).toString() : json };
   }
 
@@ -119,7 +119,7 @@ export class ThroughSchemas {
   }
 }
 
-/** An id that no schema has is mostly other binary data. */
+/** An unknown schema id is not reported, because it usually means that the data is not schema-encoded. */
 function problemOf(decoded: Decoded | null): Extract<ShownSchema, { problem: string }> | null {
   if (decoded?.kind !== "unread" || decoded.cause === "unknown") return null;
   return { id: decoded.id, problem: decoded.reason.slice(0, REASON_MAX_LENGTH) };

@@ -1,4 +1,7 @@
-/** Asks the leaders of a topic about many partitions at once. A partition that cannot be read is noted and left out, and spoils no other. */
+/**
+ * Sends batched ListOffsets and Fetch requests to a topic's leaders. A partition that cannot be read is reported and
+ * skipped without affecting the others.
+ */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { splitBatches } from "../../../protocol/records/batch.js";
@@ -13,18 +16,21 @@ import { denial } from "../forms.js";
 import type { Answer } from "./partition-scan.js";
 
 const RESPONSE_MAX_BYTES = 4 << 20;
-/** In one request: each reads from the log, and the broker serves its other clients in between. */
+/**
+ * The maximum number of timestamp lookups per request. Each reads the log, so small requests let the broker serve other
+ * clients in between.
+ */
 const LOOKUPS_BY_TIME = 50;
 
 export interface Wanted {
   readonly partition: number;
   readonly fetchOffset: number;
-  /** The broker has to serve the offsets below this. */
+  /** The leader must be able to serve all offsets below this. Otherwise the partition is marked as failed. */
   readonly end: number;
 }
 
 export class TopicReader {
-  /** Why each partition is left out. */
+  /** The reason why each failed partition is skipped. */
   readonly failed = new Map<number, string>();
 
   constructor(
@@ -32,7 +38,7 @@ export class TopicReader {
     readonly isCommitted: boolean,
   ) {}
 
-  /** @param options `isOptional`: a partition that fails is only missing in the result */
+  /** @param options with `isOptional`, a partition with an error is omitted from the result but not marked as failed */
   async offsets(
     partitions: readonly number[],
     spec: OffsetSpec,
@@ -50,7 +56,10 @@ export class TopicReader {
     return found;
   }
 
-  /** Never waits for records. The first of each leader gets a whole batch. @returns an answer for each that has not failed */
+  /**
+   * Fetches without waiting for new records. The first partition on each leader gets at least one whole batch.
+   * @returns a response for each partition that has not failed
+   */
   async fetch(wanted: readonly Wanted[], maxBytes: number): Promise<ReadonlyMap<number, Answer | "damaged">> {
     const { topic, topicId } = this.leaders;
     const answers = new Map<number, Answer | "damaged">();
@@ -80,7 +89,7 @@ export class TopicReader {
     return answers;
   }
 
-  /** A sentence for each reason. */
+  /** One sentence per distinct failure reason. */
   get notes(): readonly string[] {
     const failed = [...this.failed].sort(([a], [b]) => a - b);
     return [...groupBy(failed, ([, why]) => why)].map(([why, ones]) => {
@@ -105,11 +114,11 @@ export class TopicReader {
         for (const { partition } of ones) this.failed.set(partition, `the leader, broker ${leader}, does not respond`);
       }
     });
-    // All of them end first, or one would open a connection that nobody closes.
+    // Wait for all requests before throwing. Otherwise a late one could open a connection that is never closed.
     for (const result of await Promise.allSettled(asked)) if (result.status === "rejected") throw result.reason;
   }
 
-  /** @throws UserError for a missing right */
+  /** @throws UserError if the user is not authorized to read the topic */
   #onError(partition: number, error: ErrorName): void {
     const { topic, first } = this.leaders;
     if (error === "TOPIC_AUTHORIZATION_FAILED")
@@ -122,7 +131,7 @@ export class TopicReader {
   }
 }
 
-/** It begins with something that is no batch. */
+/** Whether the data starts with an invalid batch header. */
 function isGarbled(bytes: Uint8Array): boolean {
   const { at, reason } = splitBatches(bytes).end;
   return at === 0 && (reason === "bad-length" || reason === "bad-magic");
