@@ -1,9 +1,9 @@
-/** The lanes of a time line: from the frames of a recording, or from one look at a live cluster after another. */
+/** Builds each node's role history for the timeline, from a recording or from successive polls of a live cluster. */
 import type { Lane, QuorumView, Span } from "../../protocol/reports/quorum.js";
 import type { Frame } from "../../protocol/reports/recording.js";
 import { rolesOf } from "./moment.js";
 
-/** Of each lane of a live cluster. */
+/** The maximum number of spans kept per node of a live cluster. */
 const SPANS_MAX = 200;
 
 export function lanesOf(frames: readonly Frame[]): readonly Lane[] {
@@ -18,8 +18,9 @@ export function lanesOf(frames: readonly Frame[]): readonly Lane[] {
 }
 
 /**
- * A node that responds tells its own history. One that does not keeps what it has told: what it did since the last look is unknown, and it is absent from this one on.
- * @param before as returned for the last look
+ * Merges a new poll into the role histories. A responding node reports its own history. An unresponsive node keeps its
+ * earlier history, and is shown as unknown between the two polls and as absent from this poll on.
+ * @param before the result for the previous poll
  */
 export function withLook(before: Pick<QuorumView, "atMs" | "lanes"> | null, look: QuorumView): QuorumView {
   const lanes = (look.moment === null ? [] : rolesOf(look.moment)).map(({ id, role }): Lane => {
@@ -43,7 +44,7 @@ function isSame(a: Omit<Span, "fromMs"> | undefined, b: Omit<Span, "fromMs">): b
   return a?.role === b.role && a.term === b.term;
 }
 
-/** Changes that are closer than that belong to the same election. */
+/** Role changes within this interval of each other belong to the same election. */
 const BURST_MS = 150;
 
 export interface Period {
@@ -51,7 +52,7 @@ export interface Period {
   readonly untilMs: number;
 }
 
-/** Around each election that was won: the changes of roles that followed each other closely. In order. */
+/** Returns the period of each successful election, in time order. An election is a burst of role changes. */
 export function electionsIn(lanes: readonly Lane[]): readonly Period[] {
   const changes = lanes
     .flatMap(({ spans }) => spans.map((span, i) => ({ ...span, endsIt: endsElection(spans[i - 1], span) })))
@@ -68,12 +69,15 @@ export function electionsIn(lanes: readonly Lane[]): readonly Period[] {
   return bursts.filter(({ isWon }) => isWon).map(({ fromMs, untilMs }) => ({ fromMs, untilMs }));
 }
 
-/** However long it has taken to collect the votes, or to load the metadata. */
+/** Whether this role change completes an election, regardless of how long voting or loading the metadata took. */
 function endsElection(before: Span | undefined, { role }: Span): boolean {
   return before?.role === "loading" || (before?.role === "candidate" && role === "leader");
 }
 
-/** With room on both sides, and time counted from its start. @param endMs nothing is known beyond it */
+/**
+ * Zooms in on a period: adds a margin on both sides, and puts time zero at the period's start.
+ * @param endMs the end of the recorded data, which limits the right margin
+ */
 export function closeUp({ fromMs, untilMs }: Period, endMs: number): Period & { readonly zeroMs: number } {
   const room = Math.max(1, (untilMs - fromMs) / 5);
   return { fromMs: fromMs - room, untilMs: Math.max(untilMs, Math.min(endMs, untilMs + 2 * room)), zeroMs: fromMs };

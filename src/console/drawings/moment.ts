@@ -1,11 +1,11 @@
-/** What is the same for both coordinators. */
+/** Functions on a snapshot of the quorum's state (`Moment`) that work in both Raft and ZooKeeper mode. */
 import type { Moment, Part, Span } from "../../protocol/reports/quorum.js";
 import { raftLogs } from "./raft-logs.js";
 import { raftNodes } from "./raft-nodes.js";
 import type { Picture } from "./svg.js";
 import { zookeeperNodes } from "./zookeeper.js";
 
-/** Only the logs use the width that there is: the other pictures have their own, and shrink to fit. */
+/** Only the log diagram uses the available width. The other diagrams have a natural width and shrink to fit. */
 export function picturesOf(moment: Moment): readonly { title: string; draw: (width: number) => Picture }[] {
   if (moment.kind === "zookeeper") return [{ title: "Controller and sessions", draw: () => zookeeperNodes(moment) }];
   return [
@@ -14,12 +14,12 @@ export function picturesOf(moment: Moment): readonly { title: string; draw: (wid
   ];
 }
 
-/** Those who can be elected. */
+/** Returns the nodes that take part in elections: the quorum members in Raft mode, the brokers in ZooKeeper mode. */
 export function electable(moment: Moment): readonly Part<unknown>[] {
   return moment.kind === "raft" ? moment.nodes : moment.brokers;
 }
 
-/** The role and term of each of them. */
+/** Returns the role and term of each electable node. */
 export function rolesOf(moment: Moment): readonly (Omit<Span, "fromMs"> & { readonly id: number })[] {
   const roles =
     moment.kind === "raft"

@@ -1,10 +1,13 @@
-/** A node as a disc with its name, role and term. Its rim tells the role too: double for who leads, dashed for who is about to, dotted for who is absent. */
+/**
+ * Draws a node as a disc with its name, role and term. The border also shows the role: double for a leader, dashed for
+ * a node that is trying to become one, dotted for an absent node.
+ */
 import type { Span } from "../../protocol/reports/quorum.js";
 import { circle, type Point, type Shape, shape, text } from "./svg.js";
 import { ROLES } from "./words.js";
 
 export const RADIUS = 44;
-/** More nodes than that are named in the sentence, and not drawn. */
+/** The maximum number of nodes drawn. Further nodes appear only in the caption. */
 export const DRAWN_MAX = 9;
 
 export function nodeDisc(at: Point, role: Span["role"], lines: { name: string; role?: string; detail: string }): Shape {

@@ -1,4 +1,4 @@
-/** What has happened in a Raft quorum between two moments, and the rule behind it. */
+/** Captions that describe the changes between two states of a Raft quorum and explain the Raft rule behind each. */
 import type { RaftMoment, RaftState } from "../../protocol/reports/quorum.js";
 import { termAt } from "./raft-logs.js";
 import { isCut, majorityOf, votersFor } from "./raft-nodes.js";
@@ -142,7 +142,7 @@ function appended({ id, was, is, moment }: Change, added: string): Caption {
     : { kind: "routine", text, lesson: "Only the leader writes. It sends the entry to all followers." };
 }
 
-/** The first index whose entry is gone or has another term. */
+/** Returns the first index whose entry was truncated or replaced by an entry of a different term. */
 function firstLost(was: RaftState, is: RaftState): number | null {
   for (let index = was.last - was.terms.length + 1; index <= was.last; index++)
     if (index > is.last || (termAt(is, index) ?? termAt(was, index)) !== termAt(was, index)) return index;

@@ -1,4 +1,6 @@
-/** The ends of the members' logs, entry by entry with its term, under one row of indexes; and how far each broker has followed. */
+/**
+ * Draws the tail of each quorum member's log, aligned by index and labelled by term, and each broker's applied index.
+ */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { RaftMoment, RaftNode, RaftState } from "../../protocol/reports/quorum.js";
 import { DRAWN_MAX, notDrawn } from "./node-disc.js";
@@ -37,11 +39,11 @@ const KEYS: readonly Key[] = [
 
 const COMPACTED: Key = [(at) => entry(at, 16, "compacted", "\u00b7\u00b7"), "in a snapshot"];
 
-/** The indexes that are drawn. */
+/** The range of log indexes that is drawn. */
 interface Window {
   readonly first: number;
   readonly last: number;
-  /** The right edge of an entry. */
+  /** Returns the x coordinate of an entry's right edge. */
   end(index: number): number;
 }
 
@@ -178,7 +180,7 @@ function endText(state: RaftState): string {
   return `at ${state.last}${term === null ? "" : ` (term ${term})`}`;
 }
 
-/** The ids for each text. */
+/** Groups the items' ids by the text that `textOf` returns. */
 function alike<T extends { readonly id: number }>(ones: readonly T[], textOf: (one: T) => string) {
   return [...groupBy(ones, textOf)].map(([words, some]) => [words, idsOf(some)] as const);
 }

@@ -1,4 +1,4 @@
-/** The members of a Raft quorum in a ring: each with its role and term, votes as arrows, and the links that are cut. */
+/** Draws the members of a Raft quorum in a ring, with their roles, terms, votes and partitioned links. */
 import type { RaftMoment, RaftNode } from "../../protocol/reports/quorum.js";
 import { DRAWN_MAX, nodeDisc, notDrawn, RADIUS } from "./node-disc.js";
 import {
@@ -19,9 +19,9 @@ import {
 import { absences, capital, idsOf, named } from "./words.js";
 
 const LEAST_WIDTH = 340;
-/** Above and below the ring, for the loop of a node's own vote. */
+/** Space above and below the ring for the looped arrow of a node that votes for itself. */
 const MARGIN = RADIUS + 36;
-/** Between the two arrows of a pair of nodes, and their middle. */
+/** The sideways offset of an arrow from the line between two nodes, so that opposite arrows do not overlap. */
 const ASIDE = 10;
 
 const sample = (kind: string) => (at: Point) => arrow({ ...at, x: at.x - 12 }, { ...at, x: at.x + 12 }, kind);
@@ -85,7 +85,7 @@ function disc({ id, absence, state, isVoter }: RaftNode, at: Point): Shapes {
   });
 }
 
-/** It follows a leader that runs, in the same term, over a link that is not known to be cut. */
+/** Whether the node follows a running leader in the same term, with no known network partition between them. */
 function isFed({ id, absence, state }: RaftNode, moment: RaftMoment): boolean {
   const leader = moment.nodes.find((one) => one.id === state?.leader && one.id !== id);
   if (absence !== null || leader?.absence !== null || leader.state?.role !== "leader") return false;
@@ -119,7 +119,7 @@ function cut(from: Point, to: Point): Shapes {
   return [line(along(from, to, RADIUS), along(to, from, RADIUS), "cut"), plate(middle, "harm", "\u2715 cut")];
 }
 
-/** Nodes whose vote in this term is known to be for this one. */
+/** Returns the nodes that are known to have voted for node `id` in this term. */
 export function votersFor({ nodes }: RaftMoment, id: number, term: number): readonly number[] {
   return idsOf(nodes.filter(({ state }) => state?.votedFor === id && state.term === term));
 }

@@ -12,7 +12,7 @@ export interface Ends {
   readonly to: number;
 }
 
-/** Starts at 0. */
+/** Returns a linear scale that starts at 0. */
 export function linear(most: number, place: Ends): Scale {
   assert(most >= 0, "a linear scale is not negative");
   const step = roundStep(most / 4);
@@ -24,7 +24,7 @@ export function linear(most: number, place: Ends): Scale {
   };
 }
 
-/** 1, 2 or 5 times a power of ten, not below `least`. */
+/** Rounds up to 1, 2 or 5 times a power of ten. */
 export function roundStep(least: number): number {
   if (least <= 0) return 1;
   const power = 10 ** Math.floor(Math.log10(least));
@@ -32,7 +32,7 @@ export function roundStep(least: number): number {
   return factor * power;
 }
 
-/** 0 and less are at the lower end. Both ends are 1, 2 or 5 times a power of ten. */
+/** Returns a log scale whose bounds are 1, 2 or 5 times a power of ten. Values of 0 or less map to the lower bound. */
 export function logarithmic(values: readonly number[], place: Ends): Scale {
   const positive = values.filter((value) => value > 0);
   const ladder = rungs(Math.min(...positive), Math.max(...positive));
@@ -46,7 +46,7 @@ export function logarithmic(values: readonly number[], place: Ends): Scale {
 }
 const MOST_TICKS = 8;
 
-/** 1, 2 and 5 times powers of ten, from below `least` to above `most`: at least two. */
+/** Returns the part of the series 1, 2, 5, 10, 20, ... that covers the given range, with at least two values. */
 function rungs(least: number, most: number): readonly number[] {
   if (!(least > 0 && Number.isFinite(least))) return [1, 10];
   const ladder: number[] = [];

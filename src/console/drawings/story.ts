@@ -1,4 +1,4 @@
-/** A recording as steps with captions: what has happened at each, and why. */
+/** Converts a simulation recording into playback steps, with captions that explain what happened and why. */
 import type { Moment } from "../../protocol/reports/quorum.js";
 import type { RecordedFault, Recording } from "../../protocol/reports/recording.js";
 import { electable } from "./moment.js";
@@ -11,7 +11,7 @@ export interface Step {
   readonly captions: readonly Caption[];
 }
 
-/** By a part of the kind's name, the first that matches; other kinds are told by their names. */
+/** Descriptions of fault kinds. The first matching pattern wins, and a kind without a match is shown by name. */
 const FAULT_TEXTS: readonly (readonly [kind: RegExp, text: string])[] = [
   [/^(kill|zookeeper-killed)$/, "killed"],
   [/^kill-/, "to be killed during an operation"],
@@ -30,7 +30,7 @@ export function faultText({ kind, targets }: RecordedFault): string {
   return `${capital(targets)}: ${FAULT_TEXTS.find(([pattern]) => pattern.test(kind))?.[1] ?? kind.replaceAll("-", " ")}`;
 }
 
-/** In order, one for each time at which there is something to say. */
+/** Returns one step for each timestamp that has captions, in time order. */
 export function stepsOf({ frames, faults, violation }: Recording): readonly Step[] {
   const steps = new Map<number, readonly Caption[]>();
   const add = (atMs: number, captions: readonly Caption[]) => {

@@ -1,4 +1,4 @@
-/** The rules for the classes of all pictures, for the console and the report. Light or dark follows the page's `color-scheme`. */
+/** The CSS of all diagrams in the console and the HTML report. The theme follows the page's `color-scheme`. */
 export const PICTURE_STYLE = `
 svg.picture {
   --p-ink: light-dark(#1c2128, #e6eaef); --p-faint: light-dark(#57606a, #a3adb8); --p-rule: light-dark(#d8dde3, #39414b);

@@ -1,9 +1,12 @@
 /**
- * Drawings are pure functions from data to a tree of SVG elements. The console renders the tree with Preact, and the report of `kontiki compare` as text. Elements have classes
- * and no styles of their own, which the console's Content-Security-Policy forbids: style.ts has the rules.
+ * Drawings are pure functions from data to a tree of SVG elements. The console renders the tree with Preact, and the
+ * report of `kontiki compare` serializes it as text. The console's Content-Security-Policy forbids inline styles, so
+ * elements use the classes in style.ts.
  *
- *     Moment ──▶ raft-nodes, raft-logs, zookeeper ──▶ Picture          two moments ──▶ raft-captions, zookeeper-captions
- *     Lanes  ──▶ time-line ─────────────────────────▶ Picture          Recording ────▶ story
+ *     Moment      ──▶ raft-nodes.ts, raft-logs.ts, zookeeper.ts ──▶ Picture
+ *     TimeLine    ──▶ time-line.ts ──▶ Picture
+ *     two Moments ──▶ raft-captions.ts, zookeeper-captions.ts ──▶ captions
+ *     Recording   ──▶ story.ts ──▶ steps
  */
 
 export interface Shape {
@@ -15,7 +18,7 @@ export interface Shape {
 export type Shapes = Shape | readonly Shapes[];
 
 export interface Picture {
-  /** What it shows, in sentences: the caption, and all that a screen reader gets. */
+  /** A description of the diagram, used as its caption and as its only text for screen readers. */
   readonly says: string;
   readonly svg: Shape;
 }
@@ -67,7 +70,7 @@ export function polygon(points: readonly Point[], kind: string): Shape {
   });
 }
 
-/** With a head of its own: markers need ids, which would clash between the pictures of a page. */
+/** Draws the arrowhead as a polygon, because SVG markers need ids, which would clash between diagrams on one page. */
 export function arrow(from: Point, to: Point, kind: string): Shape {
   return shape("g", { class: `arrow ${kind}` }, line(from, along(to, from, 7), "shaft"), arrowHead(from, to));
 }
@@ -76,14 +79,14 @@ export function arrowHead(from: Point, to: Point): Shape {
   return polygon([to, along(to, from, 10, 4.5), along(to, from, 10, -4.5)], "head");
 }
 
-/** The point so far from `from` towards `to`, and `aside` to the right of that way. */
+/** Returns the point at `distance` along the line from `from` to `to`, shifted right by `aside`. */
 export function along(from: Point, to: Point, distance: number, aside = 0): Point {
   const length = Math.hypot(to.x - from.x, to.y - from.y) || 1;
   const [dx, dy] = [(to.x - from.x) / length, (to.y - from.y) / length];
   return { x: from.x + dx * distance - dy * aside, y: from.y + dy * distance + dx * aside };
 }
 
-/** A word on a plate, to be read on top of lines. */
+/** Draws a label with an opaque background, so that it is readable on top of lines. */
 export function plate({ x, y }: Point, kind: string, word: string): Shape {
   const width = textWidth(word) + 10;
   return shape(
@@ -94,15 +97,15 @@ export function plate({ x, y }: Point, kind: string, word: string): Shape {
   );
 }
 
-/** An estimate. */
+/** Estimates the rendered width in pixels. */
 export function textWidth(content: string): number {
   return content.length * 6.6;
 }
 
-/** A sample, drawn around a point within 24 by 16, and what it means. */
+/** A legend entry: a symbol of at most 24 by 16 pixels, centred on a point, and its label. */
 export type Key = readonly [sample: (at: Point) => Shapes, meaning: string];
 
-/** In as many rows as the width needs. @returns `bottom`: where it ends */
+/** Draws a legend, wrapped to the given width. `bottom` in the result is the y coordinate of its lower edge. */
 export function legend(keys: readonly Key[], top: number, width: number): { shapes: Shapes; bottom: number } {
   let [x, y] = [0, top + 10];
   const shapes = keys.map(([sample, meaning]) => {

@@ -1,4 +1,4 @@
-/** A lane for each node, with its roles and terms over time; above them the faults. What no span covers is unknown. */
+/** Draws a timeline with one row of roles and terms per node, below the faults. Gaps are shown as unknown. */
 import { measuredDurationText } from "../../platform/format/durations.js";
 import type { Lane, Moment, Span } from "../../protocol/reports/quorum.js";
 import type { Period } from "./lanes.js";
@@ -23,7 +23,7 @@ import { ABSENCES, capital, ROLES } from "./words.js";
 export interface TimeLine extends Period {
   readonly kind: Moment["kind"];
   readonly lanes: readonly Lane[];
-  /** The axis counts from here. */
+  /** The time that the axis labels as zero. */
   readonly zeroMs: number;
   readonly zeroLabel?: string;
   readonly faults?: readonly (Period & { readonly label: string })[];
@@ -31,7 +31,7 @@ export interface TimeLine extends Period {
   readonly violationMs?: number | undefined;
 }
 
-/** Where the axis begins and ends, from the edges. */
+/** The left and right margins of the axis. */
 const AXIS = { left: 72, right: 8 } as const;
 const ROW = 28;
 const FAULT_ROW = 20;
@@ -39,7 +39,7 @@ const FAULT_ROWS_MAX = 6;
 const TOP = 10;
 const LEADERS_SAID = 5;
 
-/** `why`: says more than the name of its role, where there is room. */
+/** A visible span. `why` is a longer label that replaces the role name if it fits. */
 type Piece = Span & Period & { readonly why?: string };
 
 export function timeLine(given: TimeLine, width: number): Picture {
@@ -117,7 +117,7 @@ function bar(
   );
 }
 
-/** A candidacy of a few milliseconds would not be seen. */
+/** Whether an election span is too narrow to see, and needs a marker. */
 function isBrief({ role, fromMs, untilMs }: Piece, x: (ms: number) => number): boolean {
   return (role === "candidate" || role === "loading") && x(untilMs) - x(fromMs) < 5;
 }
@@ -152,7 +152,7 @@ function violation({ x, y }: Point): Shapes {
   return [line({ x, y: 0 }, { x, y: y + 4 }, "violation"), text({ x: x - 8, y: 9 }, "end name harmed", "violation")];
 }
 
-/** Each in the first row where it has room; the last row takes the rest. */
+/** Places each fault in the first row where it overlaps no other. Faults that fit nowhere share the last row. */
 function faultRows({ faults = [], fromMs, untilMs }: TimeLine, x: (ms: number) => number) {
   const ends: number[] = [];
   const shapes = faults
@@ -176,7 +176,7 @@ function faultRows({ faults = [], fromMs, untilMs }: TimeLine, x: (ms: number) =
   return { shapes: [name, shapes], height: Math.max(faults.length === 0 ? 0 : 1, ends.length) * FAULT_ROW };
 }
 
-/** Of what can be seen. */
+/** Returns legend entries for the visible roles and markers only. */
 function keysOf(pieces: readonly Piece[], x: (ms: number) => number): readonly Key[] {
   const roles = new Set<string>(pieces.filter((one) => x(one.untilMs) - x(one.fromMs) > 3).map(({ role }) => role));
   const swatch = (role: string) => (at: Point) =>

@@ -1,4 +1,4 @@
-/** Parts of the sentences of pictures and captions. */
+/** Text fragments for diagram descriptions and captions. */
 import { listed } from "../../platform/format/lists.js";
 import type { Absence, Part, Span } from "../../protocol/reports/quorum.js";
 
@@ -34,7 +34,7 @@ export function idsOf(parts: readonly { readonly id: number }[]): readonly numbe
   return parts.map(({ id }) => id);
 }
 
-/** A sentence for each that is absent. */
+/** Returns one sentence for each node that is down, frozen or unresponsive. */
 export function absences(what: string, parts: readonly Part<unknown>[]): readonly string[] {
   return parts.flatMap(({ id, absence }) =>
     absence === null ? [] : `${what} ${id} ${absence === "silent" ? "does not respond" : `is ${absence}`}.`,
@@ -43,10 +43,10 @@ export function absences(what: string, parts: readonly Part<unknown>[]): readonl
 
 /** A line of a caption. */
 export interface Caption {
-  /** What has happened. */
+  /** The description of the event. */
   readonly text: string;
-  /** The rule behind it. */
+  /** The protocol rule that explains the event. */
   readonly lesson?: string;
-  /** `routine`: it happens with every change of metadata. */
+  /** `routine` marks events that occur with every metadata change. */
   readonly kind: "routine" | "event" | "election" | "fault" | "violation";
 }

@@ -1,4 +1,7 @@
-/** What has happened in a cluster on ZooKeeper between two moments, and the rule behind it. */
+/**
+ * Captions that describe the changes between two states of a cluster in ZooKeeper mode and explain the rule behind
+ * each.
+ */
 import type { Znodes, ZooKeeperBrokerState, ZooKeeperMoment, ZooKeeperServer } from "../../protocol/reports/quorum.js";
 import type { Caption } from "./words.js";
 

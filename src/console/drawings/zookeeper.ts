@@ -1,4 +1,7 @@
-/** Brokers above, the ensemble below: who is the controller and in which epoch, whose session is connected where, and the znodes that decide both. */
+/**
+ * Draws the brokers above the ZooKeeper ensemble, with the controller and its epoch, the server that each broker is
+ * connected to, and the controller and broker znodes.
+ */
 import { listed } from "../../platform/format/lists.js";
 import type { Znodes, ZooKeeperMoment, ZooKeeperServer } from "../../protocol/reports/quorum.js";
 import { DRAWN_MAX, nodeDisc, notDrawn, RADIUS } from "./node-disc.js";
@@ -67,7 +70,7 @@ function follows(broker: Broker, controller: Broker): boolean {
   return controller.state?.role === "controller" && broker.state?.epoch === controller.state.epoch;
 }
 
-/** For a broker that is not known to be connected. */
+/** Returns the session status label for a broker that has no known ZooKeeper connection. */
 function sessionRemark({ id, state }: Broker, znodes: Znodes | null): string | null {
   if (znodes === null) return state === null ? null : "not connected";
   return znodes.brokers.includes(id) ? "session alive" : "no session";
@@ -112,7 +115,7 @@ function serverBox({ name, absence, mode, zxid }: ZooKeeperServer, { x, y }: Poi
   );
 }
 
-/** As ZooKeeper prints it. */
+/** Formats a zxid as ZooKeeper does. */
 function zxidText({ epoch, counter }: NonNullable<ZooKeeperServer["zxid"]>): string {
   return `0x${epoch.toString(16)}${counter.toString(16).padStart(8, "0")}`;
 }

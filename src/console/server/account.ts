@@ -1,4 +1,7 @@
-/** One login at the cluster, or none in a cluster without logins: its connections, and the calls that run with them. All sessions with the same login share it. */
+/**
+ * An account holds the broker connections and in-flight calls for one set of credentials, or for anonymous access. All
+ * console sessions with the same credentials share an account.
+ */
 import type { ClusterAccess } from "../../node/console/api-call.js";
 import { BadCredentials, UserError, Retriable } from "../../client/cluster/errors.js";
 import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
@@ -27,7 +30,7 @@ export class Account {
   readonly #shared = new Map<string, Shared>();
   readonly #kept = new Map<unknown, object>();
   #forget: Timer | null = null;
-  /** The broker that answered last is tried first. */
+  /** The address of the most recently connected broker, which is tried first. */
   #last = "";
 
   constructor(
@@ -46,7 +49,9 @@ export class Account {
     return this.#running.size;
   }
 
-  /** Joins the call with this key, or begins it. It is aborted when the last of its browsers has gone. */
+  /**
+   * Joins the in-flight call with this key, or starts one. The call is aborted once all waiting browsers disconnect.
+   */
   share(key: string, gone: AbortSignal, begin: (abort: AbortController) => Promise<object>): Promise<object> {
     const shared = this.#shared.get(key) ?? this.#begin(key, begin);
     shared.waiters++;
@@ -58,13 +63,16 @@ export class Account {
     return shared.result;
   }
 
-  /** After a change: views that began before it are not shown to who asks after it. */
+  /** Invalidates cached and in-flight views after a change, so that later requests do not receive stale results. */
   dropViews(): void {
     this.#shared.clear();
     this.#kept.clear();
   }
 
-  /** @param abort is given the error that the call ends with. @throws BadCredentials if the cluster refuses the login */
+  /**
+   * @param abort cancels the call, which then fails with the abort reason
+   * @throws BadCredentials if the cluster rejects the credentials
+   */
   async run<T>(cluster: ClusterAccess, work: (call: Call) => Promise<T>, abort = new AbortController()): Promise<T> {
     const { signal } = abort;
     const lease = this.#pool.lease({
@@ -114,7 +122,7 @@ export class Account {
 
   #keep<T extends object>(kind: new () => T): T {
     if (!this.#kept.has(kind)) this.#kept.set(kind, new kind());
-    return this.#kept.get(kind) as T; // made by that class
+    return this.#kept.get(kind) as T; // the entry is an instance of `kind`
   }
 
   async #connect(reach: ConnectOptions, bootstrap: readonly Address[]): Promise<KafkaClient> {

@@ -1,5 +1,6 @@
 /**
- * The console's API. It is a client of the cluster, logged in as the browser's user: the brokers' rules decide what each user sees and changes.
+ * The console's API. It connects to the cluster as a client with the browser user's credentials, so the brokers' ACLs
+ * determine what each user can see and change.
  *
  *   call ──▶ sessions.ts ──▶ account.ts ──▶ a route of table.ts ──▶ responses.ts
  */
@@ -25,9 +26,9 @@ import { errorResponse, Refusal, viewResponse } from "./responses.js";
 import { type Call, type ChangeCall, NotFound, type Route, type Routes } from "./route.js";
 import { Sessions } from "./sessions.js";
 
-/** At once. Without logins all browsers are one user, and only the first limit holds. */
+/** Limits on concurrent calls. Without authentication, all browsers share one account and only `all` applies. */
 export const CALLS_MAX = { all: 64, perUser: 16 };
-/** Of a change in the log. */
+/** The maximum length of a change's request body or error message in the log. */
 const LOGGED_LENGTH = 500;
 
 const NOT_CONFIDENTIAL =
@@ -39,7 +40,7 @@ const NOT_LOCAL =
 export class ConsoleApi implements Api {
   readonly sessions: Sessions;
   readonly #dialler: Dialler;
-  /** Null in a cluster with logins. */
+  /** The shared anonymous account, or null if the cluster requires authentication. */
   readonly #anonymous: Account | null;
   readonly #limits = new LoginLimits();
   readonly #lines = new AttemptLog();
@@ -109,7 +110,7 @@ export class ConsoleApi implements Api {
     return view(`${name} ${call.body}`, (common) => read({ ...common, body }));
   }
 
-  /** A change goes on when its browser has gone: half of one would be worse. */
+  /** Runs a change to completion even if the browser disconnects, so that it is not left partly applied. */
   async #change(
     call: ApiCall,
     account: Account,
@@ -130,7 +131,7 @@ export class ConsoleApi implements Api {
       this.#logSeldom(call, "warn", "console change failed", {
         ...fields,
         reason: errorMessage(error).slice(0, LOGGED_LENGTH),
-      }); // a part may have been made
+      }); // logged because the change may have been partly applied
       const isInDoubt = error instanceof Retriable || (error instanceof Refusal && error.status === 503);
       throw isInDoubt ? new Refusal(503, `${error.message}; check whether the change was made`) : error;
     } finally {
@@ -148,7 +149,7 @@ export class ConsoleApi implements Api {
       const { waitMs } = takeBack;
       throw new Refusal(429, `too many failed logins: try again in ${Math.ceil(waitMs / 1000)} s`, waitMs);
     }
-    // An attempt that ends in an error counts too: one broker may have refused it before another failed.
+    // An attempt that throws also counts as failed: one broker may have rejected the password before another failed.
     const account = await this.#limited(null, () => logIn(this.#dialler, cluster, this.settings, request));
     if (account === null) {
       this.#logSeldom(call, "warn", "console login failed", { user });
@@ -198,7 +199,7 @@ export class ConsoleApi implements Api {
     }
   }
 
-  /** For lines that a browser can cause at will. */
+  /** Logs with a rate limit, for messages that any browser can trigger. */
   #logSeldom({ from }: ApiCall, level: LogLine["level"], message: string, fields: LogLine["fields"]): void {
     const leftOut = this.#lines.due(from, this.world.clock.nowMs());
     if (leftOut !== null)
@@ -212,13 +213,13 @@ function own<T>(table: { readonly [name: string]: T }, name: string): T | undefi
   return Object.hasOwn(table, name) ? table[name] : undefined;
 }
 
-/** @throws UsageError, which quotes nothing: the body may hold a password */
+/** @throws UsageError that does not quote the body, which may contain a password */
 function objectIn(text: string): ChangeCall["body"] {
   let body: unknown = null;
   try {
     body = JSON.parse(text);
   } catch {
-    // refused below
+    // Invalid JSON is rejected below.
   }
   if (typeof body !== "object" || body === null || Array.isArray(body))
     throw new UsageError("the body must be a JSON object");

@@ -1,10 +1,10 @@
-/** The fields of a request's JSON body. A wrong one is a UsageError that names it. */
+/** Reads fields from a request's JSON body. An invalid field throws a `UsageError` that names it. */
 import { UsageError } from "../../client/cluster/errors.js";
 import type { ChangeCall } from "./route.js";
 
 export type Body = ChangeCall["body"];
 
-/** Empty where it is left out. */
+/** Returns a text field, or "" if it is absent. */
 export function text(body: Body, name: string): string {
   const value = body[name] ?? "";
   if (typeof value === "string" || typeof value === "number") return String(value);
@@ -18,5 +18,6 @@ export function required(body: Body, name: string): string {
 }
 
 export function texts<Name extends string>(body: Body, ...names: readonly Name[]): Record<Name, string> {
-  return Object.fromEntries(names.map((name) => [name, text(body, name)])) as Record<Name, string>; // has each name
+  // The cast is safe, because every name has an entry.
+  return Object.fromEntries(names.map((name) => [name, text(body, name)])) as Record<Name, string>;
 }

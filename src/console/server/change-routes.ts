@@ -1,4 +1,7 @@
-/** The two routes of a change: `preview-NAME` changes nothing and returns a plan, `NAME` takes the same form with that plan. */
+/**
+ * Builds the two routes of a change. `preview-NAME` only returns a plan, and `NAME` applies the same form with that
+ * plan.
+ */
 import { addressText } from "../../platform/world/address.js";
 import type { Applied, Preview } from "../../protocol/reports/changes.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";

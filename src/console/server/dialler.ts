@@ -1,4 +1,6 @@
-/** How the console connects to brokers: with the browser's login, and never with a certificate. */
+/**
+ * Builds the console's broker connection options. They use the browser user's credentials, never a client certificate.
+ */
 import type { ClusterAccess } from "../../node/console/api-call.js";
 import type { ConnectOptions } from "../../client/cluster/kafka-client.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
@@ -10,7 +12,7 @@ import type { World } from "../../platform/world/world.js";
 export type ClientWorld = Pick<World, "clock" | "network" | "random">;
 
 export class Dialler {
-  /** The network caches by its identity. */
+  /** Reused across connections, because the network layer caches TLS contexts by this object's identity. */
   #material: TlsMaterial = { own: null, authorities: null };
 
   constructor(readonly world: ClientWorld) {}
@@ -33,7 +35,10 @@ export class Dialler {
   }
 }
 
-/** Reaches this node where it listens: a container cannot connect to its published port. This process holds that socket, so its name needs no check. */
+/**
+ * Connects to this node at its bind address, because a container cannot reach its own published port. TLS hostname
+ * verification is skipped, because this process owns that socket.
+ */
 function withShortcut(network: Network, { advertised, bound }: NonNullable<ClusterAccess["own"]>): Network {
   const own = [advertised, bound].map(addressText);
   return {

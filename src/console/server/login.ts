@@ -1,4 +1,4 @@
-/** A login at the console is a login at the cluster: the brokers check it, and the console knows no user of its own. */
+/** Console login. The console has no user database, so it verifies credentials by authenticating to a broker. */
 import type { LoginRequest, SessionView } from "../../protocol/reports/session.js";
 import { ANY_USER } from "../../protocol/security/acl/acl.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
@@ -9,11 +9,11 @@ import type { Dialler } from "./dialler.js";
 import { Refusal } from "./responses.js";
 import type { ChangeCall } from "./route.js";
 
-/** The best first. A user may have a password for only one of them. */
+/** The password mechanisms, strongest first. A user may have credentials for only one of them. */
 const WITH_PASSWORD = ["SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"] as const;
 const LENGTH_MAX = { user: 256, password: 1_024, token: 16_384 };
 const WINDOW_MS = 60_000;
-/** These hold for one window. The limit of a user is the highest, so that one address cannot lock that user out. */
+/** Failed logins allowed per window. The per-user limit is the highest, so that one address cannot lock a user out. */
 export const FAILURES_MAX = { pair: 5, address: 20, user: 50 };
 const COUNTERS_MAX = 30_000;
 
@@ -31,7 +31,8 @@ export function readLogin(body: ChangeCall["body"], settings: ApiSettings): Logi
     if (typeof value !== "string" || value === "") throw new UsageError(`the ${name} is missing`);
     if (value.length > LENGTH_MAX[name])
       throw new UsageError(`a ${name} must have at most ${LENGTH_MAX[name]} characters`);
-    // They separate the fields of PLAIN and OAUTHBEARER: brokers would read another user than the console does.
+    // These bytes are field separators in PLAIN and OAUTHBEARER, so brokers would see a different user than the
+    // console.
     if (/[\u0000\u0001]/.test(value)) throw new UsageError(`the ${name} contains a control character`);
     return value;
   };
@@ -42,7 +43,10 @@ export function readLogin(body: ChangeCall["body"], settings: ApiSettings): Logi
   return { token: field("token").replace(/^\s*(Bearer\s+)?|\s+$/gi, "") };
 }
 
-/** @returns null if the cluster refuses it. @throws Retriable */
+/**
+ * @returns null if the cluster rejects the credentials
+ * @throws Retriable
+ */
 export async function logIn(
   dialler: Dialler,
   cluster: ClusterAccess,
@@ -59,7 +63,10 @@ export async function logIn(
   return null;
 }
 
-/** Brokers see this node's address, not the browser's. @returns a refusal for a user who could get past an ACL by that */
+/**
+ * Returns an error if the user could bypass a host-based ACL, because brokers see this node's address instead of the
+ * browser's.
+ */
 export function hostRuleRefusal({ hostRules }: ClusterAccess, user: string | null): Refusal | null {
   const principal = `User:${user}`;
   if (user === null || hostRules === undefined || hostRules.superUsers.has(principal)) return null;
@@ -75,26 +82,29 @@ function loginsFor(request: LoginRequest, { mechanisms }: ApiSettings): readonly
   return WITH_PASSWORD.filter((one) => mechanisms.includes(one)).map((mechanism) => ({ ...request, mechanism }));
 }
 
-/** Unchecked: it counts only once a broker has accepted the token. */
+/** Reads the token's subject without verification. The result is trusted only after a broker has accepted the token. */
 function subjectOf(token: string, claim: string): string | null {
   try {
     const claims = JSON.parse(Buffer.from(token.split(".")[1] ?? "", "base64url").toString()) as ChangeCall["body"];
     const subject = claims[claim];
-    return typeof subject === "string" ? subject.trim() : null; // as brokers read it
+    return typeof subject === "string" ? subject.trim() : null; // brokers also trim it
   } catch {
     return null;
   }
 }
 
 /**
- * Limits the guessing of passwords. An attempt counts from when it begins, so that many at once gain nothing, and is
- * taken back unless the password was wrong.
+ * Rate-limits password guessing. An attempt counts as failed from the moment it starts, so concurrent attempts cannot
+ * exceed the limit. It is uncounted if the login succeeds.
  */
 export class LoginLimits {
   #failures = new Map<string, number>();
   #windowMs = -Infinity;
 
-  /** @param user null for a token. @returns what takes the attempt back, or how long to wait */
+  /**
+   * @param user null for a token login
+   * @returns a function that uncounts the attempt, or the time to wait if a limit is reached
+   */
   begin(address: string, user: string | null, nowMs: number): (() => void) | { readonly waitMs: number } {
     if (nowMs - this.#windowMs >= WINDOW_MS) [this.#failures, this.#windowMs] = [new Map<string, number>(), nowMs];
     const failures = this.#failures;

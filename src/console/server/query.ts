@@ -1,4 +1,4 @@
-/** The query of a request. An empty value counts as left out; a wrong one is a UsageError that names it. */
+/** Parses a request's query parameters. An empty value counts as absent, and an invalid value throws a `UsageError`. */
 import type { ListQuery, Span } from "../../protocol/reports/live.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { PAGE_ROWS } from "../../tools/overview/paging.js";
@@ -38,12 +38,12 @@ export class Query {
     return found;
   }
 
-  /** How far back graphs go. */
+  /** The time range of charts. */
   span(): Span {
     return this.oneOf("span", ["1h", "5m"]) ?? "1h";
   }
 
-  /** Which page of a list is wanted, and in which order. */
+  /** The filter, sort and pagination parameters of a list. */
   list<Sort extends string>(sorts: readonly Sort[]): ListQuery<Sort> {
     const sort = this.oneOf("sort", sorts);
     return {

@@ -1,4 +1,4 @@
-/** Views and errors as responses. */
+/** Converts views and errors to HTTP responses. */
 import { gzipSync } from "node:zlib";
 import {
   AccessRefused,
@@ -13,10 +13,10 @@ import { UnknownGroup } from "../../tools/groups/coordinator.js";
 import { NotFound } from "./route.js";
 
 const RESPONSE_MAX_BYTES = 32 * 1024 * 1024;
-/** Smaller ones fit into one packet anyway. */
+/** Smaller responses fit in one packet without compression. */
 const COMPRESS_FROM_BYTES = 1024;
 
-/** An error with a status of its own. */
+/** An error with an explicit HTTP status. */
 export class Refusal extends UserError {
   constructor(
     readonly status: number,
@@ -27,7 +27,7 @@ export class Refusal extends UserError {
   }
 }
 
-/** @throws Refusal if it is too large */
+/** @throws `Refusal` if the response is too large */
 export function viewResponse(view: object, { acceptsGzip }: { readonly acceptsGzip: boolean }): ApiResponse {
   const body = JSON.stringify(view);
   const bytes = Buffer.byteLength(body);

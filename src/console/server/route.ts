@@ -1,9 +1,9 @@
 /**
- * A route of the console: `GET api/NAME?query` returns a view as JSON, `POST api/NAME` makes a change. Logins, limits
- * and compression are not its business.
+ * The interface of console routes: `GET api/NAME?query` returns a view as JSON, and `POST api/NAME` makes a change.
+ * Authentication, limits and compression are handled outside the route.
  *
- * What it throws becomes `{ error }`: UsageError 400, a missing right 403, UnknownTopic, UnknownGroup and NotFound 404,
- * Retriable 503, any other UserError 422. All else is a bug: 500.
+ * A thrown error becomes `{ error }` with this status: UsageError 400, a missing permission 403, UnknownTopic,
+ * UnknownGroup and NotFound 404, Retriable 503, any other UserError 422. Any other error is a bug and yields 500.
  */
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -11,14 +11,21 @@ import type { Query } from "./query.js";
 
 export interface Call {
   /**
-   * Logged in as the browser's user, and used by this call alone. Connections that are opened with its `reach` come from the user's pool, and all go back there when the call ends.
+   * A client for this call only, authenticated as the browser's user. Connections opened through its `reach` are leased
+   * from the user's pool and returned when the call ends.
    */
   readonly client: KafkaClient;
-  /** Aborted when the browser has gone, or after 30 s. The call's connections are closed then, and it gets no new ones. */
+  /**
+   * Aborted when the browser disconnects, or after 30 s without progress. The call's connections are then closed, and
+   * it cannot open new ones.
+   */
   readonly signal: AbortSignal;
-  /** Null in a cluster without logins. */
+  /** Null if the cluster does not use authentication. */
   readonly user: string | null;
-  /** This user's one instance of the class, for what is worth keeping between calls. Dropped after a minute without calls; it must hold no client. */
+  /**
+   * Returns this user's singleton of the class, for caching between calls. The instance is dropped after a minute
+   * without calls, and must not hold a client.
+   */
   readonly kept: <T extends object>(kind: new () => T) => T;
 }
 
@@ -32,19 +39,22 @@ export interface ChangeCall extends Call {
 }
 
 export interface Route {
-  /** Identical calls of one user that overlap share one result. */
+  /** Returns a view. Concurrent identical calls by the same user share one result. */
   readonly get?: (call: ViewCall) => Promise<object>;
-  /** Refused where changes are switched off. */
+  /** Applies a change. Rejected if the console is read-only. */
   readonly post?: (call: ChangeCall) => Promise<object>;
-  /** The fields of a change that the node's log may have, where others hold a password or a record. Left out: all. */
+  /** The request fields that may be logged, to exclude passwords and record data. By default, all fields are logged. */
   readonly logged?: readonly string[];
-  /** It changes who may use the cluster, or how brokers run: without logins, only for a browser on the node's own machine. */
+  /**
+   * Whether the route changes access control or broker settings. Without authentication, only a browser on the node's
+   * machine may call it.
+   */
   readonly administers?: boolean;
-  /** In place of `post`: a view that is asked for by POST, since its question is too long for an address. It must change nothing. */
+  /** A read-only alternative to `post`, for views whose parameters are too long for a URL. */
   readonly read?: (call: ChangeCall) => Promise<object>;
 }
 
-/** By name: lower-case letters, digits and hyphens. */
+/** Routes by name. Names consist of lower-case letters, digits and hyphens. */
 export interface Routes {
   readonly [name: string]: Route;
 }

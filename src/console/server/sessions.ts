@@ -1,4 +1,4 @@
-/** Who is logged in. Sessions are in this thread's memory only, so they hold for one node, and end with it. */
+/** Login sessions. They are stored only in this thread's memory, so they are valid on one node and lost on restart. */
 import { createHash } from "node:crypto";
 import { sameText } from "../../protocol/security/same-text.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
@@ -7,7 +7,7 @@ import type { ClientWorld } from "./dialler.js";
 
 export const SESSION_IDLE_MS = 2 * 3_600_000;
 export const SESSION_MAX_MS = 12 * 3_600_000;
-/** Beyond them the session that was not used for longest ends. */
+/** Beyond these limits, the least recently used session is closed. */
 export const SESSIONS_MAX = { all: 1_000, perUser: 20 };
 const TOKEN_BYTES = 32;
 
@@ -18,18 +18,21 @@ interface Session {
 }
 
 export class Sessions {
-  /** By the hash of their tokens, so that the time of a lookup says nothing about them. In the order of their last use. */
+  /** Sessions in LRU order, keyed by token hash so that lookup timing reveals nothing about the tokens. */
   readonly #all = new Map<string, Session>();
 
   constructor(readonly world: Pick<ClientWorld, "clock" | "random">) {}
 
-  /** Also ends those that have expired. */
+  /** Closes expired sessions, and returns the number that remain. */
   count(): number {
     this.#end((session) => this.#hasExpired(session));
     return this.#all.size;
   }
 
-  /** @param made whose login the cluster has just accepted; closed if an equal one is in use. @returns the token */
+  /**
+   * @param made the newly authenticated account, which is closed if one with the same credentials already exists
+   * @returns the session token
+   */
   open(made: Account): string {
     const { clock, random } = this.world;
     this.count();
@@ -59,7 +62,7 @@ export class Sessions {
     if (found !== undefined) this.#end((session) => session === found);
   }
 
-  /** @param account left out: all */
+  /** Closes the account's sessions, or all sessions if no account is given. */
   closeAll(account?: Account): void {
     this.#end((session) => account === undefined || session.account === account);
   }

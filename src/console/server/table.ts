@@ -1,4 +1,4 @@
-/** All routes but those of the session. */
+/** The table of all routes except `session`, `login` and `logout`. */
 import type { Routes } from "./route.js";
 import { ACCESS_ROUTES } from "./routes/access.js";
 import { CHANGE_ROUTES } from "./routes/changes.js";

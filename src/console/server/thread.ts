@@ -1,4 +1,6 @@
-/** The console's thread, started by node/console/api-thread.ts. Whatever it fails with ends this thread, and not the node. */
+/**
+ * The console's worker thread, started by node/console/api-thread.ts. A failure stops only this thread, not the node.
+ */
 import "../../platform/host/process/launch.js";
 import type { ApiSettings } from "../../node/console/api-call.js";
 import type { NumberedCall } from "../../node/console/api-thread.js";

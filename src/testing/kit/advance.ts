@@ -2,12 +2,18 @@
 import { isSettled } from "./health.js";
 import type { Nodes } from "./nodes.js";
 
-/** A step is at least this share of the time that has passed, so that a check every ten seconds is not run 60,000 times a week. */
+/**
+ * The minimum step, as a fraction of the time advanced so far. Otherwise, advancing by a week would run a 10-second
+ * periodic check 60,000 times.
+ */
 const STEP_SHARE = 0.1;
-/** Of the machines' time, for what a timer has begun: a marker to be committed, a follower to learn of it. */
+/** Simulated time after each step for work that a timer started, such as committing and replicating a marker. */
 const STEP_WORK_MS = 20;
 const LAST_WORK_MS = 50;
-/** While nodes are in trouble their own heartbeats and deadlines run, too: until a follower that is cut off has left the ISR, and for so long at most. */
+/**
+ * While the cluster is partitioned or unsettled, the nodes' internal heartbeats and timeouts advance too. They run long
+ * enough for an isolated follower to leave the ISR, up to a fixed maximum.
+ */
 const TROUBLE = { lagTimes: 1.6, mostMs: 120_000 };
 
 export async function advance(nodes: Nodes, ms: number): Promise<void> {
@@ -24,7 +30,7 @@ export async function advance(nodes: Nodes, ms: number): Promise<void> {
     await nodes.run(STEP_WORK_MS);
     passedMs += byMs;
   }
-  // Twice, since compaction takes only the segments that retention's check has closed.
+  // The checks run twice, because compaction only processes segments that the retention check has rolled.
   for (let i = 0; i < 2; i++) {
     clock.checkNow();
     await nodes.run(LAST_WORK_MS);

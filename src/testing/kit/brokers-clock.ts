@@ -1,10 +1,10 @@
-/** The clock that a test moves: the date of all nodes, and the timers by which things expire (world/expiry.ts). */
+/** The clock that tests control. It provides all nodes' wall-clock time and their expiry timers (world/expiry.ts). */
 import type { Life } from "../sim-host/life.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { Expiry } from "../../platform/world/expiry.js";
 import type { OtherTimers, Runner } from "./runner.js";
 
-/** Clients in other processes stamp records by the same clock, a moment earlier or later. */
+/** The tolerance for record timestamps from clients in other processes, whose clock readings differ slightly. */
 const STAMP_SLACK_MS = 1_000;
 
 interface Planned {
@@ -14,11 +14,11 @@ interface Planned {
 }
 
 export class BrokersClock implements OtherTimers {
-  /** How far the date has been moved. A restore sets it back. */
+  /** The total amount by which wall-clock time has been advanced. Restoring a snapshot rolls it back. */
   aheadMs = 0;
   #skippedMs = 0;
   readonly #beganMs: number;
-  /** A few for each node, in the order of their creation. */
+  /** The pending timers in creation order. Each node has only a few. */
   readonly #timers = new Set<Planned>();
 
   constructor(
@@ -58,19 +58,19 @@ export class BrokersClock implements OtherTimers {
     this.postDue();
   }
 
-  /** The date stays, and no check comes earlier. */
+  /** Advances only the session timers. Wall-clock time and the periodic expiry checks are unaffected. */
   skipForSessions(ms: number): void {
     for (const timer of this.#timers) if (timer.kind === "check") timer.dueMs += ms;
     this.#skippedMs += ms;
     this.postDue();
   }
 
-  /** Every node looks for what has expired now, whatever its intervals are. */
+  /** Runs every node's periodic expiry checks immediately, regardless of their intervals. */
   checkNow(): void {
     for (const timer of [...this.#timers]) if (timer.kind === "check") timer.post();
   }
 
-  /** For one World. */
+  /** Creates the expiry timers for one node's `World`. */
   expiry(life: Life): Expiry {
     const check = (delayMs: number, fn: () => void) => this.#after(life, "check", delayMs, fn);
     return {
@@ -80,11 +80,15 @@ export class BrokersClock implements OtherTimers {
     };
   }
 
-  /** Clients do not know that the date has moved: after a week, what they write would be a week old at once. */
+  /**
+   * Maps a client's timestamp to broker time. Clients use the real clock, so after advancing by a week, new records
+   * would otherwise appear to be a week old.
+   */
   #recordTimeMs(timestampMs: number, appendedMs: number): number {
     if ((this.aheadMs === 0 && !this.isManual) || timestampMs < this.#beganMs - STAMP_SLACK_MS) return timestampMs;
     if (timestampMs <= this.runner.real.wallMs() + STAMP_SLACK_MS) return appendedMs;
-    // A stamp by the brokers' clock, as of a transaction's marker, stays the largest of its segment whatever clients write behind it.
+    // A timestamp from the brokers' clock, such as a transaction marker's, remains its segment's maximum even after
+    // clients append more records.
     return Math.max(timestampMs, appendedMs);
   }
 

@@ -1,5 +1,6 @@
 /**
- * The real port of one broker. It refuses connections while the broker is down, as clients expect, and lets them wait while it starts or is restored.
+ * The real TCP port of one simulated broker. It refuses connections while the broker is down, as clients expect, and
+ * queues them while the broker starts or is restored.
  *
  *     client ──TCP──▶ port ──▶ wire: faults, history ──▶ the broker's thread
  */
@@ -22,7 +23,7 @@ export interface PortParts {
   readonly runner: Runner;
   readonly wire: Wire;
   readonly network: Network;
-  /** A free port on that host, which nothing else gets until the cluster is closed. */
+  /** Reserves a free port on the host until the cluster is closed. */
   reserve(host: string): Promise<number>;
 }
 
@@ -40,7 +41,10 @@ export class ClientPort {
     this.port = config.bind.port;
   }
 
-  /** Before its broker starts, since simulated time would not wait for it. @throws NetworkFault "address-in-use" */
+  /**
+   * Binds the port. This must precede the broker's start, because simulated time does not wait for real I/O.
+   * @throws NetworkFault "address-in-use"
+   */
   async open(): Promise<void> {
     const { bind, security } = this.config;
     this.port ||= await this.parts.reserve(bind.host);
@@ -53,7 +57,7 @@ export class ClientPort {
     this.#real ??= await this.parts.network.listen(options, (connection) => this.#accept(connection));
   }
 
-  /** In place of the broker's own `listen`. */
+  /** Replaces the broker's `Network.listen`. */
   listen(listening: Listening): Promise<Listener> {
     const close = () => void (this.#listening === listening && this.#close());
     this.#listening = listening;
@@ -62,7 +66,7 @@ export class ClientPort {
     return Promise.resolve({ host: listening.options.host, port: this.port, close: async () => close() });
   }
 
-  /** Until `release` the port stays open, and no new connection reaches a broker. */
+  /** Keeps the port open and queues new connections until `release` is called. */
   hold(): void {
     this.#isHeld = true;
   }

@@ -12,7 +12,7 @@ import type { Nodes } from "./nodes.js";
 import { alternatives } from "./options.js";
 
 const FETCH_BYTES = 16 * 1024 * 1024;
-/** Of the machines' time: for followers to fetch what a leader has acknowledged alone. */
+/** Simulated time allowed for followers to replicate records that only the leader has acknowledged. */
 const CATCH_UP_MS = 100;
 
 interface Leader {
@@ -22,7 +22,7 @@ interface Leader {
 
 export class UnknownTopic extends Error {}
 
-/** @throws where there is no such topic */
+/** @throws if the topic does not exist */
 export function topicNamed(nodes: Nodes, what: string, name: string): TopicImage {
   const { image } = nodes;
   const topic = image.topic(name);
@@ -32,7 +32,7 @@ export function topicNamed(nodes: Nodes, what: string, name: string): TopicImage
   throw new UnknownTopic(`${what}: unknown topic ${name}${alternatives(name, known)}`);
 }
 
-/** The broker that runs and leads a partition in its newest epoch. */
+/** Returns the running broker that leads the partition in its latest epoch, or null. */
 export function leaderOf(nodes: Nodes, { topicId, index }: Pick<PartitionImage, "topicId" | "index">): Leader | null {
   const partition = nodes.image.topicById(topicId)?.partition(index);
   const broker = nodes.running.find(({ id }) => id === partition?.leader)?.broker ?? null;
@@ -41,7 +41,10 @@ export function leaderOf(nodes: Nodes, { topicId, index }: Pick<PartitionImage, 
   return broker !== null && leads ? { broker, replica } : null;
 }
 
-/** Waits for a failover that is under way. @throws where one of them has no leader */
+/**
+ * Reads the partitions after waiting for any failover in progress.
+ * @throws if a partition has no leader
+ */
 export async function readPartitions(
   nodes: Nodes,
   what: string,
@@ -53,7 +56,7 @@ export async function readPartitions(
   return readLed(nodes, what, partitions);
 }
 
-/** All partitions that have a leader now, without those that brokers write. */
+/** Reads all partitions that currently have a leader, except internal topics that the brokers write. */
 export function readAll(nodes: Nodes): Promise<readonly PartitionContent[]> {
   const all = [...partitionsOf(nodes.image)].flatMap(({ name, partition }) =>
     nodes.all.some(({ config }) => isBrokersTopic(name, config)) ? [] : [partition],
@@ -76,7 +79,7 @@ async function read(what: string, leader: Leader): Promise<PartitionContent> {
     const found = await fetch(what, leader, next, next < lastStable ? "read-committed" : "read-uncommitted");
     for (const one of found.aborted) aborted.set(one.firstOffset, one);
     const last = found.batches.at(-1);
-    if (last === undefined) break; // compaction has left nothing up to the end
+    if (last === undefined) break; // compaction has removed all remaining records
     for (const batch of found.batches) if (lastOffsetAt(batch) < end) batches.push(batch);
     next = lastOffsetAt(last) + 1;
   }

@@ -1,11 +1,14 @@
-/** The durations that the functions of the kit take. */
+/** Parses the duration arguments of the test cluster API. */
 import { parseDuration } from "../../platform/format/durations.js";
 import type { Duration } from "./types.js";
 
-/** Timestamps stay valid dates, however often it is added. */
+/** The maximum duration, which keeps timestamps within the valid date range after repeated advances. */
 const LONGEST_MS = 100 * 365 * 86_400_000;
 
-/** @param what names it in errors. @throws RangeError */
+/**
+ * @param what the argument's name in error messages
+ * @throws RangeError
+ */
 export function durationMs(given: Duration, what: string): number {
   const ms = typeof given === "string" ? parseDuration(given, { bareUnit: "ms" }) : given;
   if (typeof ms === "number" && ms >= 0 && ms <= LONGEST_MS) return ms;

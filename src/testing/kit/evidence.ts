@@ -1,4 +1,4 @@
-/** Collects what a history is made of, from the start of a cluster or from a restore on. */
+/** Collects the inputs of the client history (requests, logs and topics) since the cluster's start or last restore. */
 import { offset } from "../../platform/base/ids.js";
 import { effectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
 import { leaderOf, readAll } from "./content.js";
@@ -7,11 +7,13 @@ import { partitionsOf } from "./health.js";
 import type { Nodes } from "./nodes.js";
 
 const READ_BYTES = 16 * 1024 * 1024;
-/** How often to look whether `advance` has arrived. */
+/** The interval for checking whether `advance` has reached its target time. */
 const ADVANCE_CHECK_MS = 5;
 
 export class Recording {
-  /** Clients that waited for a restore are served before it resolves. */
+  /**
+   * Requests from before this recording began: clients queued during a restore are served before `restore` resolves.
+   */
   readonly #underWay: readonly Exchange[];
   readonly #beganMs: number;
   readonly #endsBefore: Evidence["endsBefore"];
@@ -32,7 +34,7 @@ export class Recording {
     }));
   }
 
-  /** Called when it begins. Clients go on while it moves the clock step by step. */
+  /** Records the start of an `advance` and watches for its end. Clients keep running while the clock moves in steps. */
   noteAdvance(byMs: number): void {
     const { clock, runner } = this.nodes;
     const advance = { atMs: runner.real.nowMs(), untilMs: Infinity, byMs };
@@ -47,7 +49,8 @@ export class Recording {
 
   async evidence(): Promise<Evidence> {
     const { nodes } = this;
-    // Clients go on meanwhile. The logs have all that was acknowledged by `nowMs`, and nothing that the exchanges lack.
+    // Clients keep running, so the order matters: the logs then contain every write acknowledged by `nowMs`, and the
+    // exchanges contain every write in the logs.
     const nowMs = nodes.runner.real.nowMs();
     const after = (await readAll(nodes)).flatMap((content) => wholeLog(nodes, content) ?? []);
     const exchanges = [...this.#underWay, ...nodes.wire.exchanges()].map((exchange) => ({ ...exchange }));
@@ -76,12 +79,12 @@ function sinceLastStarts({ all, wire }: Nodes): readonly Exchange[] {
   }
 }
 
-/** A broker that is frozen or cut off still serves a deleted topic under its name. */
+/** Whether a frozen or isolated broker still has this deleted topic in its metadata, and may serve it by name. */
 function lingers({ all }: Nodes, { id, deletedMs }: TopicFacts): boolean {
   return deletedMs < Infinity && all.some(({ metadata }) => (metadata?.image.topicById(id) ?? null) !== null);
 }
 
-/** Topics without a limit of size, whose retention is longer than the history. */
+/** Returns the topics that have no size limit and whose retention time exceeds the length of the history. */
 function retained({ clock, image, runner, running }: Nodes, beganMs: number): Evidence["retained"] {
   const defaults = running.find(({ broker }) => broker !== null)?.broker?.services.settings.defaults;
   if (defaults === undefined) return [];
@@ -93,7 +96,7 @@ function retained({ clock, image, runner, running }: Nodes, beganMs: number): Ev
   });
 }
 
-/** Null if the leader has changed since. */
+/** Adds the batches above the high watermark. Returns null if the leader has changed since `content` was read. */
 function wholeLog(nodes: Nodes, content: PartitionContent): PartitionLog | null {
   const replica = leaderOf(nodes, { topicId: content.topicId, index: content.partition })?.replica;
   if (replica?.epoch !== content.leaderEpoch || replica.log.start > content.end) return null;

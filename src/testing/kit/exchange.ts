@@ -1,23 +1,23 @@
-/** What clients sent and received, as bytes: `wire/` records it, and `history/` reads it. */
+/** Types for the raw requests and responses of clients, which `wire/` records and `history/` analyzes. */
 import type { Uuid } from "../../platform/base/ids.js";
 
-/** One request of a client, and its response. Logins are not recorded. */
+/** One client request and its response. SASL exchanges are not recorded. */
 export interface Exchange {
-  /** Numbers the connections of a cluster. */
+  /** The connection's sequence number within the cluster. */
   readonly connection: number;
-  /** The broker, and which of its starts. */
+  /** The broker's id and incarnation number. */
   readonly broker: { readonly id: number; readonly start: number };
-  /** The frame as the client sent it, without its length. */
+  /** The frame as the client sent it, without the length prefix. */
   readonly request: Uint8Array;
-  /** Real time, monotonic. */
+  /** When the request was sent, on the real monotonic clock. */
   readonly sentMs: number;
-  /** The frame as the client received it, without its length. Null until then, and if it never did. */
+  /** The frame as the client received it, without the length prefix. Null if no response has been delivered. */
   response: Uint8Array | null;
-  /** When the response was sent, or the connection ended; Infinity before. */
+  /** When the response was sent or the connection closed. Infinity while the request is pending. */
   endedMs: number;
   /** Whether the broker got the request, or a part of it. */
   isForwarded: boolean;
-  /** Whether a fault made or changed the response: its errors then say nothing about the broker. */
+  /** Whether a fault created or modified the response, in which case its errors do not reflect the broker's state. */
   isInjected: boolean;
 }
 
@@ -43,38 +43,43 @@ export interface PartitionLog extends PartitionContent {
   readonly uncommitted: readonly Uint8Array[];
 }
 
-/** All that a history is made of. */
+/** All inputs from which a client history is built. */
 export interface Evidence {
-  /** In the order of their requests. */
+  /** The exchanges in request order. */
   readonly exchanges: readonly Readonly<Exchange>[];
   /** The logs when the history began, at the start or at a restore. */
   readonly before: readonly PartitionContent[];
-  /** Where the logs ended then; Infinity without a leader. What `before` lacks below that was not committed yet. */
+  /**
+   * The log end offsets when the history began, or Infinity without a leader. Lower offsets that are missing from
+   * `before` were still uncommitted.
+   */
   readonly endsBefore: readonly { readonly topicId: Uuid; readonly partition: number; readonly end: number }[];
-  /** The logs now, of all partitions that have a leader. Internal topics are left out. */
+  /** The current logs of all partitions that have a leader, excluding internal topics. */
   readonly after: readonly PartitionLog[];
-  /** Every topic that has existed meanwhile, in the order of their creation. */
+  /** Every topic that existed during the history, in creation order. */
   readonly topics: readonly TopicFacts[];
-  /** By the settings now, time alone has deleted no record of these topics that is stamped after `sinceMs`. */
+  /** Topics whose current retention settings cannot have deleted any record with a timestamp after `sinceMs`. */
   readonly retained: readonly { readonly topicId: Uuid; readonly sinceMs: number }[];
-  /** What `advance` has skipped, and from when until when by the time of the exchanges. */
+  /** Each call of `advance`: its start and end on the real monotonic clock, and the amount of time skipped. */
   readonly advances: readonly { readonly atMs: number; readonly untilMs: number; readonly byMs: number }[];
   readonly producerExpirationMs: number;
   readonly offsetsRetentionMs: number;
-  /** Just before `after` was read. Exchanges may be later. */
+  /** The time just before `after` was read. Some exchanges may be later. */
   readonly nowMs: number;
 }
 
-/** What the settings of a topic have allowed at any time. */
+/** A topic's lifetime, and the behaviours that its settings allowed at any point in the history. */
 export interface TopicFacts {
   readonly name: string;
   readonly id: Uuid;
-  /** By the time of the exchanges; -Infinity if it was there before, Infinity while it exists. */
+  /**
+   * Real monotonic time. `createdMs` is -Infinity for a pre-existing topic, and `deletedMs` is Infinity until deletion.
+   */
   readonly createdMs: number;
   readonly deletedMs: number;
   readonly isCompacted: boolean;
   readonly hasRetention: boolean;
   readonly acceptsDeadLetters: boolean;
-  /** Unclean elections, or acknowledgements that do not wait for the disk. */
+  /** Whether acknowledged records may be lost, because of unclean elections or acknowledgements without fsync. */
   readonly mayLose: boolean;
 }

@@ -1,4 +1,7 @@
-/** The schemas of `startTestCluster({ from })`. The registry knows only callers, so one has all rights for that time. */
+/**
+ * Registers the schemas of `startTestCluster({ from })`. The registry authorizes every call, so a test principal is
+ * temporarily granted all topic permissions.
+ */
 import { RegistryClient } from "../../client/schemas/registry-client.js";
 import { errorMessage } from "../../platform/base/realm.js";
 import { type Acl, ANY, entryText, resourceText } from "../../protocol/security/acl/acl.js";
@@ -17,7 +20,7 @@ const RIGHT: Acl = {
   ...{ principal: "Test:from", host: ANY, operation: "all", permission: "allow" },
 };
 
-/** @returns why not all are registered */
+/** @returns the problems that prevented registration, if any */
 export async function registerSchemas(nodes: Nodes, wanted: readonly WantedSubject[]): Promise<readonly Problem[]> {
   const registry = new RegistryClient({
     name: "the registry",
@@ -40,7 +43,7 @@ export async function registerSchemas(nodes: Nodes, wanted: readonly WantedSubje
   return [];
 }
 
-/** @param value null removes it */
+/** @param value "" adds the test principal's ACL, and null removes it */
 async function setRight(nodes: Nodes, value: "" | null): Promise<void> {
   const changes = [{ name: entryText(RIGHT), value }];
   await nodes.admin("schemas", {

@@ -1,4 +1,7 @@
-/** `startTestCluster({ from })`. The cluster is new, so all that the file names is created, by the controller and past any login. */
+/**
+ * Applies the cluster file of `startTestCluster({ from })`. The cluster is new, so every resource in the file is
+ * created directly through the controller, bypassing authentication.
+ */
 import { groupBy } from "../../platform/base/group-by.js";
 import { errorMessage } from "../../platform/base/realm.js";
 import { keptEntry } from "../../broker/server/quotas/kept-quotas.js";
@@ -24,13 +27,16 @@ import type { TestClusterOptions } from "./types.js";
 const AUTHORIZER = { "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer" };
 
 export interface FromFile {
-  /** With the users of the file, an authorizer for its ACLs, and a registry for its schemas. */
+  /** The options, extended with the file's users, an authorizer for its ACLs, and a registry for its schemas. */
   readonly options: TestClusterOptions;
-  /** Once the nodes run. */
+  /** Creates the file's resources. The nodes must be running. */
   apply(nodes: Nodes): Promise<void>;
 }
 
-/** What the options name takes precedence over the file. @throws Error with file and line */
+/**
+ * Reads the cluster files. Explicit options take precedence over them.
+ * @throws Error with the file and line
+ */
 export function readFrom(paths: string | readonly string[], options: TestClusterOptions): FromFile {
   const protocol = protocolOf(options);
   const select = (all: ClusterFile): ClusterFile => {
@@ -88,7 +94,7 @@ async function apply(nodes: Nodes, loaded: LoadedFile): Promise<void> {
     if (!(await nodes.until(() => isSettled(nodes)))) throw new ClusterFileError(nodes.trouble());
   };
   if (subjects.length === 0) return create(file);
-  await create({ ...file, acls: [] }); // an ACL may deny everybody
+  await create({ ...file, acls: [] }); // ACLs come last, because a deny rule could block schema registration
   const problems = await (await import("./from-schemas.js")).registerSchemas(nodes, subjects);
   if (problems.length > 0) throw refuse(problems);
   await create({ ...NOTHING, acls: file.acls });

@@ -1,17 +1,22 @@
-/** What a call waits for before it returns, so that the next line of a test finds the cluster at rest. */
+/**
+ * Waits for the cluster to settle before a test cluster method returns, so that the test continues from a stable state.
+ */
 import type { BrokerRole } from "../../node/broker-role.js";
 import type { MetadataImage, PartitionImage } from "../../controller/metadata/image.js";
 import { effectiveMinIsr } from "../../controller/metadata/topic-settings.js";
 import type { Replica } from "../../broker/replication/replica.js";
 import type { Nodes } from "./nodes.js";
 
-/** Of the machines' time. */
+/** The timeout for settling, in simulated time. */
 const SETTLE_MS = 15_000;
 const CUT_OFF_MS = 5_000;
 
 /**
- * The cluster has dealt with all that happened: the brokers that run serve the same metadata, the others are fenced and in no ISR that has a leader, every replica that runs
- * is in sync, its leader has committed all that it can, and coordinators have loaded their state.
+ * Whether the cluster has converged:
+ * - Running brokers have the same metadata.
+ * - Other brokers are fenced, and are out of the ISR of every partition that has a leader.
+ * - Every running replica is in sync, and leaders have committed all that they can.
+ * - Coordinators have loaded their state.
  */
 export function isSettled(nodes: Nodes): boolean {
   const { image, ready, running } = nodes;
@@ -34,7 +39,9 @@ export function isSettled(nodes: Nodes): boolean {
 
 const isLoaded = ({ loaded }: { readonly loaded: boolean }): boolean => loaded;
 
-/** The partitions that a broker leads, each with its epoch, unless the high watermark is about to rise. */
+/**
+ * Returns the partitions that a broker leads, with their epochs, except those whose high watermark is about to advance.
+ */
 function committedAt({ services: { replicas, settings }, coordination: { image } }: BrokerRole): readonly string[] {
   const isStuck = ({ topic, partition: index }: Replica) => {
     const partition = image.topic(topic)?.partition(index) ?? null;
@@ -59,7 +66,7 @@ export function* partitionsOf(
   }
 }
 
-/** Where faults keep the cluster from settling, it is given the time that it would need without them. */
+/** Waits for the cluster to settle. If faults prevent that, waits as long as settling would take without them. */
 export async function settle(nodes: Nodes): Promise<void> {
   if (nodes.hasMajority) await nodes.until(() => isSettled(nodes), nodes.isCut ? CUT_OFF_MS : SETTLE_MS);
   else await nodes.run(0);

@@ -1,4 +1,4 @@
-/** Moves the leadership of a partition as an operator would: the broker becomes its first replica, and is elected. */
+/** Moves partition leadership as an operator would, by reassignment and a preferred leader election. */
 import { nodeId } from "../../platform/base/ids.js";
 import { type PartitionImage, replicationFactor } from "../../controller/metadata/image.js";
 import { leaderOf } from "./content.js";
@@ -6,7 +6,7 @@ import { settle } from "./health.js";
 import type { TestNode } from "./node.js";
 import type { Nodes } from "./nodes.js";
 
-/** A broker without a replica gets one, in place of the last. */
+/** If the target broker has no replica, it replaces the last broker in the replica list. */
 export async function moveLeader(
   nodes: Nodes,
   what: string,
@@ -18,7 +18,8 @@ export async function moveLeader(
   const place = { topic, partition: before.index };
   const now = () => nodes.image.topicById(before.topicId)?.partition(before.index) ?? before;
   if (before.replicas[0] !== id || before.adding.length > 0) {
-    const others = before.replicas.filter((one) => one !== id && !before.adding.includes(one)); // an earlier move may have failed
+    // Replicas that are still being added may be left over from a failed move.
+    const others = before.replicas.filter((one) => one !== id && !before.adding.includes(one));
     const replicas = [id, ...others].slice(0, replicationFactor(before));
     await nodes.admin(what, {
       kind: "reassign-partitions",

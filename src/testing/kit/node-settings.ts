@@ -1,4 +1,7 @@
-/** The settings of a test cluster's nodes. Clients come by real ports; the nodes reach each other as "n1", "n2", … on the simulated network. */
+/**
+ * The settings of a test cluster's nodes. Clients connect through real ports, and the nodes reach each other as "n1",
+ * "n2", … on the simulated network.
+ */
 import { SCHEMAS_TOPIC } from "../../broker/schemas/registry.js";
 import { isInternalTopic } from "../../controller/metadata/topic-name.js";
 import { nodeConfig, type NodeConfig } from "../../node/config.js";
@@ -13,7 +16,7 @@ export const DATA = "/data";
 export const CONTROLLER_PORT = 2;
 const BROKER_PORT = 1;
 
-/** What makes the nodes a cluster on simulated machines. */
+/** The settings that tests cannot override, because they define the simulated cluster. */
 export const FIXED =
   /^(node\.id|broker\.id|process\.roles|(advertised\.)?listeners|listener\.security\.protocol\.map|inter\.broker\.listener\.name|security\.inter\.broker\.protocol|controller\.(quorum\.(voters|bootstrap\.servers)|listener\.names)|(metadata\.)?log\.dirs?|kontiki\.(coordination|log\.journal\.bytes|http\.listener|schemas\.(login\.)?listener|quorum\.(size|address|found)|controller\.accepts)|zookeeper\..*)$/;
 
@@ -23,7 +26,10 @@ export function protocolOf({ protocol, users }: TestClusterOptions): string {
   return protocol ?? (users === undefined ? "PLAINTEXT" : "SASL_PLAINTEXT");
 }
 
-/** The first listener of each is that of clients. @throws SettingsError */
+/**
+ * Builds the nodes' configurations. Each node's first listener is the client listener.
+ * @throws SettingsError
+ */
 export function nodeConfigs(options: TestClusterOptions): readonly NodeConfig[] {
   const ids = Array.from({ length: options.nodes ?? 1 }, (_, i) => i + 1);
   const own = Object.entries(options.settings ?? {}).map(([name, value]) => [checked(name), String(value)] as const);
@@ -36,7 +42,7 @@ export function nodeConfigs(options: TestClusterOptions): readonly NodeConfig[] 
     const settings = new Map([
       ...nodeSettings({ index: id - 1, count: ids.length, ports: [], controllerPorts: [], data: "" }),
       ["log.dirs", DATA],
-      ["kontiki.log.journal.bytes", "0"], // a snapshot is taken of the segments
+      ["kontiki.log.journal.bytes", "0"], // snapshots rely on the data being in the segments
       ["controller.quorum.voters", ids.map((one) => `${one}@${machineName(one)}:${CONTROLLER_PORT}`).join(",")],
       [
         "listeners",
@@ -45,7 +51,7 @@ export function nodeConfigs(options: TestClusterOptions): readonly NodeConfig[] 
       ["advertised.listeners", `${protocol}://${advertised}`],
       ["listener.security.protocol.map", `${protocol}:${protocol},INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT`],
       ["inter.broker.listener.name", "INTERNAL"],
-      ["kontiki.controller.accepts", "PLAINTEXT"], // no client can reach it
+      ["kontiki.controller.accepts", "PLAINTEXT"], // clients cannot reach the controller listener
       ...defaults(options),
       ...own,
     ]);
@@ -53,12 +59,12 @@ export function nodeConfigs(options: TestClusterOptions): readonly NodeConfig[] 
   });
 }
 
-/** As clients reach a broker. @param bound the port that it listens on */
+/** Returns a broker's advertised client address. @param bound the port that it listens on */
 export function clientAddress({ listeners: [first] }: NodeConfig, bound: number): string {
   return addressText({ host: first?.advertised.host ?? HOST, port: first?.advertised.port || bound });
 }
 
-/** Where a test wants another default than a server. */
+/** The defaults that differ from those of a production server. */
 function* defaults(options: TestClusterOptions): Generator<readonly [string, string], void, void> {
   yield ["offsets.topic.num.partitions", "1"];
   yield ["transaction.state.log.num.partitions", "1"];
@@ -68,14 +74,15 @@ function* defaults(options: TestClusterOptions): Generator<readonly [string, str
   yield ["group.streams.initial.rebalance.delay.ms", "0"];
   if (protocolOf(options).startsWith("SASL_")) yield ["sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"];
   if (options.schemas === true) {
-    yield [SCHEMAS_LISTENER, `${protocolOf(options).endsWith("SSL") ? "https" : "http"}://${HOST}:0`]; // registry.ts serves it
+    // registry.ts opens the real port for this listener.
+    yield [SCHEMAS_LISTENER, `${protocolOf(options).endsWith("SSL") ? "https" : "http"}://${HOST}:0`];
     yield ["kontiki.schemas.login.listener", protocolOf(options)];
   }
-  // Clients stamp records by a clock that goes on.
+  // Clients' timestamps follow the real clock, so they run ahead of the manual clock.
   if (options.clock === "manual") yield ["log.message.timestamp.after.max.ms", String(Number.MAX_SAFE_INTEGER)];
 }
 
-/** A node only logs a name that it does not know, and a test shows no log. */
+/** Rejects fixed and unknown settings. A node would only log an unknown name, and tests usually show no logs. */
 function checked(name: string): string {
   if (FIXED.test(name))
     throw new SettingsError(
@@ -88,7 +95,7 @@ function checked(name: string): string {
   );
 }
 
-/** Is it a topic whose records brokers write, so that the history cannot know them? */
+/** Whether brokers write the topic's records, which therefore do not appear in the client history. */
 export function isBrokersTopic(name: string, config: Pick<NodeConfig, "settings" | "listeners">): boolean {
   return isInternalTopic(name) || (name === SCHEMAS_TOPIC && hasRegistry(config));
 }

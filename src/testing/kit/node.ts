@@ -18,7 +18,7 @@ import type { SeenMetadata } from "./seen-metadata.js";
 
 interface Running {
   readonly process: SimProcess;
-  /** Each is null until it has started. */
+  /** These components are null until they have started. */
   metadata: MetadataMachine | null;
   controller: ControllerRole | null;
   broker: BrokerRole | null;
@@ -44,12 +44,12 @@ export class TestNode {
     return this.#alive === null ? "down" : this.#alive.isFrozen ? "frozen" : "running";
   }
 
-  /** Null while it is down, or starts. */
+  /** Null while the broker is down or starting. */
   get broker(): BrokerRole | null {
     return this.#alive?.broker ?? null;
   }
 
-  /** Of the broker's thread. */
+  /** The lifecycle handle of the broker's simulated thread. */
   get brokerLife(): Life | null {
     return this.#alive?.process.worlds.get("broker")?.life ?? null;
   }
@@ -62,7 +62,7 @@ export class TestNode {
     return this.#running?.process.ended === false ? this.#running : null;
   }
 
-  /** Does nothing if it runs. */
+  /** Starts the node unless it is already running. */
   async start(): Promise<void> {
     if (this.#alive !== null) return;
     await this.port.open();
@@ -70,7 +70,7 @@ export class TestNode {
     this.startBroker();
   }
 
-  /** Its port is open already. */
+  /** The node's client port must already be open. */
   startController(): void {
     const process = this.machine.start({ rpcPort: CONTROLLER_PORT });
     const running: Running = { process, metadata: null, controller: null, broker: null, isFrozen: false };
@@ -83,7 +83,10 @@ export class TestNode {
     );
   }
 
-  /** After `startController`. @param incarnation of the broker whose disk this is, if it has lost nothing */
+  /**
+   * Must be called after `startController`.
+   * @param incarnation the previous incarnation id to reuse, if the disk has lost none of that broker's data
+   */
   startBroker(incarnation?: Uuid): void {
     const running = this.#alive;
     if (running === null) return;
@@ -97,7 +100,7 @@ export class TestNode {
     );
   }
 
-  /** Peers see its connections reset, and all that was not synced is gone. */
+  /** Crashes the node. Its connections are reset, and all data that was not fsynced is lost. */
   kill(): void {
     if (this.#alive === null) return;
     this.machine.crash();

@@ -1,4 +1,4 @@
-/** The nodes of a test cluster with all that they run on, and ways to wait for them. */
+/** A test cluster's nodes, their simulated disks, network and clocks, and methods that wait for cluster conditions. */
 import type { BrokerRole } from "../../node/broker-role.js";
 import type { ListenerConfig, NodeConfig } from "../../node/config.js";
 import type { AdminCommand } from "../../controller/coordination/admin.js";
@@ -22,14 +22,14 @@ import { SeenMetadata } from "./seen-metadata.js";
 import type { TestClusterOptions } from "./types.js";
 import { Wire } from "./wire/wire.js";
 
-/** Of the machines' time: longer than any election and failover take. */
+/** The default wait timeout in simulated time, longer than any election or failover. */
 export const PATIENCE_MS = 30_000;
-/** Of the event loop: a socket closes, its peer reads the end, and closes too. */
+/** The event loop iterations needed for a socket to close, and for its peer to read EOF and close too. */
 const NOTICE_TURNS = 4;
-/** Until brokers know that they have lost their controller. */
+/** The time that brokers need to detect that they have lost the controller. */
 const LEASE_MS = 5_000;
 const DISK_BYTES = 2 ** 30;
-/** Factor on simulated latencies: a test gains nothing from waiting for them. */
+/** Scales simulated latencies down to almost zero, because tests gain nothing from waiting for them. */
 const AT_ONCE = { slowness: 0.001 };
 
 const nothing = () => undefined;
@@ -40,14 +40,14 @@ export class Nodes {
   readonly clock: BrokersClock;
   readonly wire: Wire;
   readonly seen: SeenMetadata;
-  /** The first thing that went wrong by itself: a bug, or a full disk. */
+  /** The first unexpected node failure, caused by a bug or a full disk. */
   failure: Error | null = null;
-  /** Where each log ended at the last restore, by the key of its replicas. */
+  /** The log end offsets at the last restore, by replica key. */
   restoredEnds: ReadonlyMap<string, number> = new Map();
   readonly #real = new Life(({ reason, cause }) => this.#fail("the test cluster", reason, cause));
   readonly #fabric: Fabric;
   readonly #cut = new Set<TestNode>();
-  /** Ends the wait for the runner, if that has ended. */
+  /** Aborts the pending `until` after a failure, which may have stopped the runner. */
   #abandon: (isDone: boolean) => void = nothing;
 
   constructor(configs: readonly NodeConfig[], options: TestClusterOptions) {
@@ -60,7 +60,8 @@ export class Nodes {
     const { scheduler } = this.runner;
     this.#fabric = new Fabric(scheduler, seeded.fork("network"), nothing);
     const onHalt = ({ machine, reason, cause }: MachineHalt) => {
-      scheduler.replan((event) => (event.thread?.ended === true ? null : event)); // a timer for tomorrow would keep the whole node in memory
+      // Drop the events of stopped threads, because a distant timer would keep the whole node in memory.
+      scheduler.replan((event) => (event.thread?.ended === true ? null : event));
       this.#fail(`node ${machine.slice(1)}`, reason, cause);
     };
     const around = { scheduler, fabric: this.#fabric, onEffect: nothing, onHalt };
@@ -79,7 +80,7 @@ export class Nodes {
       const name = machineName(config.nodeId);
       const machine = new Machine(name, around, seeded.fork(name), hardware, this.#logTo(options.log, config));
       machine.disk.fault(AT_ONCE);
-      const port = new ClientPort(ports, config.listeners[0] as ListenerConfig); // a broker has one
+      const port = new ClientPort(ports, config.listeners[0] as ListenerConfig); // every broker has a listener
       return new TestNode(config, machine, port, this.clock, this.seen);
     });
     for (const from of this.all)
@@ -91,7 +92,7 @@ export class Nodes {
     for (const { port } of this.all) await port.open();
   }
 
-  /** Ends every node, and frees ports and memory. */
+  /** Stops every node, and frees ports and memory. */
   async close(): Promise<void> {
     for (const { machine } of this.all) {
       machine.crash();
@@ -99,10 +100,10 @@ export class Nodes {
     }
     this.#real.halt("closed");
     this.wire.forget();
-    await new HostClock(new Life(nothing)).yield(); // the ports are free after this turn
+    await new HostClock(new Life(nothing)).yield(); // the ports are released after this event loop iteration
   }
 
-  // ---- links
+  // ---- network partitions
 
   cut(node: TestNode, others: readonly TestNode[]): void {
     if (others.length > 0) this.#cut.add(node);
@@ -116,7 +117,7 @@ export class Nodes {
         this.#cut.delete(one);
   }
 
-  // ---- what the nodes are doing
+  // ---- cluster state
 
   get running(): readonly TestNode[] {
     return this.all.filter((node) => node.state === "running");
@@ -130,7 +131,7 @@ export class Nodes {
     return this.#cut.size > 0;
   }
 
-  /** Of the nodes that run, and have a session with the active controller. */
+  /** The running brokers that have a session with the active controller. */
   get ready(): readonly BrokerRole[] {
     return this.running.flatMap(({ broker }) => (broker?.isReady() === true ? [broker] : []));
   }
@@ -148,14 +149,21 @@ export class Nodes {
     return this.all.flatMap(({ broker }) => [...(broker?.services.replicas.held ?? [])]);
   }
 
-  /** Producers may be ahead of the logs that were restored. Again after a broker has started, which reads their sequences from its disk. */
+  /**
+   * Drops restored sequence numbers, because connected producers may be ahead of the restored logs. This must be
+   * repeated after a broker starts, because it reloads the sequences from disk.
+   */
   forgetSequences(): void {
     for (const { key, log } of this.replicas) log.forgetSequences(this.restoredEnds.get(key) ?? 0);
   }
 
   // ---- waiting
 
-  /** Lets the machines' time run ahead until `isDone`. @returns false if that is not within `withinMs`. @throws the failure of a node */
+  /**
+   * Fast-forwards simulated time until `isDone` returns true.
+   * @returns false if `withinMs` elapses first
+   * @throws if a node has failed
+   */
   async until(isDone: () => boolean, withinMs = PATIENCE_MS): Promise<boolean> {
     this.check();
     const done = await new Promise<boolean>((resolve) => {
@@ -170,12 +178,12 @@ export class Nodes {
     await this.until(() => false, ms);
   }
 
-  /** The same, where it is an error that it is not done. */
+  /** Like `until`, but throws on timeout. */
   async expect(what: string, isDone: () => boolean): Promise<void> {
     if (!(await this.until(isDone))) throw new Error(`${what}: ${this.trouble()}`);
   }
 
-  /** The value of a promise that a node has to settle. */
+  /** Fast-forwards simulated time until a node settles the promise, and returns its value. */
   async await<T>(what: string, promise: Promise<T>): Promise<T> {
     let isSettled = false;
     const settled = () => void (isSettled = true);
@@ -184,7 +192,7 @@ export class Nodes {
     return promise;
   }
 
-  /** @throws the first refusal of the controller that is not `harmless` */
+  /** Sends an admin command to the controller. @throws on the first error other than `harmless` */
   async admin(what: string, command: AdminCommand, harmless = "NONE"): Promise<void> {
     if (this.isCut || this.all.some(({ state }) => state === "frozen")) await this.run(LEASE_MS);
     await this.expect(what, () => this.ready.length > 0);
@@ -197,12 +205,15 @@ export class Nodes {
     }
   }
 
-  /** Clients in this process see that their connections have closed, so that they do not send their next request into one. */
+  /**
+   * Yields until clients in this process have noticed their closed connections, so that they do not send requests on
+   * them.
+   */
   async letClientsNotice(): Promise<void> {
     for (let turn = 0; turn < NOTICE_TURNS; turn++) await this.runner.real.yield();
   }
 
-  /** Why the cluster may not do what it is asked. */
+  /** Describes the likely cause of a failed operation, such as brokers that are down or isolated. */
   trouble(): string {
     const found = this.all.flatMap((node) => {
       if (node.state !== "running") return [`broker ${node.id} is ${node.state}`];
@@ -212,7 +223,7 @@ export class Nodes {
     return found.length === 0 ? `timed out after ${PATIENCE_MS / 1_000} s on the nodes' clock` : found.join(", ");
   }
 
-  /** @throws the failure of a node */
+  /** @throws if a node has failed */
   check(): void {
     if (this.failure !== null) throw this.failure;
   }

@@ -1,4 +1,6 @@
-/** Checks what a test passes in: most are written in JavaScript, where a wrong name would silently do nothing. */
+/**
+ * Validates test cluster options. Most tests are plain JavaScript, where a misspelled option would be silently ignored.
+ */
 import { didYouMean } from "../../platform/base/similar-names.js";
 import { TOPIC_SETTINGS, topicSetting } from "../../controller/metadata/topic-settings.js";
 import type { Settings, TestClusterOptions } from "./types.js";
@@ -91,7 +93,7 @@ export function checkOneOf(what: string, given: string | undefined, known: reado
     throw new RangeError(`${what}: ${shown(given)} is not one of ${known.map(shown).join(", ")}`);
 }
 
-/** To follow "there is no X". */
+/** Returns the suffix of an "unknown X" error: the closest known name, or a list of the known names. */
 export function alternatives(name: string, known: readonly string[]): string {
   const isListed = known.length > 0 && known.length <= 10;
   const list = isListed ? `; available: ${known.join(", ")}` : "";

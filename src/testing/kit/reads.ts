@@ -52,8 +52,8 @@ const WHAT = "groups";
 const ANY_OFFSETS = { requireStable: false, member: { memberId: null, epoch: -1 } };
 
 /**
- * Reads groups with their members, offsets and lag from their coordinators, sorted by id. It waits for a failover that
- * is under way.
+ * Reads groups with their members, offsets and lag from their coordinators, sorted by id. Waits for any coordinator
+ * failover in progress.
  */
 export async function readGroups(nodes: Nodes): Promise<TestGroup[]> {
   const leaders = () =>
@@ -94,7 +94,9 @@ async function readGroup(nodes: Nodes, coordinator: GroupCoordinator, listed: Li
   return groupOf(coordinator, listed, members, [...known.values()]);
 }
 
-/** Its offsets are the start offsets, and its lag counts the records from there on that are not done. */
+/**
+ * A share group's offsets are its start offsets, and its lag is the number of unfinished records from those offsets on.
+ */
 async function readShareGroup(coordinator: GroupCoordinator, listed: ListedGroup): Promise<TestGroup> {
   const [members, read] = await Promise.all([
     membersOf(coordinator, listed),

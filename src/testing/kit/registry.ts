@@ -1,4 +1,6 @@
-/** The schema registry of a test cluster: one real port, whichever brokers run. Each call is passed to the thread of one of them. */
+/**
+ * The schema registry of a test cluster. One real port serves all calls and forwards each to a running broker's thread.
+ */
 import { SCHEMAS_TOPIC } from "../../broker/schemas/registry.js";
 import type { BrokerServices } from "../../broker/server/services.js";
 import { registryConfig } from "../../node/schemas/config.js";
@@ -15,9 +17,12 @@ export interface TestRegistry {
   close(): Promise<void>;
 }
 
-/** It listens where the brokers do, with their logins and their TLS. @throws NetworkFault "address-in-use" */
+/**
+ * Starts the registry with the brokers' bind address, authentication and TLS settings.
+ * @throws NetworkFault "address-in-use"
+ */
 export async function serveTestRegistry(nodes: Nodes, { schemasPort = 0 }: TestClusterOptions): Promise<TestRegistry> {
-  const { config } = nodes.all[0] as TestNode; // a cluster has one
+  const { config } = nodes.all[0] as TestNode; // a cluster has at least one node
   const { tls, listener } = registryConfig(config);
   const server = await serveRegistry({
     at: { host: listener.bind.host, port: schemasPort },
@@ -30,7 +35,7 @@ export async function serveTestRegistry(nodes: Nodes, { schemasPort = 0 }: TestC
   return { url: `${tls === null ? "http" : "https"}://${address}`, close: () => server.close() };
 }
 
-/** Asks the leader of `_schemas` if that is ready, and else any broker that is. */
+/** Runs a registry call on the leader of `_schemas` if it is ready, and otherwise on any ready broker. */
 export function atBroker(
   nodes: Nodes,
   ask: (services: BrokerServices) => Promise<RegistryResponse>,

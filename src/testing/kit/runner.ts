@@ -1,24 +1,26 @@
 /**
- * Runs simulated machines beside real clients. Their time keeps pace with real time, except while the test waits for the cluster: then it runs ahead, from one event to the next.
+ * Runs the simulation alongside real clients. Simulated time follows real time, except while the test waits for the
+ * cluster, when it skips from one event to the next.
  *
- * Each event has a turn of the event loop, so that its promises settle before the next. Turns are scheduled in lists, which cost no poll of the operating system between them.
+ * Each event runs in its own event loop callback, so that its promises settle before the next event. Callbacks are
+ * scheduled in batches to avoid an I/O poll between them.
  */
 import { Scheduler, type Thread } from "../sim-host/scheduler.js";
 import { Trace } from "../sim-host/trace.js";
 import type { Clock, Timer } from "../../platform/world/clock.js";
 
-/** An event that follows so soon runs at once: a real timer would take longer. */
+/** An event that is due within this time runs immediately, because a real timer would take longer. */
 const SLIP_MS = 0.6;
 const SLEEP_MAX_MS = 500;
-/** Of a longer pause, as at a breakpoint, only so much counts: the clients in this process stood still, too. */
+/** The maximum time counted for a process pause, such as a breakpoint. Clients in this process were paused too. */
 const PAUSE_MAX_MS = 1_000;
 const TURNS = { first: 32, most: 512 };
 
-/** Timers that go by another clock. */
+/** Timers that follow a clock other than the scheduler's. */
 export interface OtherTimers {
-  /** Real time until the next is due; Infinity if only a call makes one due. */
+  /** The real time until the next timer is due, or Infinity if the clock only advances manually. */
   realWaitMs(): number;
-  /** Posts those that are due. */
+  /** Schedules the callbacks of the timers that are due. */
   postDue(): void;
 }
 
@@ -33,13 +35,13 @@ export class Runner {
   others: OtherTimers | null = null;
   #readMs: number;
   #pacedMs = 0;
-  /** How far the machines are ahead of `pacedMs`. */
+  /** How far simulated time is ahead of `pacedMs`. */
   #leadMs = 0;
   #hurry: Hurry | null = null;
   #isAwake = false;
   #alarm: Timer | null = null;
 
-  /** @param real ends the runner when its World halts */
+  /** @param real the real clock. The runner stops when this clock's `World` halts. */
   constructor(readonly real: Clock) {
     this.#readMs = real.nowMs();
   }
@@ -52,13 +54,17 @@ export class Runner {
     return this.#pacedMs;
   }
 
-  /** Something from outside arrives at a thread. */
+  /** Schedules an external event, such as client data, on a simulated thread. */
   post(thread: Thread, fn: () => void): void {
     this.scheduler.at(this.pacedMs() + this.#leadMs, thread, fn);
     this.wake();
   }
 
-  /** Runs ahead until nothing is left to do for the moment and `isDone`, for `withinMs` of the machines' time at most. One call at a time. @returns whether it is done */
+  /**
+   * Fast-forwards until no event is due and `isDone` returns true, for at most `withinMs` of simulated time. Calls must
+   * not overlap.
+   * @returns the final result of `isDone`
+   */
   until(isDone: () => boolean, withinMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       this.#hurry = { untilMs: this.#nowMs() + withinMs, isDone, resolve };
@@ -70,7 +76,7 @@ export class Runner {
     await this.until(() => false, ms);
   }
 
-  /** There may be new events. */
+  /** Resumes event processing after new events may have been scheduled. */
   wake(): void {
     if (this.#isAwake) return;
     this.#isAwake = true;

@@ -1,4 +1,4 @@
-/** What clients may have learned of the metadata at any time, which outlasts deleted topics and restores. */
+/** Tracks the metadata that clients may have observed, including state that a topic deletion or restore has removed. */
 import { OPT_IN } from "../../broker/share/dead-letters/destination.js";
 import type { NodeConfig } from "../../node/config.js";
 import type { Uuid } from "../../platform/base/ids.js";
@@ -10,7 +10,7 @@ import type { TopicFacts } from "./exchange.js";
 import { isBrokersTopic } from "./node-settings.js";
 
 export class SeenMetadata {
-  /** Of any partition. */
+  /** The highest leader epoch of any partition. */
   leaderEpoch = 0;
   nextProducerId = 0n;
   readonly #topics = new Map<Uuid, TopicFacts>();
@@ -18,7 +18,7 @@ export class SeenMetadata {
 
   constructor(private readonly real: Clock) {}
 
-  /** Since `begin`, without the internal ones. */
+  /** The non-internal topics that have existed since `begin`. */
   get topics(): readonly TopicFacts[] {
     return [...this.#topics.values()];
   }
@@ -27,7 +27,10 @@ export class SeenMetadata {
     return this.#names.get(id) ?? null;
   }
 
-  /** A broker has applied metadata. Each applies all of it, and again after each start. */
+  /**
+   * Called when a broker applies metadata. Changes repeat, because every broker applies them, and again after a
+   * restart.
+   */
   note(image: ClusterImage, changes: ImageChanges, config: NodeConfig): void {
     if (image.nextProducerId > this.nextProducerId) this.nextProducerId = image.nextProducerId;
     for (const [id, indexes] of changes.partitions)
@@ -36,13 +39,14 @@ export class SeenMetadata {
     const nowMs = this.real.nowMs();
     for (const id of changes.topicsDeleted.keys()) {
       const known = this.#topics.get(id);
-      if (known !== undefined) this.#topics.set(id, { ...known, deletedMs: nowMs }); // until the last broker learns of it
+      // The time is overwritten, because the topic remains reachable until the last broker learns of its deletion.
+      if (known !== undefined) this.#topics.set(id, { ...known, deletedMs: nowMs });
     }
     if (changes.topicsCreated.size === 0 && changes.configs.size === 0) return;
     for (const topic of image.topics()) this.#noteTopic(image, topic, config, nowMs);
   }
 
-  /** A history begins with this image. */
+  /** Starts a new history from this metadata image. */
   begin(image: MetadataImage, config: NodeConfig): void {
     this.#topics.clear();
     this.#names.clear();

@@ -15,12 +15,12 @@ const WHAT = "the test cluster did not start";
 const SECRET_BYTES = 32;
 
 export async function setUp(nodes: Nodes, { topics = {}, users = {} }: TestClusterOptions): Promise<void> {
-  await Promise.all([initCodecs(), nodes.openPorts()]); // neither would wait for simulated time
+  await Promise.all([initCodecs(), nodes.openPorts()]); // real I/O, which must finish before simulated time runs
   for (const node of nodes.all) node.startController();
   await nodes.expect(WHAT, () => nodes.image.clusterId !== "");
   for (const node of nodes.all) node.startBroker();
   await nodes.expect(WHAT, () => isSettled(nodes));
-  // Otherwise the first client of each would be asked to retry, and wait.
+  // Create the coordinators' internal topics now, so that the first client does not have to back off and retry.
   for (const { services } of nodes.ready.slice(0, 1)) {
     services.groups.find("", "");
     services.transactions.find("", "");
@@ -28,7 +28,8 @@ export async function setUp(nodes: Nodes, { topics = {}, users = {} }: TestClust
   await createTopics(nodes, topics);
   await createUsers(nodes, users);
   const isCreated = (name: string) => nodes.image.topic(name) !== null;
-  await nodes.until(() => [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].every(isCreated), 1_000); // settings may ask for more replicas than there are
+  // A timeout is tolerated, because the configured replication factor may exceed the number of brokers.
+  await nodes.until(() => [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].every(isCreated), 1_000);
   await nodes.expect(WHAT, () => isSettled(nodes));
 }
 

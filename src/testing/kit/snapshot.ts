@@ -1,6 +1,7 @@
 /**
- * Copies the disks of all nodes at one moment, and starts the nodes from such copies. Clients keep what they have learned since, so a restore makes the past look new to
- * them: leader epochs and producer ids go on rising, idempotent producers may continue with any sequence, and groups have no members.
+ * Takes consistent snapshots of all nodes' disks, and restarts the nodes from them. Connected clients keep their newer
+ * state, so a restore must not look like a rollback: leader epochs and producer ids keep increasing, idempotent
+ * producers may continue with any sequence number, and groups have no members.
  */
 import { epoch, nodeId, type Uuid } from "../../platform/base/ids.js";
 import type { ClusterImage } from "../../controller/metadata/cluster-image.js";
@@ -12,11 +13,11 @@ import { isSettled, partitionsOf } from "./health.js";
 import type { Nodes } from "./nodes.js";
 
 const WHAT = "restore did not complete";
-/** Of the machines' time: for records that are on their way. */
+/** Simulated time allowed for in-flight records to replicate before a snapshot. */
 const CALM_MS = 100;
 
 export interface ClusterCopy {
-  /** By node. `incarnation`: of a broker that was up, so that its disk has all that it wrote. */
+  /** Each node's disk. `incarnation` is set if the broker was running, so that its disk image has all its writes. */
   readonly nodes: readonly { readonly disk: DiskImage; readonly incarnation: Uuid | undefined }[];
   readonly aheadMs: number;
   readonly logs: readonly PartitionContent[];
@@ -69,7 +70,10 @@ async function moveOn(nodes: Nodes): Promise<void> {
   await nodes.await(WHAT, Promise.all(decided));
 }
 
-/** Clients ignore leaders of epochs that they have left behind (KIP-320), and those that are connected keep their producer ids. */
+/**
+ * Returns metadata records that advance leader epochs and the next producer id beyond all observed values. Clients
+ * ignore leaders with older epochs (KIP-320), and connected clients keep their producer ids.
+ */
 function recordsBeyond(
   image: ClusterImage,
   seen: { readonly leaderEpoch: number; readonly nextProducerId: bigint },
@@ -90,7 +94,10 @@ function recordsBeyond(
   return [...records, { kind: "producer-ids", next: seen.nextProducerId, broker: nodeId(1) }];
 }
 
-/** A member that has gone since would hold up the next rebalance for a whole session. Those that are connected rejoin, and read from the committed offsets. */
+/**
+ * Expires all restored group members, because a departed member would block the next rebalance for a session timeout.
+ * Connected members rejoin and resume from the committed offsets.
+ */
 async function endSessions(nodes: Nodes): Promise<void> {
   const hasMembers = () =>
     nodes.ready.some(({ services }) => [...services.groups.summaries()].some(({ members }) => members > 0));

@@ -1,4 +1,6 @@
-/** Faults of one node. A call that changes nothing, such as the start of a broker that runs, is no error. */
+/**
+ * Implements `TestBroker`, which injects node failures. Redundant calls, such as starting a running broker, succeed.
+ */
 import { settle } from "./health.js";
 import type { TestNode } from "./node.js";
 import { clientAddress } from "./node-settings.js";
@@ -11,13 +13,13 @@ interface Calls {
 }
 
 export function testBroker(nodes: Nodes, node: TestNode, { inTurn, nodeOf }: Calls): TestBroker {
-  /** Resolves once the cluster has dealt with it. */
+  /** Runs an action, and resolves once the cluster has settled. */
   const settled = (what: string, act: (what: string) => void | Promise<void>) =>
     inTurn(what, async () => {
       await act(what);
       await settle(nodes);
     });
-  /** The cluster notices it by its timeouts, in real time or in `advance`. */
+  /** Runs an action without waiting. The cluster detects it through timeouts, in real time or during `advance`. */
   const unnoticed = (what: string, act: (what: string) => void) => inTurn(what, (name) => (act(name), nodes.run(0)));
   return {
     id: node.id,

@@ -1,8 +1,8 @@
 /**
- * A cluster inside a test: production nodes on simulated machines, which real clients reach by real ports. This file has the calls of types.ts.
+ * Implements `TestCluster` (types.ts): production nodes on simulated machines, which real clients reach on real ports.
  *
- *     client ─▶ client-port ─▶ wire/ (faults, exchanges) ─▶ node ◀─ simulated disks and links ◀─ runner ◀─ brokers-clock
- *                                      └─▶ history/
+ *     client ─▶ client-port ─▶ wire/ (faults, exchanges) ─▶ node ◀─ simulated disks, network and clock
+ *                                └─▶ history/
  */
 import { OFFSETS_TOPIC } from "../../broker/groups/offsets-topic.js";
 import { isInternalTopic } from "../../controller/metadata/topic-name.js";
@@ -44,7 +44,7 @@ export async function startTestCluster(given: TestClusterOptions): Promise<TestC
   }
 }
 
-/** Opaque to the test, and freed with its last reference. */
+/** An opaque snapshot handle. Its data is garbage-collected when the test drops it. */
 class TakenSnapshot implements Snapshot {
   readonly bytes: number;
   readonly #of: Nodes;
@@ -62,7 +62,7 @@ class TakenSnapshot implements Snapshot {
   }
 }
 
-/** Functions that need no `this`, so that `afterAll(kafka.close)` works. */
+/** The returned methods do not use `this`, so that `afterAll(kafka.close)` works. */
 function testCluster(nodes: Nodes, first: ClusterCopy, registry: TestRegistry | null): TestCluster {
   const bootstrap = nodes.all.map(({ config, port }) => clientAddress(config, port.port));
   const unstruck: string[] = [];
@@ -74,7 +74,7 @@ function testCluster(nodes: Nodes, first: ClusterCopy, registry: TestRegistry | 
     if (closed !== null) throw new Error(`${what}: the test cluster is closed`);
     nodes.check();
   };
-  /** Calls run one after the other, also if the test does not await them. */
+  /** Runs calls sequentially, even if the test does not await them. */
   const inTurn = async <T>(what: string, call: (what: string) => T | Promise<T>): Promise<T> => {
     checkOpen(what);
     const result = last.then(() => call(what));
@@ -92,7 +92,7 @@ function testCluster(nodes: Nodes, first: ClusterCopy, registry: TestRegistry | 
       name === topic && (index ?? partition.index) === partition.index ? [partition] : [],
     );
   };
-  /** @param to default: the next broker that runs */
+  /** @param to the new leader, by default the next running broker */
   const move = async (what: string, topic: string, index: number, to?: number) => {
     if (index === undefined) throw new TypeError(`${what}: requires a topic and a partition, as in ("orders", 0)`);
     for (const partition of partitionsIn(what, topic, index)) {
@@ -194,7 +194,7 @@ function testCluster(nodes: Nodes, first: ClusterCopy, registry: TestRegistry | 
   return cluster;
 }
 
-/** In force, of a topic or of the first broker that runs. Passwords are left out. */
+/** Returns the effective settings of a topic or of the first running broker, excluding passwords. */
 function settingsOf(nodes: Nodes, what: string, topic: string | undefined): { [name: string]: string } {
   const settings = nodes.running.find(({ broker }) => broker !== null)?.broker?.services.settings;
   if (settings === undefined) throw new Error(`${what}: ${nodes.trouble()}`);
@@ -210,7 +210,7 @@ function settingsOf(nodes: Nodes, what: string, topic: string | undefined): { [n
   );
 }
 
-/** File and line from which a test has called; null for the control API, and where stacks do not say. */
+/** Returns the calling test's file and line, or null for control API calls or if the stack trace lacks them. */
 function callerOf(called: (...given: never[]) => unknown): string | null {
   const trace = { stack: "" };
   Error.captureStackTrace(trace, called);

@@ -1,11 +1,14 @@
-/** A real connection as a simulated broker has it: what arrives is an event of its thread, which waits while the broker is frozen. It ends with the broker. */
+/**
+ * Adapts a real connection for a simulated broker. Connection events run on the broker's simulated thread, so they are
+ * queued while the broker is frozen. The connection closes when the broker stops.
+ */
 import type { Life } from "../sim-host/life.js";
 import { type Connection, type ConnectionEnd, CONNECTION_MARKS } from "../../platform/world/network.js";
 import type { Runner } from "./runner.js";
 
 const nothing = () => undefined;
 
-/** To be called in the turn in which `real` was accepted. */
+/** Must be called in the event loop iteration in which `real` was accepted. */
 export function onThread(real: Connection, life: Life, runner: Runner): Connection {
   let onData: (chunk: Uint8Array) => void = nothing;
   let onFinish: () => void = nothing;

@@ -1,4 +1,7 @@
-/** Checks a ZooKeeper that was named on the command line. Commands report a problem at once, where a node would wait for ZooKeeper. */
+/**
+ * Checks a ZooKeeper ensemble given on the command line. Unlike a node, which waits for ZooKeeper, a command fails
+ * fast.
+ */
 import type { Clock } from "../../platform/world/clock.js";
 import type { World } from "../../platform/world/world.js";
 import { connectZooKeeper, type ZooKeeper } from "../../controller/zookeeper/client/client.js";
@@ -8,7 +11,10 @@ const TIMEOUT_MS = 10_000;
 const OWN_TIMEOUT_MS = 20_000;
 const SESSION_MS = 6_000;
 
-/** @param connect as in `zookeeper.connect`; its chroot need not exist. @returns what is wrong, in words; null if it can be used */
+/**
+ * @param connect a `zookeeper.connect` string, whose chroot need not exist
+ * @returns an error message, or null if the ensemble is usable
+ */
 export async function checkZooKeeper(world: World, connect: string): Promise<string | null> {
   const given = readConnectString(connect);
   if ("wrong" in given) return given.wrong;
@@ -18,7 +24,10 @@ export async function checkZooKeeper(world: World, connect: string): Promise<str
   return wrong;
 }
 
-/** The same for a new session. @param own a server that was just started here: it may need longer, and there is nothing to advise */
+/**
+ * Like `checkZooKeeper`, for a session that the caller has just opened.
+ * @param own whether this process just started the server, which extends the timeout and omits the advice
+ */
 export async function checkSession(clock: Clock, session: ZooKeeper, own = false): Promise<string | null> {
   return (await whyUnconnected(clock, session, own)) ?? (await whyTooOld(session));
 }

@@ -1,11 +1,14 @@
-/** Finds Apache ZooKeeper: Debian's package, or jars that Maven has downloaded once into the user's cache. It is the only thing here that needs Java. */
+/**
+ * Locates Apache ZooKeeper: the Debian package, or jars that Maven downloads once into the user's cache. Nothing else
+ * in the lab requires Java.
+ */
 import { cacheFolder } from "../../platform/host/disk/cache-folder.js";
 import { runProgram } from "../../platform/host/process/program.js";
 import { writeFileAtomically } from "../../platform/world/atomic-file.js";
 import type { World } from "../../platform/world/world.js";
 
 const VERSION = "3.9.3";
-/** Without a binding for slf4j it logs nothing. */
+/** Includes an SLF4J binding, without which ZooKeeper logs nothing. */
 const DEBIAN: readonly string[] = ["/usr/share/java/zookeeper.jar", "/usr/share/java/slf4j-simple.jar"];
 const JAVA_MS = 20_000;
 const FETCH_MS = 300_000;
@@ -27,7 +30,7 @@ export interface FoundZooKeeper {
   readonly classPath: string;
 }
 
-/** @returns `missing`: why there is none and what to do, in a sentence */
+/** @returns the class path, or `missing`: a message with the reason and the fix */
 export async function findZooKeeper(world: World): Promise<FoundZooKeeper | { readonly missing: string }> {
   if ((await runProgram("java", ["-version"], JAVA_MS)).code !== 0)
     return {

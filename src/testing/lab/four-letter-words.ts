@@ -1,10 +1,13 @@
-/** ZooKeeper's commands of four letters, `srvr` and `mntr`: a server answers them on its client port, and closes the connection. */
+/**
+ * Sends ZooKeeper's four-letter commands, `srvr` and `mntr`. A server responds on its client port and closes the
+ * connection.
+ */
 import { type Connection, NetworkFault, type Remote } from "../../platform/world/network.js";
 import type { World } from "../../platform/world/world.js";
 
 const TIMEOUT_MS = 2_000;
 
-/** Empty where the server does not answer. */
+/** Returns the response, or "" if the server does not respond. */
 export async function askServer(
   { network, clock }: Pick<World, "network" | "clock">,
   { host, port }: Remote,
@@ -31,7 +34,7 @@ export async function askServer(
   });
 }
 
-/** Numbers in the answer to `mntr`, by name. */
+/** Parses the numeric values of an `mntr` response, by name. */
 export function valuesIn(text: string): ReadonlyMap<string, number> {
   return new Map(
     text.split("\n").flatMap((line): [string, number][] => {

@@ -13,9 +13,9 @@ export interface RealZooKeeperOptions {
   readonly program: FoundZooKeeper;
   /** 1, or 3 for an ensemble. */
   readonly servers: number;
-  /** For its files. The caller removes it. */
+  /** The directory for the servers' files, which the caller removes. */
   readonly folder: string;
-  /** Sessions last 2 to 20 ticks, whatever a client asks for. */
+  /** ZooKeeper limits session timeouts to between 2 and 20 ticks. */
   readonly tickMs?: number;
   /** Additional lines of zoo.cfg, or overrides. */
   readonly settings?: { readonly [name: string]: string | number };
@@ -63,7 +63,7 @@ export async function startRealZooKeeper(world: World, options: RealZooKeeperOpt
   }
 }
 
-/** Writes its files, and starts it. */
+/** Writes a server's configuration files, and starts its process. */
 async function launch(
   { disk }: World,
   { classPath }: FoundZooKeeper,

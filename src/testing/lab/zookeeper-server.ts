@@ -1,15 +1,15 @@
-/** One ZooKeeper server as a child process, Apache's or ours, which can be killed and started again on the same files. */
+/** One Apache or built-in ZooKeeper server as a child process, which can be killed and restarted with the same data. */
 import type { World } from "../../platform/world/world.js";
 import { askServer } from "./four-letter-words.js";
 
 const START_MS = 60_000;
 const LOOK_MS = 50;
 
-/** From one start to the next end. */
+/** One run of the server process. */
 export interface RunningServer {
   readonly pid: number;
   readonly ended: Promise<void>;
-  /** The end of its output, for error messages. */
+  /** The last lines of the process's output, for error messages. */
   readonly lastWords: string;
   signal(name: "SIGSTOP" | "SIGCONT" | "SIGKILL"): unknown;
 }
@@ -25,12 +25,15 @@ export class ZooKeeperServerProcess {
     readonly launch: () => RunningServer | Promise<RunningServer>,
   ) {}
 
-  /** Null while it does not run. */
+  /** Null while the server is not running. */
   get pid(): number | null {
     return this.#running?.pid ?? null;
   }
 
-  /** Resolves when it serves clients: `ruok` is answered earlier. @throws Error with the end of its output, when it exits or does not serve within a minute */
+  /**
+   * Starts the server and polls `srvr` until it serves clients. `ruok` would succeed too early.
+   * @throws Error with the last output lines, if the server exits or is not ready within a minute
+   */
   async start(): Promise<void> {
     const { clock } = this.world;
     const running = await this.launch();
@@ -52,14 +55,14 @@ export class ZooKeeperServerProcess {
     this.#running?.signal(name);
   }
 
-  /** With SIGKILL. */
+  /** Sends SIGKILL, and waits for the process to exit. */
   async kill(): Promise<void> {
     const running = this.#running;
     running?.signal("SIGKILL");
     await running?.ended;
   }
 
-  /** Four letters: `srvr`, `mntr`. Empty where the server does not answer. */
+  /** Sends a four-letter command such as `srvr` or `mntr`. Returns "" if the server does not respond. */
   ask(word: string): Promise<string> {
     return askServer(this.world, this, word);
   }

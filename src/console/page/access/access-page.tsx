@@ -1,4 +1,4 @@
-/** Who may log in, what each may do, and how much. */
+/** The page for users, ACLs and quotas. */
 import { Page, Tabs } from "../kit/parts.js";
 import { href } from "../kit/route.js";
 import { Acls } from "./acls.js";

@@ -1,4 +1,4 @@
-/** The settings of one broker, or of all. */
+/** The settings page for one broker or for all brokers. */
 import { amountText, unitOf } from "../../../platform/format/amounts.js";
 import type { BrokerSettingRow, BrokerSettingsView } from "../../../protocol/reports/access.js";
 import { useForm } from "../changes/change.js";
@@ -36,7 +36,7 @@ function Source({ source, setFor }: BrokerSettingRow) {
   return <Badge tone={setFor === null ? "plain" : "accent"}>{source}</Badge>;
 }
 
-/** @param id empty: all brokers */
+/** @param id the broker id, or empty for all brokers */
 export function BrokerPage({ id = "" }: { id: string | undefined }) {
   const { query } = useList("name", ["name"]);
   const all = useRoute().query.has("all");
@@ -101,7 +101,7 @@ export function BrokerPage({ id = "" }: { id: string | undefined }) {
   );
 }
 
-/** @returns whose value a reset removes: a broker's, that of all (empty), or none */
+/** Returns the target of a reset: a broker id, "" for the cluster-wide value, or null if no reset is offered. */
 function resetFor({ setFor, brokers }: BrokerSettingRow, id: string): string | null {
   if (setFor !== "broker") return setFor === null ? null : "";
   return id || (brokers?.length === 1 ? brokers.join() : null);

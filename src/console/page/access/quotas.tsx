@@ -15,7 +15,9 @@ const FIELDS = [
   { field: "connections", label: "Connections", hint: "New connections per second" },
 ] as const;
 
-/** A name is typed for each type that has a text here. */
+/**
+ * The kinds of quota entity. An empty string stands for a name that the user enters, and null for the default entity.
+ */
 const OWNERS: readonly (readonly [string, QuotaOwner])[] = [
   ["A user", { user: "" }],
   ["Each user without a quota", { user: null }],
@@ -98,7 +100,7 @@ export function Quotas() {
   );
 }
 
-/** @param row null: the user chooses whose quotas they are */
+/** @param row the quotas to edit, or null to let the user choose the entity */
 function QuotasDialog({ row, onClose }: { row: QuotaRow | null; onClose: () => void }) {
   const before = (field: QuotaField) => row?.limits[field]?.typed ?? "";
   const [amounts, amount] = useForm(byField(before));
@@ -107,7 +109,7 @@ function QuotasDialog({ row, onClose }: { row: QuotaRow | null; onClose: () => v
   const asked = NAMES.filter(([type]) => owner[type] === "");
   const entity = row?.entity ?? { ...owner, ...Object.fromEntries(asked.map(([type]) => [type, whose[type].trim()])) };
   const fits = (field: QuotaField) => (field === "connections") === "ip" in entity;
-  // A field that was cleared removes its quota, and one that was not touched keeps it.
+  // A cleared field removes its quota, and an unchanged field keeps it.
   const sent = (field: QuotaField) =>
     !fits(field) || amounts[field] === before(field) ? "" : amounts[field].trim() || (before(field) && "none");
   const title = row === null ? "Set quotas" : `Change the quotas of ${row.text}`;
@@ -141,5 +143,6 @@ function QuotasDialog({ row, onClose }: { row: QuotaRow | null; onClose: () => v
 }
 
 function byField(text: (field: QuotaField) => string): Record<QuotaField, string> {
-  return Object.fromEntries(FIELDS.map(({ field }) => [field, text(field)])) as Record<QuotaField, string>; // has each field
+  // The cast is safe, because `FIELDS` lists every field.
+  return Object.fromEntries(FIELDS.map(({ field }) => [field, text(field)])) as Record<QuotaField, string>;
 }

@@ -1,4 +1,4 @@
-/** What the pages of users, ACLs, quotas and brokers' settings share: a list that not every user may see or change. */
+/** Shared components for lists that require permissions to view or change: users, ACLs, quotas and broker settings. */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { AccessChanges, Restricted } from "../../../protocol/reports/access.js";
@@ -20,7 +20,7 @@ export function useMayChange({ data }: View<Restricted<unknown>>): boolean {
 
 export type Open = (dialog: (close: () => void) => ComponentChildren) => void;
 
-/** The dialog stands outside the table, since its row may move or go away while it is open. */
+/** The dialog is rendered outside the table, because its row may move or disappear while it is open. */
 export function useDialog(): readonly [ComponentChildren, Open] {
   const [dialog, setDialog] = useState<ComponentChildren>(null);
   const close = () => {
@@ -32,7 +32,7 @@ export function useDialog(): readonly [ComponentChildren, Open] {
   return [dialog, (make) => setDialog(make(close))];
 }
 
-/** @param of what a screen reader adds to the label of a row's button */
+/** @param of text that identifies the row, appended to the button's label for screen readers */
 export function Action({ label, of, onClick }: { label: string; of?: string; onClick: () => void }) {
   return (
     <button type="button" class={of === undefined ? "" : "quiet"} aria-haspopup="dialog" onClick={onClick}>
@@ -43,7 +43,7 @@ export function Action({ label, of, onClick }: { label: string; of?: string; onC
 }
 
 interface ListProps<Row> {
-  /** Such as `users`. */
+  /** The name of the listed items in messages, such as `users`. */
   subject: string;
   view: View<Restricted<Row>>;
   /** Filters and buttons, above the rows. */

@@ -80,7 +80,7 @@ export function Users() {
   );
 }
 
-/** @param name null: a new user */
+/** @param name the user name, or null to create a user */
 function PasswordDialog({ name, onClose }: { name: string | null; onClose: () => void }) {
   const isNew = name === null;
   const [form, control] = useForm({ name: name ?? "", user: isNew ? "new" : "known", password: "", repeated: "" });

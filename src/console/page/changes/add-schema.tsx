@@ -7,7 +7,7 @@ import { Change, Opener, useForm } from "./change.js";
 
 interface AddSchemaProps {
   subject?: string;
-  /** The form starts with this version. */
+  /** The schema version that prefills the form. */
   like?: SubjectVersion;
 }
 

@@ -1,4 +1,4 @@
-/** A change in three steps: a form, a preview of exactly what will happen, and what has happened. */
+/** The dialog for changes to the cluster. It has three steps: a form, an exact preview, and the result. */
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Applied, Changes, Preview } from "../../../protocol/reports/changes.js";
@@ -11,7 +11,7 @@ import { Table } from "../kit/table.js";
 import { marked } from "../kit/text.js";
 import { save } from "../records/download.js";
 
-/** Characters of a command that is shown. */
+/** The maximum length of a displayed command. A longer command is offered as a download. */
 const COMMAND_MAX = 1_000;
 
 export const AS_TYPED = { autocomplete: "off", autocapitalize: "off", spellcheck: false } as const;
@@ -22,7 +22,7 @@ interface OpenerProps {
   children: (close: () => void) => ComponentChildren;
 }
 
-/** The button of a dialog; nothing where changes are switched off. */
+/** A button that opens a dialog. Renders nothing if the console is read-only. */
 export function Opener({ label, isQuiet = false, children }: OpenerProps) {
   const [isOpen, setOpen] = useState(false);
   if (!useSession().allowsChanges) return null;
@@ -36,7 +36,7 @@ export function Opener({ label, isQuiet = false, children }: OpenerProps) {
   );
 }
 
-/** Text fields of a form. @returns its values, and the props of the control of a field */
+/** Holds the state of a form's text fields. Returns their values and a function that builds each input's props. */
 export function useForm<Form extends { readonly [name in keyof Form]: string }>(initial: Form | (() => Form)) {
   const [form, setForm] = useState(initial);
   const set = (name: keyof Form, value: string) => setForm((before) => ({ ...before, [name]: value }));
@@ -48,16 +48,16 @@ export function useForm<Form extends { readonly [name in keyof Form]: string }>(
   return [form, control] as const;
 }
 
-/** @typeParam Forms the form of each change, by the name of its route */
+/** @typeParam Forms maps each change's route name to its form type */
 interface ChangeProps<Forms, Name extends keyof Forms> {
   name: Name;
   form: Forms[Name];
   title: string;
   action: string;
   danger?: boolean;
-  /** In place of the last step. */
+  /** Called after the change is applied. If set, the dialog closes instead of showing the result. */
   onApplied?: () => void;
-  /** Beside the last step. */
+  /** Called after the change is applied. Unlike `onApplied`, it does not skip the result step. */
   onDone?: (() => void) | undefined;
   onClose: () => void;
   /** The fields of the form. Without any, the dialog begins with the preview. */
@@ -68,7 +68,7 @@ export function Change<Name extends keyof Changes>(props: ChangeProps<Changes, N
   return <ChangeOf<Changes, Name> {...props} />;
 }
 
-/** For changes that another table than `Changes` lists. */
+/** The generic version of `Change`, for routes that the `Changes` type does not list. */
 export function ChangeOf<Forms, Name extends keyof Forms & string>(props: ChangeProps<Forms, Name>) {
   const { name, form, title, action, danger = false, onApplied, onClose, children } = props;
   const [previewed, setPreviewed] = useState<{ readonly form: Forms[Name]; readonly preview: Preview } | null>(null);
@@ -125,13 +125,14 @@ export function ChangeOf<Forms, Name extends keyof Forms & string>(props: Change
   );
 }
 
-/** Takes the focus, so that a screen reader begins here, and a second Enter confirms nothing unread. */
+/** Takes the focus, so that a screen reader starts here and a second Enter cannot confirm an unread step. */
 function Step({ isForm, children }: { isForm: boolean; children: ComponentChildren }) {
   const step = useRef<HTMLDivElement>(null);
   const field = () =>
     isForm ? step.current?.querySelector<HTMLElement>(":is(input, select, textarea):enabled") : null;
   const focus = () => (field() ?? step.current)?.focus();
-  useLayoutEffect(() => queueMicrotask(focus), []); // the dialog opens after the effects of its children
+  // Deferred, because the dialog opens after its children's effects have run.
+  useLayoutEffect(() => queueMicrotask(focus), []);
   return (
     <div class="stack change-step" ref={step} tabIndex={-1}>
       {children}

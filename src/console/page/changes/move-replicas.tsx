@@ -30,7 +30,7 @@ function Dialog(props: { topic: string; partition: number | null; now: readonly 
   const [chosen, setChosen] = useState(now);
   const [typed, control] = useForm({ replicas: "", throttle: "" });
   const to = chosen.filter((id) => targets.data?.some((one) => one.id === id));
-  // One partition gets a replica on each broker that is chosen.
+  // When a single partition is moved, it gets one replica on each selected broker.
   const replicas = partition === null ? typed.replicas : to.length === now.length ? "" : `${to.length}`;
   const form = { ...typed, topic, partition: `${partition ?? ""}`, to: to.join(","), replicas };
   const toggle = (id: number) => setChosen(chosen.includes(id) ? chosen.filter((one) => one !== id) : [...chosen, id]);

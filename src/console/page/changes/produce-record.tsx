@@ -1,4 +1,4 @@
-/** Produces a record: a new one, or one like a record that is shown. */
+/** The dialog that produces a new record, or an edited copy of an existing record. */
 import { useRef, useState } from "preact/hooks";
 import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/changes.js";
 import type { ShownRecord } from "../../../protocol/reports/records.js";
@@ -62,12 +62,12 @@ function Dialog(props: { topic: string; like?: ShownRecord; onDone?: () => void;
 interface BytesProps {
   label: string;
   bytes: TypedBytes;
-  /** What an empty field of text means. */
+  /** The meaning of an empty text field. */
   none: "none" | "empty";
   hasLines?: boolean;
-  /** The part of the shown record, in each form that it has. */
+  /** The original record's key or value, in each available format. */
   originals?: readonly TypedBytes[];
-  /** What an empty subject means. Left out for a header, which cannot have a schema. */
+  /** The schema used if the subject is left empty. Omitted for headers, which cannot have a schema. */
   defaultSchema?: string;
   onChange: (bytes: TypedBytes) => void;
 }
@@ -98,9 +98,10 @@ function Bytes({ label, bytes, none, hasLines = false, originals = [], defaultSc
         {hasLines ? <textarea rows={isTyped ? 6 : 1} {...control} /> : <input {...control} />}
       </Field>
       <select
+        // The cast is safe, because every option is a key of `FORMS`.
         aria-label={`${label} as`}
         value={as}
-        onInput={(event) => onChange(inForm(bytes, event.currentTarget.value as TypedBytes["as"], originals))} // one of FORMS
+        onInput={(event) => onChange(inForm(bytes, event.currentTarget.value as TypedBytes["as"], originals))}
       >
         {forms.map(([name, title]) => (
           <option value={name}>{title}</option>
@@ -128,7 +129,7 @@ function Headers({ headers, onChange }: { headers: TypedHeaders; onChange: (head
     [...(all.current?.querySelectorAll<HTMLElement>(selector) ?? [])].at(-1)?.focus();
   const add = () => {
     onChange([...headers, { name: "", value: { as: "text", text: "" } }]);
-    queueMicrotask(() => focusLast(".change-header > .field input")); // the row is drawn by then
+    queueMicrotask(() => focusLast(".change-header > .field input")); // runs after the new row is rendered
   };
   const remove = (i: number) => {
     focusLast("button");

@@ -4,7 +4,7 @@ import { Change, Opener, useForm } from "./change.js";
 
 interface Group {
   group: string;
-  /** Those that it has offsets of. */
+  /** The topics for which the group has committed offsets. */
   topics?: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** The changes of one topic: a setting, more partitions, and deleting its records or all of it. */
+/** Dialogs that change a topic's setting, add partitions, delete records, or delete the topic. */
 import { useState } from "preact/hooks";
 import { amountText, unitOf } from "../../../platform/format/amounts.js";
 import type { SettingRow } from "../../../protocol/reports/topics.js";

@@ -1,4 +1,4 @@
-/** A shown record as the fields of a form, from which the server gets the same bytes back. Pure. */
+/** Converts a record into editable form fields, from which the server can reconstruct the same bytes. */
 import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/changes.js";
 import type { ShownBytes, ShownRecord } from "../../../protocol/reports/records.js";
 import { bytesOf, hex } from "../records/bytes.js";
@@ -6,7 +6,7 @@ import { layOutJson } from "../records/json-layout.js";
 
 type Parts = Pick<ProduceRecord, "key" | "value" | "headers">;
 
-/** With these the form fits into one request, also in hex. */
+/** Size limits for editable fields. They ensure that the form fits in one request, even when hex-encoded. */
 const EDITED_MAX = { keyBytes: 16 << 10, valueBytes: 128 << 10, headers: 32, headerBytes: 2 << 10 };
 
 const EMPTY: TypedBytes = { as: "text", text: "" };
@@ -21,13 +21,16 @@ export function typedRecord({ key, value, headers, headerCount }: ShownRecord): 
       (one) => one.value.as !== "same" && one.name.length <= EDITED_MAX.headerBytes && !/\p{Cc}/u.test(one.name),
     );
   return {
-    key: key?.bytes === 0 ? { as: "hex", text: "" } : typedBytes(key, EDITED_MAX.keyBytes), // an empty text means no key
+    // An empty key is given in hex, because empty text means a null key.
+    key: key?.bytes === 0 ? { as: "hex", text: "" } : typedBytes(key, EDITED_MAX.keyBytes),
     value: typedBytes(value, EDITED_MAX.valueBytes, /[^\P{Cc}\t\n]/u),
     headers: isEditable ? typed : null,
   };
 }
 
-/** The JSON of a part that was decoded with a schema; null if there is none, or too much to edit. */
+/**
+ * Returns the JSON of a key or value that was decoded with a schema, or null if it has none or is too large to edit.
+ */
 export function typedJson(record: ShownRecord, part: "key" | "value"): TypedBytes | null {
   const schema = record[part]?.schema;
   if (schema === undefined || !("json" in schema) || schema.isCut) return null;
@@ -41,13 +44,16 @@ export function typedJson(record: ShownRecord, part: "key" | "value"): TypedByte
   return text.length > EDITED_MAX[`${part}Bytes`] ? null : { as: "schema", text, message };
 }
 
-/** Changes the form of a part. Unless it was edited, its text becomes that of the original in the new form. */
+/** Switches a field to another format. An unedited field takes the original's text in that format, if available. */
 export function inForm(part: TypedBytes, as: TypedBytes["as"], originals: readonly TypedBytes[]): TypedBytes {
   const isUnedited = originals.some(({ text }) => text === part.text);
   return (isUnedited ? originals.find((original) => original.as === as) : undefined) ?? { ...part, as };
 }
 
-/** @param lost finds what its field would drop or change at the first key that is typed, such as the CR of a CRLF */
+/**
+ * @param lost matches characters that the input element would drop or change on the first edit, such as the CR of a
+ *   CRLF
+ */
 function typedBytes(part: ShownBytes | null, maxBytes: number, lost = /\p{Cc}/u): TypedBytes {
   if (part === null) return { as: "null", text: "" };
   if (part.isCut || part.bytes > maxBytes) return { as: "same", text: "" };

@@ -1,4 +1,4 @@
-/** The cluster at a glance. */
+/** The cluster overview page. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Overview, Trouble } from "../../../protocol/reports/overview.js";
@@ -16,7 +16,7 @@ import { troubleText } from "./trouble-text.js";
 
 export function ClusterPage() {
   const [span] = useParam("span");
-  // No answer waits for the reasons of lag before the page has shown that there is some.
+  // Requests do not wait for the slower lag diagnosis until the page has shown a lagging group.
   const [quick, setQuick] = useState(true);
   const view = useView<Overview>("overview", { span: span || null, quick });
   const { data } = view;
@@ -141,7 +141,7 @@ function Tile(props: { name: string; value: string; to: string; children: Compon
 function Lagging({ lagging, groups }: Overview) {
   const most = Math.max(1, ...lagging.map(({ lag }) => lag ?? 0));
   const empty = groups > 0 ? <p class="muted">No group lags.</p> : <NoGroups />;
-  // Groups that lag by a moment come and go: what stands below them must not jump with each answer.
+  // Briefly lagging groups appear and disappear. Reserve their rows so that the layout does not shift on each poll.
   const mostRows = useRef(0);
   mostRows.current = Math.max(mostRows.current, lagging.length);
   return (

@@ -1,4 +1,4 @@
-/** What the search in the header finds: topics and groups by name, and where to look for a key. */
+/** The results of the header's search: matching topics and groups, and links to search topics for a record key. */
 import type { GroupsView } from "../../../protocol/reports/groups.js";
 import type { Paged } from "../../../protocol/reports/live.js";
 import type { TopicsView } from "../../../protocol/reports/topics.js";

@@ -6,7 +6,7 @@ import { Card } from "../kit/parts.js";
 export const byteRate = (n: number) => `${bytes(n)}/s`;
 export const recordRate = (n: number) => `${brief(n)}/s`;
 
-/** Of the cluster, or of a topic. */
+/** Byte rate and record rate charts for the cluster or for a topic. */
 export function TrafficCharts({ traffic }: { traffic: Traffic | null }) {
   if (traffic === null) return null;
   const line = (name: string, flow: keyof Flows<number>): Line => ({

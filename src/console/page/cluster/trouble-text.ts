@@ -1,4 +1,7 @@
-/** The line for some partitions in the banner, whose sentence has named the brokers that are away already. */
+/**
+ * Returns the health banner's line for a set of partitions. It omits unavailable brokers, which the banner's summary
+ * already names.
+ */
 import type { Reason } from "../../../protocol/reports/overview.js";
 
 export function troubleText({ reason, codes }: Reason): string {

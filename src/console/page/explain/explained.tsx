@@ -1,11 +1,11 @@
-/** What `kontiki explain` prints: the cause, what shows it, what to do, and what has happened. */
+/** Renders the same diagnosis as `kontiki explain`: cause, evidence, remedies and event history. */
 import type { Explanation, Finding, TimelineEntry } from "../../../protocol/reports/explanation.js";
 import { ago } from "../kit/format.js";
 import { Card, Command, Empty, Time, type Tone, Verdict } from "../kit/parts.js";
 import { marked } from "../kit/text.js";
 import { capitalized, Gaps } from "../kit/words.js";
 
-/** An explanation asks every node. */
+/** The poll interval is long, because each explanation queries every node. */
 export const EXPLAIN_EVERY_MS = 5_000;
 
 const TONES = { ok: "good", warning: "warn", error: "bad" } as const;

@@ -4,7 +4,7 @@ import { href, topicHref } from "../kit/route.js";
 import { useView } from "../kit/use-view.js";
 import { Explained, EXPLAIN_EVERY_MS } from "./explained.js";
 
-/** @param partition as the address has it: the server checks it */
+/** @param partition the raw text from the URL, which the server validates */
 export function PartitionPage({ topic, partition }: { topic: string; partition: string }) {
   const view = useView<Explanation>("explain-partition", { topic, partition }, { everyMs: EXPLAIN_EVERY_MS });
   return (

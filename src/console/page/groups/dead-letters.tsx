@@ -1,4 +1,4 @@
-/** What a share group has given up on. The list reads all letters that wait, so it does not poll. */
+/** Lists a share group's dead letters. Each request reads all pending dead letters, so the list does not poll. */
 import { quoted } from "../../../platform/format/shell.js";
 import type { DeadLettersView, LetterRow } from "../../../protocol/reports/dead-letters.js";
 import { RedriveLetters } from "../changes/redrive-letters.js";

@@ -1,4 +1,4 @@
-/** A group: why it is as it is, its lag, members and partitions, and its rebalances. */
+/** The page for one group: diagnosis, lag, members, partitions and rebalances. */
 import { useRef } from "preact/hooks";
 import type { Explanation } from "../../../protocol/reports/explanation.js";
 import type { GroupPartitionSort, GroupRow, GroupView } from "../../../protocol/reports/groups.js";
@@ -88,7 +88,10 @@ export function GroupPage({ name, tab }: { name: string; tab: string | undefined
   );
 }
 
-/** A group disappears with its last offset. The buttons stay, so that the open dialog can still offer its undo file. */
+/**
+ * Deleting a group's last offset deletes the group. The buttons stay mounted so that the open dialog can still offer
+ * its undo file.
+ */
 function Actions({ group, view }: { group: string; view: GroupView | undefined }) {
   const last = useRef(view);
   last.current = view ?? last.current;

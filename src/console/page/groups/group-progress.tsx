@@ -1,6 +1,4 @@
-/**
- * How far a group has come: its offsets, or for a share group the records that are held and those that have failed.
- */
+/** Tables of a group's progress: its offsets and, for a share group, its acquired and failed records. */
 import type { GroupPartitionRow, GroupView, DeliveryRange, ShareDeliveries } from "../../../protocol/reports/groups.js";
 import { count, duration } from "../kit/format.js";
 import { Filter, Pager } from "../kit/list.js";
@@ -65,7 +63,7 @@ const COLUMNS: readonly Column<DeliveryRange>[] = [
   { title: "Lock ends in", number: true, wide: true, cell: (range) => <Amount of={range.lockLeftMs} as={duration} /> },
 ];
 
-/** The records of a share group that are held, and those that have failed. */
+/** Lists a share group's records that are acquired by a member or waiting for redelivery. */
 export function Deliveries({ held, failed, ranges }: ShareDeliveries) {
   return (
     <Card title="Records in flight" note={`${count(held)} held by members, ${count(failed)} waiting after a failure`}>

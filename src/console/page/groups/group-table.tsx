@@ -38,7 +38,7 @@ interface GroupTableProps {
   rows: readonly GroupRow[];
   empty: ComponentChildren;
   order?: Order;
-  /** Those groups whose reasons are known. */
+  /** The groups for which the cause of the lag is known. */
   lagging?: readonly LaggingGroup[];
 }
 
@@ -67,7 +67,7 @@ export function GivenUp({ givenUp }: { givenUp: number | undefined }) {
   return givenUp === undefined ? null : <Badge tone="warn">{`${count(givenUp)} discarded`}</Badge>;
 }
 
-/** `PreparingRebalance` as `preparing rebalance`. A stable group may still lag, so that state is not green. */
+/** Shows `PreparingRebalance` as "preparing rebalance". `Stable` is not green, because a stable group may still lag. */
 export function State({ state }: { state: string }) {
   const tone = ["Stable", "Empty", "Dead"].includes(state) ? "plain" : "warn";
   return <Badge tone={tone}>{state.replace(/(?<=[a-z])(?=[A-Z])/g, " ").toLowerCase()}</Badge>;

@@ -1,10 +1,10 @@
-/** Requests to the console's server. What concerns the whole page is announced on the window: see `onNews`. */
+/** Sends requests to the console server. Events that affect the whole page are dispatched on `window`: see `onNews`. */
 import type { ErrorView } from "../../../protocol/reports/session.js";
 
 export type Query = { readonly [name: string]: string | number | boolean | null | undefined };
 
 export class ApiError extends Error {
-  /** @param status of HTTP, and 0 where no answer came */
+  /** @param status the HTTP status, or 0 if no response arrived */
   constructor(
     readonly status: number,
     message: string,
@@ -13,10 +13,10 @@ export class ApiError extends Error {
   }
 }
 
-/** The server answers, or does not; it wants a login; a change was made. */
+/** Page-wide events: the server responded, is unreachable, requires a login, or applied a change. */
 export type News = "answered" | "away" | "logged-out" | "changed";
 
-/** @returns what ends the listening */
+/** @returns a function that removes the listener */
 export function onNews(news: News, listener: () => void): () => void {
   addEventListener(`kontiki-${news}`, listener);
   return () => removeEventListener(`kontiki-${news}`, listener);
@@ -24,7 +24,7 @@ export function onNews(news: News, listener: () => void): () => void {
 
 const announce = (news: News) => void dispatchEvent(new Event(`kontiki-${news}`));
 
-/** Longest time without progress. It exceeds how long the server waits for a silent cluster, or holds a long poll. */
+/** The inactivity timeout. It exceeds both the server's timeout for an unresponsive cluster and its long-poll time. */
 const TIMEOUT_MS = 45_000;
 const DOUBT_MS = 4_000;
 
@@ -33,7 +33,7 @@ export async function get<T>(route: string, query: Query = {}, signal?: AbortSig
   return request<T>(`${route}${queryText(query)}`, {}, signal).finally(() => clearTimeout(doubt));
 }
 
-/** A slow answer may be due to the cluster, or to a frozen node: the session comes at once from one that runs. */
+/** Distinguishes a slow cluster from a frozen console node: a running node serves the `session` route immediately. */
 function probe(): void {
   if (document.hidden) return;
   const stop = new AbortController();
@@ -46,13 +46,13 @@ function probe(): void {
     .finally(() => clearTimeout(silence));
 }
 
-/** A question that is too long for an address. It changes nothing. */
+/** Sends a read-only request by POST, for parameters that are too long for a URL. */
 export function read<T>(route: string, body: unknown, signal?: AbortSignal): Promise<T> {
   const headers = { "content-type": "application/json" };
   return request<T>(route, { method: "POST", headers, body: JSON.stringify(body) }, signal);
 }
 
-/** A change: all views ask again after it. */
+/** Sends a request that changes state, and then makes all views reload. */
 export async function post<T = unknown>(route: string, body: unknown = {}, signal?: AbortSignal): Promise<T> {
   const answer = await read<T>(route, body, signal).catch((error: unknown) => {
     if (!(error instanceof ApiError) || error.status !== 0) throw error;
@@ -79,8 +79,8 @@ async function request<T>(path: string, init: RequestInit, signal?: AbortSignal)
     clearTimeout(timer);
     if (!timeout.signal.aborted) timer = setTimeout(onSilence, TIMEOUT_MS);
   };
-  // The page sees neither its upload nor the server's transfers from brokers. A server that is alive times those out.
-  // A hidden page sends nothing, so it checks the server once it is visible again.
+  // The page cannot observe the progress of its upload or of the server's transfers from brokers. A live server times
+  // those out itself, so only its liveness is checked. A hidden page postpones the check until it is visible.
   const onSilence = () => {
     if (hasHeaders || path === "session") abort();
     else if (document.hidden) onProgress();
@@ -92,7 +92,7 @@ async function request<T>(path: string, init: RequestInit, signal?: AbortSignal)
   try {
     response = await fetch(`api/${path}`, { ...init, signal: AbortSignal.any(signals) });
     hasHeaders = true;
-    body = JSON.parse(await textOf(response, onProgress)); // a proxy's page of errors is no answer either
+    body = JSON.parse(await textOf(response, onProgress)); // a proxy's error page counts as no response
   } catch (error) {
     if (signal?.aborted === true) throw error;
     announce("away");

@@ -1,4 +1,7 @@
-/** Lines over time. The legend has the values at the pointer, or at the arrow keys: to a screen reader the chart is a slider. */
+/**
+ * A time series chart. The legend shows the values at the position selected with the pointer or the arrow keys. Screen
+ * readers treat the chart as a slider.
+ */
 import { useLayoutEffect, useState } from "preact/hooks";
 import type { Series, Span } from "../../../protocol/reports/live.js";
 import { clock } from "./format.js";
@@ -13,10 +16,10 @@ export interface Line {
 
 interface ChartProps {
   label: string;
-  /** All of the same steps. */
+  /** All series must have the same time steps. */
   lines: readonly [Line, ...Line[]];
   format: (n: number) => string;
-  /** For the scale, which has room for nine characters. */
+  /** Formats the axis labels, which fit nine characters. */
   short?: (n: number) => string;
   /** 1,024 for bytes, so that the scale ends at a round amount. */
   base?: number;
@@ -110,7 +113,7 @@ const peakOf = ({ series, now }: Line) => Math.max(now ?? 0, ...series.values.ma
 
 const YOUNG_MINUTES = 5;
 
-/** For all charts of a view. Unless the user has chosen, a history that fits into five minutes is shown so. */
+/** Selects the time range of all charts in a view. Defaults to five minutes if there is no older data. */
 export function SpanSwitch({ shown: { stepMs, values } }: { shown: Series }) {
   const [span, setSpan] = useParam("span");
   const isYoung = stepMs >= 60_000 && values.slice(0, -YOUNG_MINUTES).every((value) => value === null);

@@ -6,23 +6,26 @@ import { marked } from "./text.js";
 
 interface ConfirmProps {
   title: string;
-  /** On the button that goes ahead. */
+  /** The label of the confirm button. */
   action: string;
   danger?: boolean;
   disabled?: boolean;
-  /** An error belongs to the step in which it came. */
+  /** Identifies the current step. The displayed error is cleared when it changes. */
   step?: string;
-  /** The change is made: there is nothing to cancel. */
+  /** Whether the change has been applied, which hides the Cancel button. */
   isDone?: boolean;
-  /** This step has nothing to ask: it goes ahead at once. */
+  /** Whether this step needs no input and is submitted immediately. */
   confirmsItself?: boolean;
-  /** Its error is shown in the dialog. @returns false to stay open, for a next step */
+  /**
+   * Performs the action. The dialog displays any error.
+   * @returns false to keep the dialog open for another step
+   */
   onConfirm: () => Promise<unknown>;
   onClose: () => void;
   children?: ComponentChildren;
 }
 
-/** Asks before a change. The browser's own modal dialog keeps the focus inside, and gives it back. */
+/** A confirmation dialog. The native modal `<dialog>` traps the focus and restores it on close. */
 export function Confirm(props: ConfirmProps) {
   const { title, action, danger = false, disabled = false, step, isDone = false, onConfirm, onClose, children } = props;
   const dialog = useRef<HTMLDialogElement>(null);
@@ -64,10 +67,11 @@ export function Confirm(props: ConfirmProps) {
             </button>
           )}
           <button
+            // A double click would confirm the next step before the user has read it.
             class={danger ? "danger" : "primary"}
             disabled={disabled}
             aria-disabled={isBusy}
-            onClick={(event) => event.detail > 1 && event.preventDefault()} // a double click would confirm the next step unread
+            onClick={(event) => event.detail > 1 && event.preventDefault()}
           >
             {isBusy ? `${action}…` : action}
           </button>

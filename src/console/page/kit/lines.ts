@@ -1,10 +1,10 @@
-/** The geometry of charts: values as paths in a square, which is stretched to fit. */
+/** Converts chart values to SVG paths in a square view box, which is stretched to fit. */
 
 export const SIZE = 1_000;
 
 type Values = readonly (number | null)[];
 
-/** The top of a scale: round, and so is its half. */
+/** Returns an axis maximum such that both the maximum and its half are round numbers. */
 export function roundedUp(peak: number, base: number): number {
   if (peak <= 2) return 2;
   const unit = base ** Math.floor(Math.log(peak) / Math.log(base));
@@ -14,7 +14,7 @@ export function roundedUp(peak: number, base: number): number {
   return (top >= 1_000 ? base : top) * unit;
 }
 
-/** A value between unknown ones is a dot. */
+/** Returns the SVG path of a line. An isolated value between gaps is drawn as a dot. */
 export const linePath = (values: Values, top: number) =>
   runs(values, top)
     .map((run) => `M${run.join("L")}h0`)
@@ -25,7 +25,7 @@ export const areaPath = (values: Values, top: number) =>
     .map((run) => `M${run.join("L")}V${SIZE}H${run[0]?.[0]}z`)
     .join("");
 
-/** Points without an unknown value between them. */
+/** Splits a series at null values into runs of consecutive points. */
 function runs(values: Values, top: number): readonly (readonly (readonly [x: number, y: number])[])[] {
   const all: [number, number][][] = [[]];
   values.forEach((value, i) => {

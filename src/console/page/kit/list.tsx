@@ -1,4 +1,4 @@
-/** Long lists: the server searches, sorts and pages them, as the address's query says. */
+/** Controls for long lists. The server filters, sorts and paginates them according to the URL's query parameters. */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Paged } from "../../../protocol/reports/live.js";
 import type { Query } from "./api.js";
@@ -8,7 +8,7 @@ import type { Order } from "./table.js";
 
 const TYPING_MS = 150;
 
-/** @param ascending the orders that begin with the least */
+/** @param ascending the sort keys whose default direction is ascending */
 export function useList<Sort extends string>(usual: Sort, ascending: readonly Sort[]): { query: Query; order: Order } {
   const { query } = useRoute();
   const by = query.get("sort") ?? usual;
@@ -32,7 +32,7 @@ export function Search(props: { label: string; value: string; onSearch: (text: s
     props.onSearch(text);
   };
   useLayoutEffect(() => {
-    // A link or the history has changed it; else the user may have typed on meanwhile.
+    // Discard the input only if navigation changed the value. After its own search, the user may have typed more.
     if (props.value !== sent.current) setTyped(null);
     sent.current = null;
   }, [props.value]);

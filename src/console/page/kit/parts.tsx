@@ -1,4 +1,4 @@
-/** The small parts that every view is made of. */
+/** Small UI components shared by all views. */
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState, useEffect } from "preact/hooks";
 import { clock, dateTime, day, isDate } from "./format.js";
@@ -9,7 +9,7 @@ export type Tone = "good" | "warn" | "bad" | "plain" | "accent";
 
 interface PageProps {
   title: string;
-  /** The pages above this one: text and address. */
+  /** The breadcrumbs, as pairs of label and URL. */
   crumbs?: readonly (readonly [string, string])[];
   actions?: ComponentChildren;
   lead?: ComponentChildren;
@@ -66,7 +66,7 @@ const SHAPES = {
   bad: "M5 1h6l4 4v6l-4 4H5l-4-4V5z",
 };
 
-/** A shape for each tone, for those who cannot tell the colours apart. */
+/** A status icon. Each tone has a distinct shape for colour-blind users. */
 export function Sign({ tone }: { tone: Tone }) {
   if (tone === "plain" || tone === "accent") return null;
   return (
@@ -95,7 +95,7 @@ export function Notice({ tone = "plain", children }: { tone?: Tone; children: Co
   );
 }
 
-/** Stands where there is nothing to show, and says what to do. */
+/** The placeholder for an empty view, with a hint on what to do next. */
 export function Empty({ title, children }: { title: string; children?: ComponentChildren }) {
   return (
     <div class="empty">
@@ -117,7 +117,7 @@ export function Command({ text }: { text: string }) {
       await navigator.clipboard.writeText(text);
       setOutcome("Copied");
     } catch {
-      // Without TLS a page has a clipboard only on loopback.
+      // Without TLS, the clipboard API is available only on localhost.
       if (code.current !== null) getSelection()?.selectAllChildren(code.current);
       setOutcome("Selected");
     }
@@ -166,7 +166,7 @@ export function Facts({ of }: { of: readonly (readonly [string, ComponentChildre
   );
 }
 
-/** A time with its day, unless that is today. */
+/** Shows a time, including the date unless it is today. */
 export function Time({ atMs }: { atMs: number }) {
   if (!isDate(atMs)) return <>{dateTime(atMs)}</>;
   const utc = new Date(atMs).toISOString();
@@ -177,7 +177,7 @@ export function Time({ atMs }: { atMs: number }) {
   );
 }
 
-/** The parts of one subject, each with an address of its own. */
+/** A tab bar in which each tab has its own URL. */
 export function Tabs<Name extends string | undefined>(props: {
   label: string;
   tabs: readonly (readonly [text: string, name: Name])[];
@@ -195,7 +195,7 @@ export function Tabs<Name extends string | undefined>(props: {
   );
 }
 
-/** How things stand, in one sentence. A screen reader says it when its words change, not for each new number. */
+/** A one-sentence status banner. Screen readers announce it when its words change, but not when only numbers change. */
 export function Verdict({ tone, sentence, children }: { tone: Tone; sentence: string; children?: ComponentChildren }) {
   const words = sentence.replaceAll(/[\d,.]/g, "");
   const isFirst = useRef(true);
@@ -216,10 +216,10 @@ export function Verdict({ tone, sentence, children }: { tone: Tone; sentence: st
   );
 }
 
-/** A view's data once there is some, with what keeps it from being fresh. */
+/** Renders a view's loading state or data, and the error if the latest request failed. */
 export function Loaded<T>({ view, children }: { view: View<T>; children: (data: T) => ComponentChildren }) {
   const { data, error, status } = view;
-  const isAnnounced = status === 0 && data !== undefined; // the top of the page says that the server is away
+  const isAnnounced = status === 0 && data !== undefined; // The page banner already reports the unreachable server.
   return (
     <>
       {error !== null && !isAnnounced && (

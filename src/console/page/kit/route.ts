@@ -1,4 +1,7 @@
-/** Where the page is: the address's fragment, as `#/topics/orders/records?key=paris`. It never reaches a server or its log. */
+/**
+ * Client-side routing by URL fragment, such as `#/topics/orders/records?key=paris`. Browsers do not send the fragment,
+ * so it never appears in a server's log.
+ */
 import { useLayoutEffect, useState } from "preact/hooks";
 import { type Query, queryText } from "./api.js";
 
@@ -32,12 +35,12 @@ export function useRoute(): Route {
   return parse(location.hash);
 }
 
-/** A value of the query, and "" if there is none. */
+/** Returns a query parameter's value ("" if absent) and its setter. */
 export function useParam(name: string): readonly [string, (value: string) => void] {
   return [useRoute().query.get(name) ?? "", (value) => setParams({ [name]: value })];
 }
 
-/** Changes these values of the query and keeps the others; an empty one is removed. The history gets no new entry. */
+/** Updates the given query parameters without adding a history entry. An empty value removes the parameter. */
 export function setParams(changes: Query): void {
   const { path, query } = parse(location.hash);
   const entries = Object.entries({ ...Object.fromEntries(query), ...changes }).filter(([, value]) => value !== "");
@@ -50,7 +53,7 @@ function parse(hash: string): Route {
   return { path: path === "" ? [] : path.split("/").map(decoded), query: new URLSearchParams(query) };
 }
 
-/** A `%` that somebody typed stays what it is. */
+/** Decodes a path segment. A segment with an invalid `%` escape is returned unchanged. */
 function decoded(part: string): string {
   try {
     return decodeURIComponent(part);

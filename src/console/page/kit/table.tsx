@@ -3,11 +3,11 @@ import type { ComponentChildren } from "preact";
 export interface Column<Row> {
   readonly title: string;
   readonly cell: (row: Row) => ComponentChildren;
-  /** Aligned to the right. */
+  /** Whether the column is right-aligned. */
   readonly number?: boolean;
-  /** Left out on a narrow screen. */
+  /** Whether the column is hidden on narrow screens. */
   readonly wide?: boolean;
-  /** Its name in the table's order, if rows can be sorted by it. */
+  /** The sort key, if the column is sortable. */
   readonly sort?: string;
 }
 
@@ -21,11 +21,11 @@ interface TableProps<Row> {
   label: string;
   columns: readonly Column<Row>[];
   rows: readonly Row[];
-  /** Rows keep their elements from one answer to the next, and with them focus and selection. */
+  /** A stable key, so that rows keep their DOM elements, focus and selection across polls. */
   rowKey: (row: Row) => string | number;
   empty?: ComponentChildren;
   order?: Order;
-  /** A class, for widths of its own. */
+  /** A CSS class for custom column widths. */
   kind?: string;
 }
 

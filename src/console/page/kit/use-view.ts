@@ -1,19 +1,21 @@
-/** A view of the server, kept fresh for as long as somebody can see it. */
+/** A hook that fetches a view's data from the server, and polls for updates while the browser tab is visible. */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Live } from "../../../protocol/reports/live.js";
 import { ApiError, get, messageOf, onNews, type Query, queryText } from "./api.js";
 
 const REFRESH_MS = 2_000;
-/** Each refused request is a line in the brokers' logs. */
+/** Retries after a 403 are infrequent, because brokers log every denied request. */
 const FORBIDDEN_RETRY_MS = 60_000;
 
 export interface View<T> {
-  /** The last answer. It stays while the server or the cluster is away, and goes when the server refuses. */
+  /**
+   * The latest response. It is kept while the server or cluster is unavailable, and cleared if the request is rejected.
+   */
   readonly data: T | undefined;
   readonly error: string | null;
-  /** Of the error: see `ApiError`. */
+  /** The error's HTTP status: see `ApiError`. */
   readonly status: number | null;
-  /** This query has no answer yet; `data` may be of an earlier one. */
+  /** Whether the current query has no response yet. `data` may then belong to an earlier query. */
   readonly loading: boolean;
   readonly refresh: () => void;
 }
@@ -21,9 +23,10 @@ export interface View<T> {
 type Last<T> = Pick<View<T>, "data" | "error" | "status"> & { readonly key: string | null };
 
 /**
- * One request at a time: the pause begins with the answer, so a slow cluster is asked less often. It lasts the answer's `nextMs`, and `everyMs` at least.
+ * Polls with one request in flight at a time. The delay starts when the response arrives, so a slow cluster is polled
+ * less often. The delay is the greater of the response's `nextMs` and `everyMs`.
  *
- * @param route null: nothing is asked
+ * @param route the API route, or null to send no requests
  */
 export function useView<T>(route: string | null, query: Query = {}, { poll = true, everyMs = 0 } = {}): View<T> {
   const key = route === null ? null : `${route}${queryText(query)}`;

@@ -1,4 +1,4 @@
-/** Names, amounts and sentences that come from the server. */
+/** Components that display names, amounts and messages from the server. */
 import type { Live } from "../../../protocol/reports/live.js";
 import type { PartitionHealth } from "../../../protocol/reports/topics.js";
 import { count } from "./format.js";
@@ -13,7 +13,7 @@ export const HEALTH_TONES: { readonly [health in PartitionHealth]: Tone } = {
   offline: "bad",
 };
 
-/** Anything can be a group's name: nothing at all, or only spaces. */
+/** Quotes a group name that is empty or only spaces, both of which are valid. */
 export const groupName = (name: string) => (name.trim() === "" ? `“${name}”` : name);
 
 export const GroupLink = ({ name }: { name: string }) => <a href={groupHref(name)}>{marked(groupName(name))}</a>;
@@ -31,7 +31,7 @@ export function Amount({ of, as = count }: { of: number | null | undefined; as?:
 
 export const None = () => <span class="muted">–</span>;
 
-/** `0–3, 7`. */
+/** Formats numbers as ranges, such as `0–3, 7`. */
 export function ranges(numbers: readonly number[]): string {
   const runs: [number, number][] = [];
   for (const n of numbers.toSorted((a, b) => a - b)) {
@@ -42,10 +42,10 @@ export function ranges(numbers: readonly number[]): string {
   return runs.map(([from, to]) => (from === to ? `${from}` : `${from}${to === from + 1 ? ", " : "–"}${to}`)).join(", ");
 }
 
-/** Only for texts that do not begin with a name. */
+/** Must not be used on text that begins with a case-sensitive name. */
 export const capitalized = (text: string) => `${text.charAt(0).toUpperCase()}${text.slice(1)}`;
 
-/** A sentence in which commands stand in double quotes: each of them can be copied. */
+/** Renders a message, and adds a copy button to each double-quoted `kontiki` command in it. */
 export function Advice({ text }: { text: string }) {
   return (
     <div class="advice">

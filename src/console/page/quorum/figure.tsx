@@ -1,4 +1,4 @@
-/** A picture of src/console/drawings in the page. */
+/** Renders diagrams from src/console/drawings as Preact elements. */
 import { h, type VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { picturesOf } from "../../drawings/moment.js";
@@ -7,10 +7,10 @@ import type { Picture, Shape } from "../../drawings/svg.js";
 import type { Moment } from "../../../protocol/reports/quorum.js";
 import { Card } from "../kit/parts.js";
 
-/** Below that width a picture shrinks as a whole. */
+/** Below this width, a diagram is scaled down instead of laid out again. */
 const LEAST_WIDTH = 300;
 
-/** The rules are text, since the report of a comparison needs them too. */
+/** Installs the diagrams' CSS. The CSS is a string, because the report of `kontiki compare` also embeds it. */
 export function usePictureStyle(): void {
   useLayoutEffect(() => {
     const sheet = new CSSStyleSheet();
@@ -20,7 +20,7 @@ export function usePictureStyle(): void {
   }, []);
 }
 
-/** Drawn for the width that it has. */
+/** Draws a diagram at the available width, and redraws it on resize. */
 export function Figure({ draw }: { draw: (width: number) => Picture }) {
   const figure = useRef<HTMLElement>(null);
   const [width, setWidth] = useState(LEAST_WIDTH);
@@ -40,7 +40,7 @@ export function Figure({ draw }: { draw: (width: number) => Picture }) {
   );
 }
 
-/** All pictures of one moment, side by side where there is room. */
+/** Shows all diagrams of one quorum state, side by side if they fit. */
 export function MomentCards({ moment }: { moment: Moment }) {
   return (
     <>

@@ -165,7 +165,7 @@ function Captions({ step, isAnnounced }: { step: Step | undefined; isAnnounced: 
   );
 }
 
-/** Keys keep the meaning that they have for a focused control, but arrows on the slider go by steps. */
+/** Binds keyboard shortcuts. A focused control keeps its own keys, except that arrows on the slider move by steps. */
 function useKeys(actions: { readonly [key: string]: () => void }): void {
   useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent) => {

@@ -1,4 +1,4 @@
-/** The quorum of the live cluster, or its ZooKeeper. */
+/** The page that shows the live cluster's Raft quorum or ZooKeeper ensemble. */
 import { useMemo, useRef } from "preact/hooks";
 import { closeUp, electionsIn, withLook } from "../../drawings/lanes.js";
 import { timeLine } from "../../drawings/time-line.js";

@@ -1,13 +1,13 @@
-/** The player's clock. */
+/** The playback clock of the simulation player. */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Step } from "../../drawings/story.js";
 import type { Period } from "../../drawings/lanes.js";
 
-/** `guided`: as in real time, but it rests at each step for as long as its caption takes to read. Else a factor on real time. */
+/** A multiple of real time, or `guided`: real time, with a pause at each step to read its caption. */
 export type Speed = "guided" | number;
 
 const REST = { leastMs: 1_200, perCharacterMs: 22, mostMs: 6_000 };
-/** After a hidden tab or a stall it goes on where it was. */
+/** Limits the time added per frame, so that playback does not skip ahead after a stall or while the tab is hidden. */
 const FRAME_MAX_MS = 200;
 
 export function usePlayback({ fromMs, untilMs }: Period, steps: readonly Step[], speed: Speed) {
@@ -50,7 +50,7 @@ export function usePlayback({ fromMs, untilMs }: Period, steps: readonly Step[],
       setPlaying(false);
       move(toMs);
     },
-    /** To the next of these times in that direction, or else to that end. */
+    /** Seeks to the next of `times` in the given direction, or to the start or end if there is none. */
     jump(times: readonly number[], direction: 1 | -1) {
       const nowMs = place.current.atMs;
       setPlaying(false);

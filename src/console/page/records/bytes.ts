@@ -1,9 +1,9 @@
-/** What the bytes of a key or a value are. Pure. */
+/** Detects the format of a record's key or value, and converts its bytes for display. */
 import { isFix, latin1, latin1TextOf } from "../../../platform/format/latin1.js";
 import type { ShownBytes, ShownRecord } from "../../../protocol/reports/records.js";
 
 const LINE_BYTES = 16;
-/** Text may have this share of control characters. */
+/** The maximum fraction of control characters in data that is treated as text. */
 const CONTROLS_SHARE = 0.1;
 const SCHEMA_PREFIX_BYTES = 5;
 const SCHEMA_ID_MAX = 1 << 24;
@@ -15,7 +15,10 @@ export function bytesOf({ data }: Pick<ShownBytes, "data">): Uint8Array<ArrayBuf
   return new Uint8Array(binary.length).map((_, i) => binary.charCodeAt(i));
 }
 
-/** Null for bytes that are no text. A small number in binary is valid UTF-8, too. */
+/**
+ * Returns the data as text, or null if it looks binary. Valid UTF-8 is not enough, because small integers are valid
+ * too.
+ */
 export function textOf({ data }: Pick<ShownBytes, "data">): string | null {
   if (typeof data !== "string") return latin1TextOf(bytesOf({ data }));
   if (isFix(data)) return data;
@@ -24,7 +27,7 @@ export function textOf({ data }: Pick<ShownBytes, "data">): string | null {
   return controls > Math.max(1, data.length * CONTROLS_SHARE) || (controls > 0 && data.length <= 4) ? null : data;
 }
 
-/** Any bytes as text: in UTF-8 where they are that, and the others in Latin-1. */
+/** Decodes arbitrary bytes: UTF-8 sequences as UTF-8, and all other bytes as Latin-1. */
 export function anyTextOf(bytes: Uint8Array): string {
   const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
   return latin1(bytes).replace(UTF8_LETTER, (some) =>
@@ -32,10 +35,12 @@ export function anyTextOf(bytes: Uint8Array): string {
   );
 }
 
-/** No half of a letter is left at the end. */
+/** Truncates text without splitting a surrogate pair. */
 export const first = (text: string, most: number) => text.slice(0, most).replace(/[\ud800-\udbff]$/, "");
 
-/** Serializers of a schema registry write a zero and the schema's id first. Eight bytes are rather a number. */
+/**
+ * Detects the schema registry wire format: a zero byte and the schema id. An 8-byte value is assumed to be a number.
+ */
 export function schemaOf(bytes: Uint8Array): { readonly id: number; readonly text: string | null } | null {
   if (bytes.length <= SCHEMA_PREFIX_BYTES || bytes.length === 8 || bytes[0] !== 0) return null;
   const id = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1);
@@ -44,13 +49,13 @@ export function schemaOf(bytes: Uint8Array): { readonly id: number; readonly tex
   return { id, text: /^[{[]/.test(rest) && !rest.includes("\ufffd") ? textOf({ data: rest }) : null };
 }
 
-/** Null where the part was not read through a schema. */
+/** Returns the schema-decoded form of a key or value, or null if it was not decoded with a schema. */
 export const decodedOf = ({ schema }: ShownBytes) => (schema !== undefined && "json" in schema ? schema : null);
 
 export const hex = (bytes: Uint8Array, between = " ") =>
   Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(between);
 
-/** As `hexdump -C` has it. */
+/** Formats bytes like `hexdump -C`. */
 export function hexDump(bytes: Uint8Array): string {
   const lines: string[] = [];
   for (let at = 0; at < bytes.length; at += LINE_BYTES) {
@@ -61,7 +66,7 @@ export function hexDump(bytes: Uint8Array): string {
   return lines.join("\n");
 }
 
-/** A line of `kontiki consume --json`, for a record that is not cut. */
+/** Formats a record as a line of `kontiki consume --json`. The record must not be truncated. */
 export function jsonLine(topic: string, { partition, offset, timestamp, key, value, headers }: ShownRecord): string {
   const dataOf = (part: ShownBytes | null) => part?.data ?? null;
   const fields = {

@@ -1,4 +1,6 @@
-/** A key, a value or the headers of a record. Text stays text, and the user can choose another form. */
+/**
+ * Displays a record's key, value or headers. Text is shown as text by default, and the user can select another format.
+ */
 import { useMemo, useState } from "preact/hooks";
 import type { ShownBytes, ShownRecord } from "../../../protocol/reports/records.js";
 import { count, bytes as sizeText } from "../kit/format.js";
@@ -16,7 +18,10 @@ const HEADER_FORMS: readonly string[] = ["Auto", "Text", "Hex", "Number"];
 
 const Word = ({ text }: { text: string }) => <i class="muted">{text}</i>;
 
-/** On one line. @param absent the word for null */
+/**
+ * Shows a one-line preview of a key or value.
+ * @param absent the label for null
+ */
 export function Brief(props: { part: ShownBytes | null; absent?: string; hasLines?: boolean; most?: number }) {
   const { part, absent = "null", hasLines = false, most = BRIEF.letters } = props;
   const decoded = part === null ? null : decodedOf(part);
@@ -64,7 +69,7 @@ interface ContentProps {
   title: string;
   part: ShownBytes | null;
   absent: string;
-  /** Where its schema is usually registered. */
+  /** The subject under which the schema is usually registered. */
   subject: string;
   onSave: () => void;
 }
@@ -77,7 +82,7 @@ export function Content({ title, part, absent, subject, onSave }: ContentProps) 
     [part],
   );
   const form = forms?.all.find(({ name }) => name === chosen) ?? forms?.all[0];
-  const drawn = useMemo(() => form?.draw(), [form]); // the page is drawn again at each poll
+  const drawn = useMemo(() => form?.draw(), [form]); // memoized, because every poll renders the page again
   return (
     <div class="record-part" role="group" aria-label={title}>
       <div class="row">
@@ -139,7 +144,7 @@ export function Headers({ headers, headerCount }: Pick<ShownRecord, "headers" | 
   );
 }
 
-/** Null where the value has no such form. */
+/** Renders a header value in the selected format. Returns null if the format does not apply. */
 function headerAs(form: string, part: ShownBytes | null) {
   if (form === "Auto" || part === null || part.bytes === 0) return null;
   const bytes = bytesOf(part).subarray(0, HEADER_LETTERS);

@@ -1,11 +1,11 @@
-/** Files that the page makes itself. */
+/** Downloads files that are generated in the browser. */
 import type { ShownRecord } from "../../../protocol/reports/records.js";
 import { get } from "../kit/api.js";
 import { bytes } from "../kit/format.js";
 import { jsonLine } from "./bytes.js";
 
 const FILE_MAX_BYTES = 256 << 20;
-/** The browser has begun to save the file by then. */
+/** The delay before the object URL is revoked, long enough for the download to start. */
 const REVOKE_MS = 60_000;
 
 export function save(name: string, parts: BlobPart[]): void {
@@ -21,7 +21,7 @@ export async function wholeOf(topic: string, record: ShownRecord): Promise<Shown
   return record.isCut ? get<ShownRecord>("record", { topic, partition, offset }) : record;
 }
 
-/** Whole records, or no file at all. */
+/** Saves the records as JSON lines. Throws instead of saving a truncated record. */
 export async function saveRecords(topic: string, records: readonly ShownRecord[]): Promise<void> {
   const instead = `"kontiki consume ${topic} --json" prints them`;
   if (records.reduce((sum, { key, value }) => sum + (key?.bytes ?? 0) + (value?.bytes ?? 0), 0) > FILE_MAX_BYTES)

@@ -1,4 +1,4 @@
-/** The forms in which a key, a value or a header can be seen. */
+/** The display formats of a key, value or header: JSON, text, hex and number. */
 import type { ComponentChildren } from "preact";
 import type { ShownBytes } from "../../../protocol/reports/records.js";
 import { Text } from "../kit/text.js";
@@ -7,17 +7,17 @@ import { anyTextOf, bytesOf, decodedOf, first, hexDump, schemaOf, textOf } from 
 import { blocksOf, layOutJson, type Token } from "./json-layout.js";
 import { likelyNumberOf, numbersOf } from "./numbers.js";
 
-/** More makes a browser slow; the download has all. */
+/** Rendering limits that keep the browser responsive. Downloads contain the full data. */
 export const DRAWN = { json: 2 << 20, colouredTokens: 30_000, letters: 256 << 10, bytes: 4 << 10 };
 
 interface Form {
   readonly name: "JSON" | "Text" | "Hex" | "Number";
-  /** Only the beginning is drawn. */
+  /** Whether the display is truncated. */
   readonly isPart: boolean;
   readonly draw: () => ComponentChildren;
 }
 
-/** @returns what the bytes are, to follow their size, and their forms with the best one first */
+/** @returns a description of the data, shown after its size, and the applicable formats with the best one first */
 export function formsOf(part: ShownBytes): { readonly what: string; readonly all: readonly Form[] } {
   const [bytes, own] = [bytesOf(part), textOf(part)];
   const schema = own === null ? schemaOf(bytes) : null;
@@ -61,7 +61,7 @@ function throughSchema({ json: text, isCut }: { readonly json: string; readonly 
   };
 }
 
-/** Large JSON has no colours, and stands in blocks that the browser lays out only when they come into view. */
+/** Large JSON is not highlighted, and is split into blocks that the browser lays out only when they become visible. */
 function json(tokens: readonly Token[]): ComponentChildren {
   if (tokens.length > DRAWN.colouredTokens)
     return blocksOf(tokens).map((block) => (

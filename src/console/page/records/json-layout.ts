@@ -1,17 +1,20 @@
-/** Lays out JSON by changing white space only: numbers keep their digits, strings their escapes, and keys their order and their duplicates. Pure. */
+/**
+ * Pretty-prints JSON by changing only white space, which preserves digits, string escapes, key order and duplicate
+ * keys.
+ */
 
 export interface Token {
   readonly kind: "name" | "string" | "literal" | "layout";
   readonly text: string;
 }
 
-/** What is nested deeper stays on one line. */
+/** Values nested deeper than this stay on one line. */
 const DEPTH_MAX = 16;
 const TOKENS_MAX = 1_000_000;
 const BLOCK_LINES = 200;
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s"{}[\],:]+/g;
 
-/** Null for anything but an object or an array, and for one with too many parts. */
+/** Returns null if the text is not a JSON object or array, or has too many tokens. */
 export function layOutJson(text: string): readonly Token[] | null {
   const parts = isJson(text) ? text.match(TOKEN) : null;
   if (parts === null || parts.length > TOKENS_MAX) return null;
@@ -35,7 +38,7 @@ export function layOutJson(text: string): readonly Token[] | null {
   });
 }
 
-/** The text in blocks of whole lines. */
+/** Joins the tokens and splits the text into blocks of whole lines. */
 export function blocksOf(tokens: readonly Token[]): readonly string[] {
   const whole = tokens.map(({ text }) => text).join("");
   return whole.match(new RegExp(`(?:[^\\n]+\\n?){1,${BLOCK_LINES}}`, "g")) ?? [];

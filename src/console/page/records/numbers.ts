@@ -1,6 +1,6 @@
-/** Bytes as the numbers that Kafka's serializers write: big-endian, of 1, 2, 4 or 8 bytes. Pure. */
+/** Decodes bytes as numbers in the format of Kafka's serializers: big-endian, with 1, 2, 4 or 8 bytes. */
 
-/** Outside this range a float is rather a whole number's bits. */
+/** Bytes that decode to a float outside this range are probably an integer. */
 const FLOAT = { least: 1e-12, most: 1e18 };
 const FLOAT32_DIGITS: readonly number[] = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 
@@ -10,7 +10,7 @@ export interface Reading {
   readonly digits: string;
 }
 
-/** The signed number comes first. None for bytes of another length. */
+/** Returns the plausible numeric interpretations, signed integer first, or none if the length fits no numeric type. */
 export function numbersOf(bytes: Uint8Array): readonly Reading[] {
   if (![1, 2, 4, 8].includes(bytes.length)) return [];
   const bits = 8 * bytes.length;
@@ -24,12 +24,12 @@ export function numbersOf(bytes: Uint8Array): readonly Reading[] {
   ];
 }
 
-/** An integer or a long that leaves its first byte unused, as ids, counts and timestamps do. */
+/** Detects an int32 or int64 whose first byte holds only the sign, as is typical of ids, counts and timestamps. */
 export function likelyNumberOf(bytes: Uint8Array): Reading | null {
   return bytes.length >= 4 && (bytes[0] === 0 || bytes[0] === 0xff) ? (numbersOf(bytes)[0] ?? null) : null;
 }
 
-/** With the fewest digits that give the same bits. */
+/** Decodes a float, rounded to the fewest digits that reproduce the same bits. */
 function floatOf(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset);
   if (bytes.length !== 4) return bytes.length === 8 ? view.getFloat64(0) : NaN;

@@ -1,4 +1,4 @@
-/** Records on a line each, which opens. */
+/** A list of records, with one expandable row per record. */
 import { useEffect, useState } from "preact/hooks";
 import type { ShownRecord } from "../../../protocol/reports/records.js";
 import { ProduceAgain } from "../changes/produce-record.js";

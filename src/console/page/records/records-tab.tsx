@@ -1,4 +1,4 @@
-/** The records of a topic: a search, a page of what it finds, and new records as they arrive. */
+/** A topic's records tab: the search form, a page of results, and live updates. */
 import type { Ref } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
 import type { Direction, RecordsStep, ShownRecord } from "../../../protocol/reports/records.js";
@@ -46,7 +46,7 @@ export function RecordsTab({ topic, partitions }: { topic: string; partitions: n
   const isAtTop = isNewestFirst && start.cursor === null;
   const follows = params.has("follow") && isAtTop;
   const live = useLive(start, follows && page !== null ? page.back : null);
-  const pause = () => setParams({ follow: null }); // also by opening a record, which would move away
+  const pause = () => setParams({ follow: null }); // Opening a record also pauses, so that it does not scroll away.
   const follow = () => (isAtTop ? setParams({ follow: 1 }) : onSearch({ ...search, from: "" }, true));
 
   const found = page?.records ?? [];
@@ -145,14 +145,14 @@ function Progress({ scan, isSearch }: { scan: Scan; isSearch: boolean }) {
 }
 
 interface PagerProps {
-  /** Null while it loads: the buttons stay, and keep the focus. */
+  /** Null while the page loads. The buttons remain rendered so that they keep the focus. */
   page: RecordsStep | null;
   isNewestFirst: boolean;
   isFirst: boolean;
-  /** Records that have arrived have pushed the page's last ones out, so its cursors no longer fit what is shown. */
+  /** Whether live records have displaced the page's last rows, so that its cursors no longer match the display. */
   isCut: boolean;
   turn: (cursor: string | null) => void;
-  /** The button to the page below this one. */
+  /** A ref to the button for the next page. */
   onward: Ref<HTMLButtonElement>;
 }
 
@@ -183,7 +183,10 @@ function Pager({ page, isNewestFirst, isFirst, isCut, turn, onward }: PagerProps
   );
 }
 
-/** Within a partition the offset decides, and between partitions the time. @param records newest first */
+/**
+ * Shows a key's latest record, ordered by offset within a partition and by timestamp across partitions.
+ * @param records newest first
+ */
 function LastOfKey({
   search,
   records,

@@ -1,10 +1,10 @@
-/** The subject and version of the schema that a record was read through. */
+/** A link to the subject and version of the schema that decoded a record. */
 import type { IdView } from "../../../protocol/reports/subjects.js";
 import { subjectHref } from "../kit/route.js";
 import { Text } from "../kit/text.js";
 import { useView } from "../kit/use-view.js";
 
-/** @param subject is preferred where several have the schema */
+/** @param subject the preferred subject if the schema is registered under several */
 export function SchemaLink({ id, subject }: { id: number; subject: string }) {
   const found = useView<IdView>("schema-id", { id, subject }, { poll: false }).data?.found;
   if (found == null) return null;

@@ -1,4 +1,4 @@
-/** The search of a topic's records. It lives in the address, so that it can be linked. */
+/** The record search form. Its state is stored in the URL, so that a search can be shared as a link. */
 import { useLayoutEffect, useState } from "preact/hooks";
 import type { RecordsQuery } from "../../../protocol/reports/records.js";
 import { Field } from "../kit/parts.js";

@@ -1,4 +1,7 @@
-/** A time without a zone is meant in the browser's, where the server would take its own. `14:05` is today. Other text stays as it is. */
+/**
+ * Appends the browser's UTC offset to an entered time without a zone, which the server would otherwise read in its own
+ * zone. A time without a date, such as `14:05`, means today. Other text is unchanged.
+ */
 import { day } from "../kit/format.js";
 
 const LOCAL = /^(?:(\d{4})-(\d\d?)-(\d\d?))?[T ]?(?:(\d\d?):(\d\d)(?::\d\d(?:[.,]\d+)?)?)?$/;

@@ -1,4 +1,4 @@
-/** Records as they arrive, by a long poll. It rests while paused or hidden, and goes on from where it was. */
+/** Long-polls for new records. Polling stops while paused or hidden, and resumes from the same cursor. */
 import { useEffect, useState } from "preact/hooks";
 import type { NewRecords, ShownRecord } from "../../../protocol/reports/records.js";
 import { ApiError, messageOf, read } from "../kit/api.js";
@@ -6,11 +6,11 @@ import { useVisible } from "../kit/use-view.js";
 import type { Start } from "./use-scan.js";
 
 export const LIVE_ROWS_MAX = 200;
-/** Between polls: nobody reads faster, and a busy topic costs little. */
+/** The delay between polls. It limits the cost of a busy topic, and faster updates would be unreadable. */
 const PAUSE_MS = 700;
 const RETRY_MS = 2_000;
 
-/** A number: so many offsets were skipped here. */
+/** A record, or the number of offsets skipped at this position. */
 export type Row = ShownRecord | number;
 
 interface Live {
@@ -23,7 +23,7 @@ interface Live {
   readonly pauseMs: number;
 }
 
-/** @param top the cursor after the newest records of the page; null: not followed now */
+/** @param top the cursor after the page's newest records, or null if live updates are off */
 export function useLive(start: Start, top: string | null): Pick<Live, "rows" | "notes" | "error"> {
   const fresh: Live = { start, rows: [], cursor: null, notes: [], error: null, pauseMs: 0 };
   const [last, setLive] = useState(fresh);
@@ -42,7 +42,8 @@ export function useLive(start: Start, top: string | null): Pick<Live, "rows" | "
           settle({ rows, cursor: next, notes, error: null, pauseMs: PAUSE_MS });
         },
         (failure: unknown) => {
-          const isAnnounced = failure instanceof ApiError && failure.status === 0; // at the top of the page
+          // The page banner already reports an unreachable server.
+          const isAnnounced = failure instanceof ApiError && failure.status === 0;
           settle({ error: isAnnounced ? null : messageOf(failure), pauseMs: RETRY_MS });
         },
       );

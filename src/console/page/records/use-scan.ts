@@ -1,4 +1,7 @@
-/** A page of records. The server reads in short steps; this asks for one after the other until the page is full, the topic ends, or the user stops. */
+/**
+ * Loads a page of records. Each request scans a bounded step, so requests are repeated until the page is full, the
+ * topic ends, or the user stops the scan.
+ */
 import { useEffect, useState } from "preact/hooks";
 import type { RecordsQuery, RecordsStep } from "../../../protocol/reports/records.js";
 import { messageOf, read } from "../kit/api.js";
@@ -7,16 +10,16 @@ export const PAGE_RECORDS = 50;
 const NOTES_MAX = 20;
 
 export interface Scan {
-  /** All steps so far, as one. */
+  /** The merged results of all steps so far. */
   readonly page: RecordsStep | null;
   readonly error: string | null;
   readonly isRunning: boolean;
-  /** It was stopped, or has failed, before the page was full. */
+  /** Whether the scan was stopped or failed before the page was full. */
   readonly canContinue: boolean;
   readonly setStopped: (isStopped: boolean) => void;
 }
 
-/** A new object begins a new page. */
+/** The starting point of a scan. It is compared by identity, so a new object restarts the scan. */
 export interface Start {
   readonly query: RecordsQuery;
   readonly cursor: string | null;

@@ -1,15 +1,15 @@
-/** The lines in which two texts differ, by Myers' algorithm with a bounded effort. Pure. */
+/** Computes a line diff with Myers' algorithm and a bounded amount of work. */
 
 export interface Line {
   readonly kind: "same" | "removed" | "added";
   readonly text: string;
-  /** Its number in the newer text, or in the older one if it was removed. */
+  /** The line number in the newer text, or in the older text for a removed line. */
   readonly number: number;
 }
 
 export interface Difference {
   readonly lines: readonly Line[];
-  /** Too much has changed: all between the first change and the last counts as replaced. */
+  /** Whether the work limit was reached. All lines from the first change to the last are then shown as replaced. */
   readonly isRough: boolean;
 }
 
@@ -46,7 +46,7 @@ export function differenceOf(before: readonly string[], after: readonly string[]
   return { lines, isRough: pairs === null };
 }
 
-/** The changes with a few lines around them. A number stands for that many equal lines. */
+/** Returns the changed lines with context. Each run of omitted lines is replaced by its length. */
 export function aroundChanges(lines: readonly Line[]): readonly (Line | number)[] {
   const isChanged = ({ kind }: Line) => kind !== "same";
   const shown: (Line | number)[] = [];
@@ -59,7 +59,10 @@ export function aroundChanges(lines: readonly Line[]): readonly (Line | number)[
   return shown;
 }
 
-/** Equal lines get equal numbers. The comma that a field gains from a new one after it is no change. */
+/**
+ * Maps equal lines to equal numbers. Ignores trailing commas, so that appending a field does not change the previous
+ * line.
+ */
 function numbered(before: readonly string[], after: readonly string[]): readonly [number[], number[]] {
   const numbers = new Map<string, number>();
   const numberOf = (line: string) => {
@@ -73,7 +76,7 @@ function numbered(before: readonly string[], after: readonly string[]): readonly
 /** A longest common subsequence, or null if that takes too long. @see Myers, "An O(ND) Difference Algorithm" */
 function commonPairs(a: readonly number[], b: readonly number[]): readonly Pair[] | null {
   if (a.length === 0 || b.length === 0) return [];
-  // Row d has the furthest x after d edits, of which i are removals, at index i.
+  // `rows[d][i]` is the furthest x reached after d edits, of which i are removals.
   const rows: Int32Array[] = [];
   let comparisons = 0;
   for (let edits = 0; edits <= EDITS_MAX; edits++) {
@@ -92,7 +95,7 @@ function commonPairs(a: readonly number[], b: readonly number[]): readonly Pair[
   return null;
 }
 
-/** The better of the two edits that lead from the row before to this many removals. */
+/** Chooses the edit, insertion or removal, that gets furthest from the previous row with this number of removals. */
 function stepTo(row: Int32Array | undefined, removals: number): { readonly x: number; readonly removals: number } {
   if (row === undefined) return { x: 0, removals };
   const [byAdding, byRemoving] = [row[removals] ?? -1, (row[removals - 1] ?? -2) + 1];

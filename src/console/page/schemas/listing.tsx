@@ -1,15 +1,17 @@
-/** Numbered lines of a schema. A changed one has a sign and a word, so that it needs no colour. */
+/**
+ * Renders a schema with line numbers. Changed lines have a sign and a label, so they are identifiable without colour.
+ */
 import { plural } from "../kit/format.js";
 import { Notice } from "../kit/parts.js";
 import { Text } from "../kit/text.js";
 import { first } from "../records/bytes.js";
 import type { Line } from "./difference.js";
 
-/** More makes a browser slow. */
+/** Rendering limits that keep the browser responsive. */
 const DRAWN = { lines: 2_000, letters: 256 << 10, lineLetters: 4_000 };
 const SIGNS = { same: " ", removed: "−", added: "+" };
 
-/** @param lines a number stands for that many equal lines */
+/** @param lines the lines to show, where a number is a count of omitted unchanged lines */
 export function Listing({ label, lines }: { label: string; lines: readonly (Line | number)[] }) {
   let letters = 0;
   const drawn = lines

@@ -1,15 +1,15 @@
-/** A schema in lines for people. A registry stores Avro and JSON Schema on one line. Pure. */
+/** Pretty-prints schemas, because the registry stores Avro and JSON Schema on one line. */
 import { layOutJson, type Token } from "../records/json-layout.js";
 
 const FOLDED_MAX_LENGTH = 100;
 
-/** Numbers keep their digits. Protobuf, and whatever else is no JSON, keeps its own lines. */
+/** Formats JSON without changing its numbers. Protobuf and other non-JSON text keep their original line breaks. */
 export function readableLines(schema: string): readonly string[] {
   const tokens = layOutJson(schema);
   return (tokens === null ? schema : folded(tokens)).trimEnd().split(/\r?\n/);
 }
 
-/** A short object or array without an object inside stays on one line, so that most fields are a line each. */
+/** Keeps a short object or array without nested objects on one line, so that most fields take one line each. */
 function folded(tokens: readonly Token[]): string {
   const parts: string[] = [];
   for (let at = 0; at < tokens.length;) {

@@ -1,4 +1,4 @@
-/** A subject: one of its versions, or the difference between two. The choice lives in the address. */
+/** The page for one subject. It shows the version, or the diff of two versions, that the URL selects. */
 import { useMemo } from "preact/hooks";
 import type { Subject, SubjectVersion, SubjectView } from "../../../protocol/reports/subjects.js";
 import { AddSchema } from "../changes/add-schema.js";
@@ -16,7 +16,7 @@ import { RegistryOff, SCHEMAS_EVERY_MS } from "./subjects-page.js";
 import { TYPE_NAMES } from "./type-names.js";
 
 const ENDINGS = { AVRO: "avsc", PROTOBUF: "proto", JSON: "json" };
-/** The newest ones; the address takes any. */
+/** The dropdown lists only this many of the newest versions. The URL can select any version. */
 const CHOICES_MAX = 2_000;
 
 export function SubjectPage({ name }: { name: string }) {
@@ -112,7 +112,7 @@ const REFERENCE_COLUMNS: readonly Column<SubjectVersion["references"][number]>[]
   { title: "Version", number: true, cell: ({ version }) => version },
 ];
 
-/** Each poll brings a new object for the same version. */
+/** The memoization key. Object identity would not work, because each poll returns new objects. */
 const keyOf = ({ id, version }: SubjectVersion) => `${id} ${version}`;
 
 function Whole({ version }: { version: SubjectVersion }) {
@@ -145,7 +145,7 @@ function Changes({ before, after }: { before: SubjectVersion; after: SubjectVers
   }, [keyOf(before), keyOf(after)]);
 }
 
-/** Versions may differ only in their type or in what they refer to: then that follows the schema, as comments. */
+/** Returns the lines to diff. A differing type or reference is appended as a comment, as it may be the only change. */
 function comparedLines(version: SubjectVersion, other: SubjectVersion): readonly string[] {
   const commentsOf = ({ type, references }: SubjectVersion) => [
     `// type: ${TYPE_NAMES[type]}`,

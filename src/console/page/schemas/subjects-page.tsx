@@ -11,7 +11,7 @@ import { Text } from "../kit/text.js";
 import { useView } from "../kit/use-view.js";
 import { TYPE_NAMES } from "./type-names.js";
 
-/** Schemas change seldom. */
+/** The poll interval is long, because schemas rarely change. */
 export const SCHEMAS_EVERY_MS = 15_000;
 
 export function SubjectsPage() {

@@ -1,4 +1,4 @@
-/** The schema languages as people write them. */
+/** The display names of the schema types. */
 import type { SchemaTypeName } from "../../../protocol/reports/subjects.js";
 
 export const TYPE_NAMES: { readonly [type in SchemaTypeName]: string } = {

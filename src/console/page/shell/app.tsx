@@ -1,4 +1,4 @@
-/** The frame around every view, and the view that each address means. */
+/** The root component: the common page layout, and routing from URLs to views. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { SessionView } from "../../../protocol/reports/session.js";
@@ -31,7 +31,8 @@ export function App() {
   const isAway = awayMs !== null && session !== undefined;
 
   useLayoutEffect(() => onNews("logged-out", view.refresh), []);
-  useEffect(() => (isAway ? view.refresh : undefined), [isAway]); // it may be back as another build
+  // Reload the session when the server is back, because it may run a different version.
+  useEffect(() => (isAway ? view.refresh : undefined), [isAway]);
   useReload(session?.version);
   useFocus(session === undefined ? null : JSON.stringify([session.needsLogin, path]));
 
@@ -61,7 +62,7 @@ export function App() {
   );
 }
 
-/** When the server last answered, if it no longer does. */
+/** Returns the time of the last response while the server is unreachable, and null otherwise. */
 function useAway(): number | null {
   const [awayMs, setAwayMs] = useState<number | null>(null);
   useLayoutEffect(() => {
@@ -78,7 +79,7 @@ function useAway(): number | null {
   return awayMs;
 }
 
-/** A page and its server are of one build. */
+/** Reloads the page when the server's version changes, because both must come from the same build. */
 function useReload(version: string | undefined): void {
   const first = useRef(version);
   useEffect(() => {
@@ -87,10 +88,7 @@ function useReload(version: string | undefined): void {
   }, [version]);
 }
 
-/**
- * As after a real navigation, keyboard and screen reader begin at the top: unless the user is typing, or goes through
- * tabs.
- */
+/** Moves the focus to the top after a route change, like a page load, unless the user is typing or switching tabs. */
 function useFocus(place: string | null): void {
   const before = useRef(place);
   useLayoutEffect(() => {
@@ -102,7 +100,7 @@ function useFocus(place: string | null): void {
   }, [place]);
 }
 
-/** A view that fails leaves the others within reach. */
+/** An error boundary, which keeps navigation working if a view throws. */
 function Guarded({ children }: { children: ComponentChildren }) {
   const [error, retry] = useErrorBoundary(reportError) as [unknown, () => void];
   if (error === undefined) return <>{children}</>;
@@ -113,7 +111,7 @@ function Guarded({ children }: { children: ComponentChildren }) {
   );
 }
 
-/** Which view an address means. */
+/** Returns the view for a URL path. */
 function viewAt([section, name, tab, partition]: readonly string[], { hasCluster }: SessionView) {
   if (!hasCluster) return <PlayerPage />;
   if (section === undefined) return <ClusterPage />;

@@ -19,7 +19,7 @@ export function Header({ session }: { session: SessionView | undefined }) {
   const section = first === "brokers" ? undefined : first;
   const isOpen = session !== undefined && session.hasCluster && !session.needsLogin;
   const skip = (event: Event) => {
-    event.preventDefault(); // the fragment is the page's address
+    event.preventDefault(); // an anchor would not work, because the URL fragment holds the route
     document.querySelector("main")?.focus();
   };
   return (
@@ -56,7 +56,7 @@ export function Header({ session }: { session: SessionView | undefined }) {
   );
 }
 
-/** The `/` key leads to the view's own search field, or else to this one. */
+/** The global search field. The `/` key focuses the view's own search field if it has one, and this field otherwise. */
 function Find() {
   const { path, query } = useRoute();
   const isHere = path[0] === "find";

@@ -3,7 +3,7 @@ import { messageOf, post } from "../kit/api.js";
 import { Field, Notice, Page } from "../kit/parts.js";
 import { useSession } from "../kit/session.js";
 
-/** The address stays as it is, so a link leads to its view after the login. */
+/** The login page. It keeps the URL, so a deep link opens its view after login. */
 export function Login() {
   const { loginRefusal } = useSession();
   return (

@@ -1,4 +1,4 @@
-/** Dark or light: as the system has it, unless the user has chosen the other. */
+/** The dark or light theme, which follows the system preference unless the user overrides it. */
 import { useState } from "preact/hooks";
 
 const KEY = "kontiki-theme";

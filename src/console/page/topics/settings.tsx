@@ -36,7 +36,8 @@ const COLUMNS: readonly Column<SettingRow>[] = [
 export function Settings({ topic, settings }: { topic: string; settings: readonly SettingRow[] | null }) {
   const [search] = useParam("search");
   const { allowsChanges } = useSession();
-  // The dialog stands outside the table: a changed setting's row moves up, and a dialog that is moved stops being modal.
+  // The dialog is rendered outside the table, because a changed setting's row moves up, and a `<dialog>` that is moved
+  // in the DOM stops being modal.
   const [chosen, choose] = useState<SettingRow | null>(null);
   const change: Column<SettingRow> = {
     title: "Change",
@@ -78,7 +79,7 @@ export function Value({ name, value }: Pick<SettingRow, "name" | "value">) {
   );
 }
 
-/** `604800000` is 7 days. */
+/** Returns a readable form of a setting's value, such as 7 days for `604800000`. */
 function inWords(name: string, n: number): string | null {
   if (n > Number.MAX_SAFE_INTEGER || (n === -1 && name.startsWith("retention."))) return "no limit";
   if (name.endsWith(".ms") && n >= 1_000) return duration(n);

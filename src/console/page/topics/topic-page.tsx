@@ -1,4 +1,4 @@
-/** A topic: partitions and traffic, records, settings. */
+/** The page for one topic: partitions, traffic, records and settings. */
 import type { PartitionSort, TopicRow, TopicView } from "../../../protocol/reports/topics.js";
 import { MoveTopic } from "../changes/move-replicas.js";
 import { AddPartitions, DeleteTopic, EmptyTopic } from "../changes/topic-changes.js";
@@ -57,7 +57,7 @@ export function TopicPage({ name, tab }: { name: string; tab: string | undefined
   );
 }
 
-/** The cluster's own topics can only be moved. */
+/** The only action offered for internal topics is replica reassignment. */
 function Actions({ name, partitions, isInternal }: TopicRow) {
   if (isInternal) return <MoveTopic topic={name} />;
   return (

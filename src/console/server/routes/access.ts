@@ -1,4 +1,4 @@
-/** Users, ACLs, quotas and brokers' settings. */
+/** Routes for users, ACLs, quotas and broker settings. */
 import type { QuotaOwner } from "../../../protocol/reports/access.js";
 import { UsageError } from "../../../client/cluster/errors.js";
 import { ENTITY_TYPES } from "../../../tools/access/quotas.js";
@@ -71,7 +71,7 @@ export const ACCESS_ROUTES: Routes = {
   },
   ...changeRoutes("configure-brokers", {
     administers: true,
-    logged: ["broker", "name"], // a refused change is logged too, and its value may be a secret
+    logged: ["broker", "name"], // rejected changes are logged too, and the value may be a secret
     formOf: (body) => ({
       ...texts(body, "broker"),
       name: required(body, "name"),

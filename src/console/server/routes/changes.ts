@@ -1,4 +1,4 @@
-/** Changes to topics, their records, and groups. */
+/** Routes that change topics, records and groups. */
 import {
   applyAddPartitions,
   applyConfigure,

@@ -1,4 +1,4 @@
-/** The cluster at a glance, its quorum and its topics. */
+/** Routes for the cluster overview, the quorum and topics. */
 import { addressText } from "../../../platform/world/address.js";
 import { UsageError } from "../../../client/cluster/errors.js";
 import { adviserFor } from "../../../tools/common/advice.js";

@@ -1,4 +1,4 @@
-/** Groups: their lag, their members, and why they are as they are. */
+/** Routes for groups: lag, members, rebalances and diagnosis. */
 import { advised, groupRebalances } from "../../../tools/explain/explain.js";
 import { ViewMemory } from "../../../tools/overview/activity/memory.js";
 import { GROUP_PARTITION_SORTS, GROUP_SORTS, groupsView, groupView } from "../../../tools/overview/groups.js";

@@ -1,4 +1,4 @@
-/** The form of a record, from a request's body. */
+/** Parses the form for producing a record from a request body. */
 import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/changes.js";
 import { UsageError } from "../../../client/cluster/errors.js";
 import { INT32_MOST, wholeNumber } from "../../../tools/common/input-values.js";

@@ -1,4 +1,4 @@
-/** Records. */
+/** Routes that search, follow and fetch records. */
 import { UsageError } from "../../../client/cluster/errors.js";
 import { newRecords, RECORDS_MAX, recordsStep, StepTurns, wholeRecord } from "../../../tools/overview/records.js";
 import { CodecCache } from "../../../tools/schemas/codec-cache.js";

@@ -1,4 +1,4 @@
-/** The schema registry's subjects. */
+/** Routes for the schema registry's subjects. */
 import { UsageError } from "../../../client/cluster/errors.js";
 import { RegistryRefusal } from "../../../client/schemas/errors.js";
 import { INT32_MOST } from "../../../tools/common/input-values.js";
@@ -33,7 +33,7 @@ export const SUBJECT_ROUTES: Routes = {
   },
 };
 
-/** The page decides by the status whether to keep what it shows, and when to ask again. */
+/** Maps registry errors to HTTP statuses, from which the page decides whether to keep its data and when to retry. */
 function refused(error: unknown): never {
   if (!(error instanceof RegistryRefusal)) throw error;
   const { status, message } = error;

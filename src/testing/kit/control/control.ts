@@ -1,5 +1,5 @@
 /**
- * The calls of a test cluster as JSON requests, for tests in any language. docs/develop/testing.md is the manual.
+ * Exposes a test cluster's methods as a JSON API over HTTP, for tests in any language. See docs/develop/testing.md.
  *
  *     curl, Java, Go, Python ──HTTP──▶ control ─▶ routes ─▶ session (ids of faults and snapshots) ─▶ TestCluster
  *     kontiki/testcontainers ─▶ remote ──exec──▶ kontiki control ──HTTP──┘
@@ -20,7 +20,10 @@ import { type Route, ROUTES } from "./routes.js";
 import { UnknownTopic } from "../content.js";
 import { NotFound, type Session } from "./session.js";
 
-/** @param port 0: a free one. @throws NetworkFault "address-in-use", "failed" */
+/**
+ * @param port 0 selects a free port
+ * @throws NetworkFault "address-in-use", "failed"
+ */
 export function serveControl(session: Session, port: number): Promise<HttpServer> {
   return serveLocally(port, (request) =>
     answer(session, request).catch((error: unknown) => refusal(statusOf(error), errorMessage(error))),
@@ -48,10 +51,11 @@ async function answer(session: Session, { method, target, body }: LocalRequest):
       `${what}: fields must be passed ${method === "GET" ? "in the query string" : "in a JSON body"}`,
     );
   if (route.takes !== "any") checkNames(what, fields, route.takes);
-  return { status: 200, body: jsonText((await route.run(session, fields as never, name)) ?? {}) }; // the calls check their values
+  // The cast is safe, because the cluster's methods validate their arguments.
+  return { status: 200, body: jsonText((await route.run(session, fields as never, name)) ?? {}) };
 }
 
-/** What stands in the place of the route's `{…}`; empty if it has none, and null if the path is not the route's. */
+/** Returns the value of the route's path parameter, "" if it has none, or null if the path does not match. */
 function nameIn(path: string, route: Route): string | null {
   const match = new RegExp(`^${route.path.replace(/\{\w+\}/, "([^/]+)")}/?$`).exec(path);
   try {
@@ -66,7 +70,10 @@ function fieldsOfQuery(query: string): object {
   return Object.fromEntries(fields.map(([name, text]) => [name, /^\d+$/.test(text) ? Number(text) : text]));
 }
 
-/** Whatever the content type says: `curl -d` and Python call JSON a form. Null is how other languages leave a field out. */
+/**
+ * Parses the body as JSON regardless of the content type, because `curl -d` and Python label it as form data. Null
+ * fields count as absent, because other languages serialize unset fields as null.
+ */
 function fieldsOfBody(what: string, body: Uint8Array): object {
   const text = decodeText(body).text.trim();
   let value: unknown;
@@ -77,20 +84,21 @@ function fieldsOfBody(what: string, body: Uint8Array): object {
   }
   value ??= {};
   if (typeof value !== "object" || Array.isArray(value)) throw new TypeError(`${what}: the body must be a JSON object`);
-  return Object.fromEntries(Object.entries(value as object).map(([name, one]) => [name, withoutNulls(one)])); // not null
+  // The cast is safe, because null was replaced above.
+  return Object.fromEntries(Object.entries(value as object).map(([name, one]) => [name, withoutNulls(one)]));
 }
 
-/** Such as the options of a topic. */
+/** Removes null fields from nested objects, such as a topic's options. */
 function withoutNulls(value: unknown): unknown {
   if (typeof value !== "object" || value === null || Array.isArray(value)) return value ?? undefined;
   const given = Object.entries(value).filter(([, one]) => one !== null);
   return Object.fromEntries(given.map(([name, one]) => [name, withoutNulls(one)]));
 }
 
-/** A test cluster throws these for a wrong call. */
+/** The names of the errors that a test cluster throws for invalid arguments. */
 const WRONG_CALLS: readonly string[] = ["TypeError", "RangeError", "SettingsError"];
 
-/** 409: the request is well-formed, and the cluster cannot do it now. 500: a node has stopped by itself. */
+/** Returns 409 if the request is valid but impossible in the cluster's current state, and 500 if a node has crashed. */
 function statusOf(error: unknown): number {
   if (!isError(error) || error instanceof InvariantError) return 500;
   if (error instanceof NotFound || error instanceof UnknownTopic) return 404;

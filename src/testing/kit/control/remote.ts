@@ -1,7 +1,9 @@
-/** The calls of a test cluster in another process, as requests of its control API. It imports only types, so that it loads no broker. */
+/**
+ * A client for the control API of a test cluster in another process. It imports only types, so it loads no broker code.
+ */
 import type { Fault, Snapshot, TestBroker, TestCluster } from "../types.js";
 
-/** Resolves with the JSON of the answer, or rejects with the API's message. */
+/** Sends a control API request. Resolves with the response's JSON, or rejects with the API's error message. */
 export type Ask = (method: string, path: string, body?: object) => Promise<unknown>;
 
 /** Provides the methods of `TestCluster` for a cluster in another process. `fail` and `now` return promises. */
@@ -33,7 +35,7 @@ export interface RemoteSnapshot extends Snapshot {
 }
 
 export function remoteCluster(bootstrap: readonly string[], ask: Ask, registry = ""): RemoteCluster {
-  const get = <T>(path: string) => ask("GET", path) as Promise<T>; // as routes.ts answers
+  const get = <T>(path: string) => ask("GET", path) as Promise<T>; // routes.ts defines the response types
   const post = <T>(path: string, body?: object) => ask("POST", path, body) as Promise<T>;
   const tell = async (path: string, body?: object) => void (await post(path, body));
   const remove = async (path: string) => void (await ask("DELETE", path));
@@ -45,7 +47,7 @@ export function remoteCluster(bootstrap: readonly string[], ask: Ask, registry =
       struck: async () => (await get<{ struck: number }>(at)).struck,
       whenStruck(times) {
         const struck = tell(`${at}/wait`, { times, timeout: "1d" });
-        struck.catch(() => undefined); // a test that has failed for another reason no longer awaits it
+        struck.catch(() => undefined); // avoids an unhandled rejection if the test fails before awaiting it
         return struck;
       },
       clear: () => remove(at),

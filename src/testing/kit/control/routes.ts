@@ -1,27 +1,34 @@
-/** Every call of a test cluster with its request. A call that is added to types.ts does not compile until it has one here. */
+/**
+ * Maps every test cluster method to an HTTP route. A new method in types.ts does not compile until it has a route here.
+ */
 import { checkWhole } from "../options.js";
 import type { ActiveFault, Duration, Fault, RecordsOptions, TestBroker, TestCluster } from "../types.js";
 import type { Session } from "./session.js";
 
 export interface Route {
   readonly method: "GET" | "POST" | "DELETE";
-  /** With one `{name}` at most. */
+  /** The path, with at most one `{name}` parameter. */
   readonly path: string;
-  /** Names of its fields: in the query of a GET, otherwise in the body. "any": the call checks them. */
+  /**
+   * The allowed fields: query parameters for GET, otherwise body fields. With "any", the method validates the names.
+   */
   readonly takes: readonly string[] | "any";
   readonly does: string;
-  /** @param fields not checked beyond their names. @param name what stands for `{name}` */
+  /**
+   * @param fields the request fields, of which only the names are validated
+   * @param name the value of the path parameter
+   */
   run(session: Session, fields: never, name: string): unknown;
 }
 
 type Call = keyof TestCluster | `broker.${keyof TestBroker}` | `fault.${keyof ActiveFault}`;
-/** What a test in JavaScript does without a call of these. */
+/** Routes that have no corresponding method in the JavaScript API. */
 type Extra = "routes" | "start" | "faults" | "snapshots" | "deleteSnapshot" | "topicSettings";
 
 type Line = `${Route["method"]} /${string}`;
 
 function route(line: Line, takes: Route["takes"], does: string, run: Route["run"]): Route {
-  const [method, path] = line.split(" ") as [Route["method"], string]; // by its type
+  const [method, path] = line.split(" ") as [Route["method"], string]; // the `Line` type guarantees this shape
   return { method, path, takes, does, run };
 }
 
@@ -34,7 +41,7 @@ function ofCluster<Fields>(
   return route(line, takes, does, async (session, fields, name) => run(await session.cluster(), fields, name));
 }
 
-/** Answers with the broker's state afterwards. */
+/** Builds a route that acts on a broker and responds with the broker's resulting state. */
 function ofBroker<Fields>(
   line: Line,
   takes: Route["takes"],
@@ -67,7 +74,7 @@ const BY_CALL: { readonly [call in Call | Extra]: Route } = {
       ]),
     ),
   ),
-  // Not host and port: which interfaces are open is up to whoever starts the process.
+  // `host` and `port` are excluded, because only the user who starts the process may choose the listening interfaces.
   start: route(
     "POST /start",
     ["nodes", "topics", "settings", "clock", "users", "protocol", "schemas", "advertised"],

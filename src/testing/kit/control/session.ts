@@ -1,11 +1,11 @@
-/** What the control API holds between requests: the cluster, and its faults and snapshots by id. */
+/** The control API's state between requests: the cluster, and its faults and snapshots by id. */
 import { errorMessage } from "../../../platform/base/realm.js";
 import { durationMs } from "../duration.js";
 import { checkOptions } from "../options.js";
 import { startTestCluster } from "../test-cluster.js";
 import type { ActiveFault, Duration, Fault, Snapshot, TestBroker, TestCluster, TestClusterOptions } from "../types.js";
 
-/** Beyond that, the oldest that has struck is forgotten. */
+/** Beyond this limit, the oldest fault that has triggered is evicted. */
 export const FAULTS_MAX = 10_000;
 export const SNAPSHOTS_MAX = 100;
 const WAIT_MAX_MS = 86_400_000;
@@ -28,22 +28,25 @@ interface KeptFault {
 
 export class Session {
   #cluster: TestCluster | null = null;
-  /** Starts and closes run one after the other, and other calls wait for them. */
+  /** The tail of the queue that serializes `start` and `close`. Other calls wait for it. */
   #last: Promise<unknown> = Promise.resolve();
-  /** What `close` of earlier clusters has thrown, until somebody is told. */
+  /** Errors from closing earlier clusters, which the next `close` reports. */
   #complaints: string[] = [];
   readonly #faults = new Map<number, KeptFault>();
   readonly #snapshots = new Map<number, Snapshot>();
-  /** No id is used twice, so that one of an earlier cluster is not found. */
+  /** Ids are never reused, so a stale id from an earlier cluster is not found. */
   readonly #lastId = { fault: 0, snapshot: 0 };
 
-  /** @param usual options of each cluster, unless `start` names others. @param onStart called when a cluster is ready */
+  /**
+   * @param usual the default cluster options, which `start` can override
+   * @param onStart called when a cluster is ready
+   */
   constructor(
     private readonly usual: TestClusterOptions,
     private readonly onStart: (cluster: TestCluster) => void = () => undefined,
   ) {}
 
-  /** In place of the one that runs. Faults of that one that never struck fail the next `close`, as after `reset`. */
+  /** Replaces the running cluster. Its untriggered faults make the next `close` fail, as they do after `reset`. */
   async start(given: TestClusterOptions = {}): Promise<TestCluster> {
     checkOptions({ ...this.usual, ...given });
     const options = { ...this.usual, ...given, settings: { ...this.usual.settings, ...given.settings } };
@@ -55,7 +58,7 @@ export class Session {
     });
   }
 
-  /** Rejects once with the faults that never struck. Another cluster can be started afterwards. */
+  /** Closes the cluster, and rejects once if any faults never triggered. Another cluster can be started afterwards. */
   close(): Promise<void> {
     return this.#inTurn(async () => {
       await this.#closeCluster();
@@ -94,7 +97,7 @@ export class Session {
     return viewOf(kept);
   }
 
-  /** Also those that have ended. */
+  /** Lists all faults, including those that are no longer active. */
   faults(): readonly FaultView[] {
     return [...this.#faults.values()].map(viewOf);
   }

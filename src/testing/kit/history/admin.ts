@@ -1,4 +1,4 @@
-/** Topics that were created, deleted and trimmed, and what brokers said about them in Metadata. */
+/** Adds CreateTopics, DeleteTopics, DeleteRecords and Metadata calls to the history. */
 import { NO_UUID } from "../../../platform/base/ids.js";
 import { ERROR_CODES } from "../../../protocol/wire/errors.js";
 import type { AdminOp, AdminWork } from "../../simulator/oracle/history.js";
@@ -9,7 +9,7 @@ import type { Source } from "./source.js";
 import { OPEN, shownUnless, type Step } from "./timeline.js";
 import { itemKey } from "./topics.js";
 
-/** The first version of Metadata with topic ids, which the rules go by. */
+/** The first Metadata version with topic ids, which the invariant checks require. */
 const TOPIC_IDS = 10;
 
 export function addAdminWork(source: Source, allowances: Allowances): void {
@@ -59,7 +59,7 @@ function addCreations(source: Source): void {
     }
 }
 
-/** The rules get no outcome: once a deletion is requested, any topic of that name may disappear. */
+/** The outcome is hidden from the checker: once a deletion is requested, any topic with that name may disappear. */
 function addDeletions(source: Source): void {
   for (const call of callsOf(source.evidence, "DeleteTopics")) {
     const byName = call.request.topicNames.map((name) => ({ name, topicId: NO_UUID }));
@@ -84,7 +84,7 @@ function addTrims(source: Source, allowances: Allowances): void {
       for (const { partitionIndex, offset: asked } of topic.partitions) {
         const answer = answers.get(itemKey(topic, partitionIndex));
         const lowWatermark = answer?.errorCode === 0 ? Number(answer.lowWatermark) : -1;
-        const offset = asked >= 0n ? Number(asked) : Infinity; // up to the high watermark, wherever that was
+        const offset = asked >= 0n ? Number(asked) : Infinity; // -1 means the high watermark, which is unknown
         const partitions = source.topics.partitions(
           topic,
           partitionIndex,

@@ -1,4 +1,6 @@
-/** What settings and `advance` allow to be gone. */
+/**
+ * Determines which records, offsets and producer state may legitimately be missing, given the settings and `advance`.
+ */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Allowances } from "../../simulator/oracle/rule.js";
 import type { Evidence } from "../exchange.js";
@@ -12,7 +14,8 @@ export function allowancesOf(evidence: Evidence, topics: Topics, sent: readonly 
   const { advances, exchanges, nowMs, producerExpirationMs, offsetsRetentionMs } = evidence;
   const wasUnclean = callsOf(evidence, "ElectLeaders").some(({ request }) => request.electionType === UNCLEAN);
   const mayExpire = expiringTopics(evidence, sent);
-  // Each offset expires by its own last commit, whatever else its group does. So any may be gone once the history is that old.
+  // Each committed offset expires based on its own last commit, regardless of other group activity. Any offset may
+  // therefore be missing once the history is longer than the offsets retention.
   const offsetsExpireMs = passedMs(advances, exchanges[0]?.sentMs ?? nowMs, offsetsRetentionMs);
   const offsetFetches = callsOf(evidence, "OffsetFetch").filter(({ response }) => response !== null);
   return {
@@ -25,7 +28,10 @@ export function allowancesOf(evidence: Evidence, topics: Topics, sent: readonly 
   };
 }
 
-/** Topics whose logs may begin later than DeleteRecords has asked. Nearly all have a retention, but few tests are long enough for it. */
+/**
+ * Returns the topics whose log start offset may have advanced without DeleteRecords. Nearly all topics have a retention
+ * time, but few tests run long enough to reach it.
+ */
 function expiringTopics(evidence: Evidence, sent: readonly Sent[]): Set<Uuid> {
   const isAltered = callsOf(evidence, "AlterConfigs").length + callsOf(evidence, "IncrementalAlterConfigs").length > 0;
   const retained = new Map(isAltered ? [] : evidence.retained.map(({ topicId, sinceMs }) => [topicId, sinceMs]));
@@ -39,7 +45,7 @@ function expiringTopics(evidence: Evidence, sent: readonly Sent[]): Set<Uuid> {
   ]);
 }
 
-/** The earliest time of the exchanges at which the brokers' clock may be `spanMs` further than at `sinceMs`. */
+/** Returns the earliest real time at which the brokers' clock may have advanced by `spanMs` since `sinceMs`. */
 function passedMs(advances: Evidence["advances"], sinceMs: number, spanMs: number): number {
   let dueMs = sinceMs + spanMs;
   for (const { atMs, untilMs, byMs } of advances) {

@@ -1,6 +1,7 @@
 /**
- * Reduces a batch to what a broker must not change: its producer, and the key, value and headers of each record. Compression and timestamps are left
- * out: a topic may have its own, and some clients stamp each retry anew.
+ * Reduces a batch to the parts that a broker must preserve: the producer, and each record's key, value and headers.
+ * Compression and timestamps are not compared, because topic settings can override them and some clients set new
+ * timestamps on each retry.
  */
 import { crc32c } from "../../../platform/base/crc32c.js";
 import {
@@ -16,15 +17,15 @@ import { RecordCursor, recordsSection } from "../../../protocol/records/record.j
 
 export interface Batch {
   readonly header: BatchHeader;
-  /** Offsets that it takes; more than it has records after compaction. */
+  /** The number of offsets that the batch spans. After compaction, it can exceed the number of records. */
   readonly count: number;
   readonly records: readonly BatchRecord[];
   /** Producer id, epoch, sequence and count. */
   readonly sender: string;
-  /** Equal for batches with the same sender and the same records. */
+  /** A fingerprint that is equal for batches with the same sender and the same records. */
   readonly content: string;
   readonly isAbortMarker: boolean;
-  /** Whether it has the form in which a broker writes dead letters. */
+  /** Whether the batch looks like dead letters written by a broker. */
   readonly isDeadLetters: boolean;
 }
 
@@ -32,18 +33,18 @@ export interface BatchRecord {
   readonly delta: number;
   readonly timestamp: number;
   readonly digest: number;
-  /** Read only where the topic is compacted. */
+  /** The key, which is read only for compacted topics. */
   readonly key: string | null;
   readonly isTombstone: boolean;
 }
 
 export interface Batches {
   readonly batches: readonly Batch[];
-  /** What is wrong with the first one that cannot be read. An incomplete one at the end is no damage. */
+  /** Describes the first corrupt batch, if any. A truncated final batch does not count as corrupt. */
   readonly damage: string | null;
 }
 
-/** That of FNV. Batches with the same digest by chance are only taken for equal. */
+/** The FNV prime. A digest collision only causes two batches to be treated as equal. */
 const MIXING_PRIME = 16_777_619;
 
 export function readBatches(parts: readonly Uint8Array[], options: { readonly withKeys: boolean }): Batches {
@@ -96,7 +97,7 @@ export function isWhole({ records, count }: Batch): boolean {
   return records.length === count;
 }
 
-/** Whether both can be the same batch, of which compaction may have removed different records. */
+/** Whether two batches may be the same batch, allowing for records that compaction removed from either. */
 export function mayBeSame(one: Batch, other: Batch): boolean {
   if (isWhole(one) && isWhole(other)) return one.content === other.content;
   const digests = new Map(one.records.map(({ delta, digest }) => [delta, digest]));

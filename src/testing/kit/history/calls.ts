@@ -1,4 +1,4 @@
-/** Decodes exchanges, and says what their responses prove. */
+/** Decodes recorded requests and responses, and classifies their outcomes. */
 import { messagesOf, type ApiName, type Messages, type OwnApiName } from "../../../protocol/wire/apis.js";
 import { errorName } from "../../../protocol/wire/errors.js";
 import { decodeRequestHeader, decodeResponse } from "../../../protocol/wire/frame.js";
@@ -10,11 +10,11 @@ import { apiKeyOf } from "../wire/request.js";
 
 export interface Call {
   readonly client: string;
-  /** With the number of its start. */
+  /** The broker's id and incarnation number, as text. */
   readonly broker: string;
   readonly version: number;
   readonly sentMs: number;
-  /** Infinity if it had not ended when the logs were read. */
+  /** Infinity if the call was still pending when the logs were read. */
   readonly endedMs: number;
   readonly isForwarded: boolean;
   readonly isInjected: boolean;
@@ -30,7 +30,7 @@ export interface Result {
   readonly why: string;
 }
 
-/** In the order of their requests. What cannot be decoded is left out: the broker has closed that connection. */
+/** Returns one API's calls in request order. Skips undecodable requests, for which the broker closed the connection. */
 export function callsOf<Name extends ApiName | OwnApiName>({ exchanges, nowMs }: Evidence, name: Name): CallOf<Name>[] {
   const messages = messagesOf(name);
   const calls: CallOf<Name>[] = [];
@@ -41,7 +41,7 @@ export function callsOf<Name extends ApiName | OwnApiName>({ exchanges, nowMs }:
     const version = header.apiVersion;
     const request = decoded(() => messages.request.decode(frame.subarray(header.bytes), version));
     if (request === null) continue;
-    const hasEnded = endedMs <= nowMs; // the logs need not have what was acknowledged later
+    const hasEnded = endedMs <= nowMs; // writes acknowledged later may be missing from the logs that were read
     const response =
       hasEnded && answer !== null ? decoded(() => decodeResponse(messages.response, version, answer).body) : null;
     calls.push({
@@ -54,17 +54,20 @@ export function callsOf<Name extends ApiName | OwnApiName>({ exchanges, nowMs }:
       isInjected,
       request,
       response,
-    } as CallOf<Name>); // the messages are those of this name
+    } as CallOf<Name>); // decoded with the message definitions for `name`
   }
   return calls;
 }
 
-/** The response, if all of it is the broker's. */
+/** Returns the response, or null if a fault created or modified it. */
 export function brokersResponse<Response>(call: Call & { readonly response: Response | null }): Response | null {
   return call.isInjected ? null : call.response;
 }
 
-/** What became of one attempt. @param errorCode of its item in the response; undefined without one */
+/**
+ * Classifies one attempt as successful, failed or indeterminate ("info").
+ * @param errorCode the item's error code in the response, or undefined without a response
+ */
 export function resultOf(subject: Subject, call: Call, errorCode: number | undefined): Result {
   const error = errorCode === undefined ? "no response" : errorName(errorCode);
   if (!call.isForwarded && call.endedMs < Infinity) return { outcome: "fail", why: `${error}, injected by a fault` };

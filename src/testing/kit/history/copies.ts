@@ -1,4 +1,4 @@
-/** What `kontiki copy` and `restore` have appended. Their batches keep the offsets of the source, including its gaps. */
+/** Finds the batches appended by `kontiki copy` and `restore`, which preserve the source's offsets, including gaps. */
 import { getOrInsert } from "../../simulator/maps.js";
 import type { Partition } from "../../simulator/oracle/operation.js";
 import { type Batch, isWhole, readBatches } from "./batches.js";
@@ -16,7 +16,7 @@ export function copiedBatches({ evidence, topics }: Source) {
   );
 }
 
-/** Implements `Allowances.gapEnd`. A snapshot from before the history may also contain a copy. */
+/** Implements `Allowances.gapEnd`. Logs restored from a snapshot may also contain copied batches with gaps. */
 export function gapEnds(source: Source): (partition: Partition, offset: number) => number {
   const sparse = new Map<Partition, Batch[]>();
   for (const [partition, { batches }] of source.before)

@@ -1,6 +1,7 @@
 /**
- * Leader epochs, which Produce and older versions of Fetch do not name. One is known for sure: that of the log at the end, for a broker that has shown a
- * batch of it, or for any broker if the partition has had no other.
+ * Infers leader epochs, which Produce and older Fetch versions do not carry. Only the final epoch can be inferred with
+ * certainty: for a broker that has acknowledged or served a batch from that epoch, or for any broker if the epoch never
+ * changed.
  */
 import type { Partition } from "../../simulator/oracle/operation.js";
 import type { Call } from "./calls.js";
@@ -12,7 +13,7 @@ import type { Source } from "./source.js";
 export type EpochOf = (partition: Partition, call: Call) => number;
 
 export function epochsOf({ before, after }: Source, sent: readonly Sent[], fetched: readonly Fetched[]): EpochOf {
-  /** Since when a broker is in the last epoch of a partition. */
+  /** The earliest time at which each broker is known to be in a partition's final epoch. */
   const since = new Map<string, number>();
   const sinceMs = ({ number }: Partition, { broker }: Call) => since.get(`${number} ${broker}`) ?? Infinity;
   const note = (partition: Partition, call: Call) =>

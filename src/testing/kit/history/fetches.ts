@@ -1,4 +1,7 @@
-/** What consumers fetched, and from which offset. In a fetch session a request lists only the offsets that have changed (KIP-227). */
+/**
+ * Reconstructs consumers' fetch offsets and results. Within a fetch session, a request lists only the changed offsets
+ * (KIP-227).
+ */
 import { ERROR_CODES } from "../../../protocol/wire/errors.js";
 import type { FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
 import type { Partition } from "../../simulator/oracle/operation.js";
@@ -17,7 +20,7 @@ export interface Fetched extends Batches, Question {
 
 interface Question {
   readonly position: number;
-  /** The leader epoch that the broker had to be in; -1 for any. */
+  /** The request's current leader epoch, or -1 if any epoch is accepted. */
   readonly epoch: number;
 }
 
@@ -62,7 +65,7 @@ function listedIn({ request }: CallOf<"Fetch">): Questions {
   return listed;
 }
 
-/** Keeps what each session certainly has. @returns that of this call */
+/** Tracks the fetch offsets that each session is known to hold, and returns those of this call's session. */
 function follow(sessions: Map<string, Questions>, call: CallOf<"Fetch">, listed: Questions): Questions | undefined {
   const response = brokersResponse(call);
   const isApplied = response?.errorCode === 0;

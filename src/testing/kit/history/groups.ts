@@ -1,11 +1,14 @@
-/** What the rules for groups can be applied to. They know neither that a group can be deleted by request, nor that it can change its protocol. */
+/**
+ * Determines which groups the group invariants apply to. The invariants model neither explicit group deletion nor
+ * protocol changes.
+ */
 import { callsOf } from "./calls.js";
 import type { Source } from "./source.js";
 
 export interface Groups {
-  /** False once the group, or offsets of it, may have been removed by request. */
+  /** False once a request may have deleted the group or some of its offsets. */
   isJudged(group: string, atMs: number): boolean;
-  /** False if it has had members of KIP-848, whose epochs differ from one member to the next. */
+  /** False if the group has had KIP-848 members, which have individual epochs instead of a shared generation. */
   hasGenerations(group: string): boolean;
 }
 
@@ -18,7 +21,7 @@ export function groupsOf({ evidence }: Source): Groups {
   for (const { request, sentMs } of callsOf(evidence, "OffsetCommit"))
     if (request.retentionTimeMs !== -1n) remove(request.groupId, sentMs);
   const withEpochs = new Set(callsOf(evidence, "ConsumerGroupHeartbeat").map(({ request }) => request.groupId));
-  // Settings of the brokers that let a topic lose records do the same to committed offsets.
+  // Broker settings that allow record loss also allow the loss of committed offsets.
   const mayLose = evidence.topics.some((topic) => topic.mayLose);
   return {
     isJudged: (group, atMs) => !mayLose && atMs < (removed.get(group) ?? Infinity),

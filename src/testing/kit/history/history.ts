@@ -1,12 +1,14 @@
 /**
- * Turns what real clients sent and received into the history that the simulator's oracle judges.
+ * Converts the requests and responses of real clients into a history for the simulator's invariant checker (`Oracle`).
  *
- *     Produce ──▶ sent ────┐                ┌─▶ writes, transactions ─┐
- *     Fetch ────▶ fetches ─┼─▶ places ──────┴─▶ polls ────────────────┼─▶ timeline ─▶ Oracle
- *     the logs ────────────┘   other APIs ────▶ members, offsets, … ──┘
+ * 1. sent.ts and fetches.ts extract batches from Produce and Fetch calls.
+ * 2. places.ts matches the fetched batches and those in the final logs to the produced batches.
+ * 3. The other files add writes, transactions, polls, assignments and offsets to the timeline.
+ * 4. The timeline replays these entries to the checker in time order.
  *
- * The simulator's clients are well behaved and number their records. Real ones do neither, so their records are recognized by content, and what a rule
- * could misjudge is shown in the history but kept from the rules.
+ * Simulated clients are well behaved and number their records, but real clients guarantee neither. Records are
+ * therefore matched by content, and entries that could cause false violations appear in the history but are not
+ * checked.
  */
 import { History } from "../../simulator/oracle/history-lines.js";
 import { ObservedLogs } from "../../simulator/oracle/observed-logs.js";
@@ -58,7 +60,10 @@ export function historyOf(evidence: Evidence): HistoryEntry[] {
   return Array.from(history.lines(), (line) => JSON.parse(line) as HistoryEntry);
 }
 
-/** Applies the rules for clients. @throws an Error named "HistoryViolation", whose `violations` has the first one of each rule */
+/**
+ * Checks the history against the client-visible invariants.
+ * @throws an Error named "HistoryViolation", whose `violations` holds the first violation of each rule
+ */
 export function verifyHistory(evidence: Evidence): Verified {
   const observed = new ObservedLogs();
   const { timeline, allowances } = translate(evidence, observed);

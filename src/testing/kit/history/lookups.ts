@@ -1,4 +1,4 @@
-/** What ListOffsets said: the start of a log, its end, or the offset of a time. */
+/** Adds ListOffsets results to the history: log start offsets, end offsets and timestamp lookups. */
 import { brokersResponse, callsOf } from "./calls.js";
 import type { EpochOf } from "./epochs.js";
 import type { Source } from "./source.js";

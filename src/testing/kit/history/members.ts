@@ -1,4 +1,6 @@
-/** Which partitions the members of groups were given: by SyncGroup in classic groups, by heartbeats in those of KIP-848. */
+/**
+ * Adds partition assignments to the history, from SyncGroup for classic groups and from heartbeats for KIP-848 groups.
+ */
 import { ConsumerProtocolAssignment } from "../../../protocol/wire/internal/consumer-protocol.js";
 import { decodeVersioned } from "../../../protocol/wire/internal/prefix.js";
 import { getOrInsert } from "../../simulator/maps.js";
@@ -55,8 +57,9 @@ export function addHoldings(source: Source, groups: Groups): void {
 }
 
 /**
- * A member holds a partition from the response that assigns it until the request that no longer lists it. It may be fenced at any moment without knowing,
- * as by `advance`: its claim counts only if its next heartbeat is accepted.
+ * A member owns a partition from the response that assigns it until the first request that no longer lists it. The
+ * member can be fenced without noticing, for example by `advance`, so its ownership counts only if its next heartbeat
+ * is accepted.
  */
 function addHeld({ topics, timeline }: Source, groups: Groups, member: Member, beats: readonly Heartbeat[]): void {
   let held: readonly Partition[] = [];

@@ -1,4 +1,4 @@
-/** Offsets that groups committed, by themselves or in transactions, and what OffsetFetch returned. */
+/** Adds plain and transactional offset commits, and OffsetFetch results, to the history. */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Commit } from "../../simulator/oracle/history.js";
 import type { Partition } from "../../simulator/oracle/operation.js";
@@ -9,14 +9,17 @@ import { OPEN, shownUnless } from "./timeline.js";
 import { itemKey } from "./topics.js";
 import { type Course, type Courses, fateOf, isWithin } from "./transactions.js";
 
-/** Of a commit that no later generation rules out. In the history it is null. */
+/** The generation for commits that no later generation fences. The history shows it as null. */
 const ANY_GENERATION = Infinity;
 
-/** What is known of one group's offset in one partition. */
+/** The tracked state of one group's committed offset in one partition. */
 interface Register {
-  /** Before the first acknowledged commit, it may have any offset from before the history. */
+  /** The time of the first acknowledged commit. Until then, the offset may have any value from before the history. */
   knownMs: number;
-  /** From then on an offset may wait for its marker, and only requests for stable offsets must get it. */
+  /**
+   * The time of the first transactional commit. From then on, an offset may be waiting for its transaction marker, so
+   * only fetches with `requireStable` are checked.
+   */
   transactionalMs: number;
 }
 
@@ -32,7 +35,7 @@ export function addOffsets(source: Source, groups: Groups, courses: Courses): vo
     registers.set(key, register);
     return register;
   };
-  // Offsets are deleted with their topic, some time later.
+  // Deleting a topic also deletes its committed offsets, after an unknown delay.
   const isJudged = (group: string, { topic }: Partition, atMs: number) =>
     groups.isJudged(group, atMs) && !topics.wasDeleted(topic);
 
@@ -68,7 +71,7 @@ export function addOffsets(source: Source, groups: Groups, courses: Courses): vo
     }
 }
 
-/** An offset in a transaction has the outcome of that. Null while it is open. */
+/** A transactional offset commit shares its transaction's outcome. Returns null while the transaction is open. */
 function endWith(course: Course, call: Call, result: Result): Ending | null {
   if (result.outcome === "fail") return { ...result, atMs: call.endedMs };
   const fate = fateOf(course);

@@ -1,7 +1,7 @@
 /**
- * Finds out which of the sent batches a batch in a log is. Several may have equal records, so the explanation that accuses the cluster least is taken:
- * the one that was acknowledged at this offset, else one whose outcome is unknown. Only if there is neither is it one that cannot be there, and the
- * rules say why not.
+ * Matches each batch found in a log to a produced batch. Several produced batches may have equal records, so the match
+ * that avoids a violation is preferred: first the batch acknowledged at this offset, then a batch with an unknown
+ * outcome. Otherwise, the match is a batch that should not be there, and the checker reports why.
  */
 import { getOrInsert } from "../../simulator/maps.js";
 import type { Partition } from "../../simulator/oracle/operation.js";
@@ -9,16 +9,19 @@ import { type Batch, isWhole, mayBeSame } from "./batches.js";
 import { acknowledgement, isRefused, type Sent, type Sighting } from "./sent.js";
 import type { Topics } from "./topics.js";
 
-/** @returns nothing for markers, and for batches that were never sent. Fills `places` of the others. */
+/**
+ * Returns the matches, and records their offsets in `Sent.places`. Markers and never-produced batches have no match.
+ */
 export function identify(sightings: readonly Sighting[], sent: readonly Sent[], topics: Topics): Map<Batch, Sent> {
   const partitions = new Map<Partition, Places>();
   const placesOf = (partition: Partition) => getOrInsert(partitions, partition, () => new Places());
   for (const one of sent) placesOf(one.partition).add(one);
 
   const identified = new Map<Batch, Sent>();
+  // Uncompacted batches are matched first, because they have fewer candidates.
   const ordered = sightings
     .filter(({ batch }) => !batch.header.control && batch.records.length > 0)
-    .sort((a, b) => Number(isWhole(b.batch)) - Number(isWhole(a.batch)) || a.atMs - b.atMs); // a whole batch fits fewer
+    .sort((a, b) => Number(isWhole(b.batch)) - Number(isWhole(a.batch)) || a.atMs - b.atMs);
   for (const sighting of ordered) {
     const { partition, batch } = sighting;
     const found =
@@ -29,20 +32,20 @@ export function identify(sightings: readonly Sighting[], sent: readonly Sent[], 
   return identified;
 }
 
-/** Sent batches that a found one may be, in the order in which they were sent. */
+/** The produced batches that an observed batch may match, in send order. */
 interface Equals {
   readonly all: Sent[];
-  /** Those before it are placed, acknowledged or refused. */
+  /** The index at which the search starts. Earlier batches are already matched, acknowledged or rejected. */
   next: number;
 }
 
 class Places {
   readonly #all: Sent[] = [];
   readonly #byContent = new Map<string, Equals>();
-  /** By base offset: those that were found there, and those that were said to be there. */
+  /** Produced batches by the base offset at which they were observed (`#found`) or acknowledged (`#promised`). */
   readonly #found = new Map<number, Sent[]>();
   readonly #promised = new Map<number, Sent[]>();
-  /** Made for the first compacted batch. */
+  /** An index by individual record, built when the first compacted batch has to be matched. */
   #byRecord: Map<string, Equals> | null = null;
 
   add(sent: Sent): void {
@@ -55,7 +58,7 @@ class Places {
     // A write that arrives while a restore completes also appears as an unacknowledged batch from before the history.
     const [first] = promised;
     if (ack?.acks === -1 || first === undefined || acknowledgement(first)?.acks !== -1)
-      promised.unshift(sent); // with acks=1 the earlier one was lost
+      promised.unshift(sent); // an earlier acks=1 batch at this offset was lost
     else promised.push(sent);
   }
 
@@ -90,7 +93,7 @@ class Places {
     const { all } = equals;
     const isFree = (sent: Sent) => sent.places.length === 0 && !isRefused(sent) && acknowledgement(sent) === undefined;
     for (let i = equals.next; i < all.length; i++) {
-      const sent = all[i] as Sent; // within its length
+      const sent = all[i] as Sent; // the index is in bounds
       if (isFree(sent) && fits(sent)) return sent;
       if (!isFree(sent) && i === equals.next) equals.next++;
     }

@@ -1,4 +1,4 @@
-/** What readers saw: consumers in their fetches, and `verify` itself, which reads every log at the end as the simulator's last reader does. */
+/** Adds reads to the history: consumers' fetches, and a final read of every log by `verify`, as in the simulator. */
 import { FOREIGN, MARKER, type Poll, valueOf, type Write } from "../../simulator/oracle/history.js";
 import type { Partition } from "../../simulator/oracle/operation.js";
 import { abortedAmong, type Batch } from "./batches.js";
@@ -18,11 +18,11 @@ export function addPolls({ timeline }: Source, fetched: readonly Fetched[], writ
     const shown = { reader: call.client, partition, epoch, invokedMs: call.sentMs, position };
     const logStart = Number(answer.logStartOffset);
     if (answer.errorCode !== 0) {
-      // A consumer may seek to any offset, so it proves nothing.
+      // The error is not checked, because a consumer may seek to any offset.
       timeline.add({ f: "out-of-range", atMs: call.endedMs, refused: { ...shown, start: logStart } }, "shown");
       continue;
     }
-    // An idle consumer gets the same empty response again and again.
+    // Skip the identical empty responses that an idle consumer receives.
     const key = `${partition.number} ${call.client}`;
     const state = `${position} ${epoch} ${answer.highWatermark} ${answer.lastStableOffset} ${logStart}`;
     if (batches.length === 0 && damage === null && lastShown.get(key) === state) continue;
@@ -59,7 +59,8 @@ export function addFinalLogs(source: Source, writeOf: WriteOf): void {
       for (const [i, offset] of read.offsets.entries()) sparse[offset - start] = list[i] ?? FOREIGN;
       return sparse;
     };
-    // A new leader's high watermark may lag, so this includes the records above it. Transactions may still be open: a test ends when it likes.
+    // A new leader's high watermark may lag, so records above it are included. Transactions may still be open, because
+    // a test can end at any time.
     const end = Math.max(highWatermark, read.last + 1);
     const committed = { lastStable: end, hidden: new Set(read.hidden) };
     const records = { values: byOffset(read.values), times: byOffset(read.times), epochs: byOffset(read.epochs) };
@@ -71,7 +72,9 @@ export function addFinalLogs(source: Source, writeOf: WriteOf): void {
   }
 }
 
-/** With read_committed up to the last stable offset, and without from there to the high watermark. */
+/**
+ * Adds the final reads: read_committed up to the last stable offset, then read_uncommitted up to the high watermark.
+ */
 function addLastPolls(
   source: Source,
   partition: Partition,

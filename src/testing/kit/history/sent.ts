@@ -1,6 +1,6 @@
 /**
- * The batches that were sent. All attempts of an idempotent batch are one; of any other, each attempt is one by itself, since nothing tells a retry from
- * the same records sent twice on purpose.
+ * Collects the produced batches. All attempts of an idempotent batch count as one batch. Each non-idempotent attempt
+ * counts separately, because a retry is indistinguishable from deliberately sending the same records twice.
  */
 import { getOrInsert } from "../../simulator/maps.js";
 import type { Partition } from "../../simulator/oracle/operation.js";
@@ -15,10 +15,10 @@ export interface Sent {
   readonly batch: Batch;
   readonly client: string;
   readonly transactionalId: string | null;
-  /** It was in the log when the history began, or was appended without Produce. Its header has its offset. */
+  /** Whether the batch predates the history or was appended without Produce. Its header then holds its offset. */
   readonly isEarlier: boolean;
   readonly attempts: [Attempt, ...Attempt[]];
-  /** Base offsets at which it was found: places.ts. */
+  /** The base offsets at which the batch was observed, filled in by places.ts. */
   readonly places: number[];
 }
 
@@ -29,7 +29,7 @@ export interface Attempt extends Result {
   readonly offset: number;
 }
 
-/** A batch in a Fetch response, or in a log at the end. */
+/** An observation of a batch in a Fetch response or in a final log. */
 export interface Sighting {
   readonly partition: Partition;
   readonly batch: Batch;
@@ -38,7 +38,7 @@ export interface Sighting {
 
 export const EARLIER = "(before the history)";
 
-/** In the order of their first attempts. */
+/** Returns the produced batches, ordered by first attempt. */
 export function sentBatches(source: Source, sightings: readonly Sighting[]): Sent[] {
   const all = earlierBatches(source, sightings);
   const idempotent = new Map<Partition, Map<string, Sent>>();
@@ -53,7 +53,10 @@ export function sentBatches(source: Source, sightings: readonly Sighting[]): Sen
   return [...all, ...appendedBatches(source, sightings, all)];
 }
 
-/** Batches of `kontiki copy` and `restore`, and dead letters. Once read, they must stay unchanged like any other. */
+/**
+ * Returns batches appended without Produce: by `kontiki copy` or `restore`, or as dead letters. Once read, they must
+ * never change, like any other batch.
+ */
 function appendedBatches(source: Source, sightings: readonly Sighting[], sent: readonly Sent[]): Sent[] {
   const appended: Sent[] = [];
   const placeOf = (partition: Partition, batch: Batch) => `${partition.number} ${batch.header.baseOffset}`;
@@ -82,7 +85,7 @@ function appendedBatches(source: Source, sightings: readonly Sighting[], sent: r
   const broker = unrecordedCall("(broker)", source.startMs);
   for (const { partition, batch } of sightings) {
     const isLetter = batch.isDeadLetters && source.topics.facts(partition.topicId)?.acceptsDeadLetters === true;
-    // A client's record with the same headers must not be excused if it is duplicated or moved.
+    // A client's record with dead-letter headers must still be checked for duplication and changed offsets.
     if (isLetter && !known.has(`${partition.number}: ${batch.content}`)) add(partition, batch, broker);
   }
   return appended;
@@ -111,7 +114,8 @@ function* batchesIn(call: CallOf<"Produce">, { topics }: Source): Generator<Sent
   const answers = new Map(
     response?.responses.flatMap((topic) => topic.partitionResponses.map((one) => [itemKey(topic, one.index), one])),
   );
-  const span = response === null ? { sentMs: call.sentMs, endedMs: Infinity } : call; // without a response it may be handled at any time
+  // A request without a response may still be processed at any later time.
+  const span = response === null ? { sentMs: call.sentMs, endedMs: Infinity } : call;
   for (const topic of request.topicData)
     for (const { index, records } of topic.partitionData) {
       const answer = answers.get(itemKey(topic, index));
@@ -122,7 +126,7 @@ function* batchesIn(call: CallOf<"Produce">, { topics }: Source): Generator<Sent
       for (const partition of partitions) {
         const withKeys = topics.isCompacted(partition.topicId);
         const [batch] = readBatches(records === null ? [] : [records], { withKeys }).batches;
-        if (batch === undefined || batch.records.length === 0) continue; // a broker refuses it
+        if (batch === undefined || batch.records.length === 0) continue; // brokers reject empty or unreadable batches
         const attempts: [Attempt] = [{ call, acks, offset, ...result }];
         yield {
           partition,
@@ -137,7 +141,10 @@ function* batchesIn(call: CallOf<"Produce">, { topics }: Source): Generator<Sent
     }
 }
 
-/** What was committed then counts as acknowledged. What was not is known only if it was found later. */
+/**
+ * Returns the batches that predate the history. Committed batches count as acknowledged, and uncommitted batches are
+ * included only if they were observed later.
+ */
 function earlierBatches({ evidence, before, startMs }: Source, sightings: readonly Sighting[]): Sent[] {
   const call = unrecordedCall(EARLIER, startMs);
   const earlier = new Map<string, Sent>();

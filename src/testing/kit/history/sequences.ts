@@ -1,14 +1,15 @@
 /**
- * The batches of one idempotent producer in one partition, by their sequence numbers. Some clients (KafkaJS) give the numbers of a failed batch to other
- * records. A broker knows a retry by its numbers alone, and acknowledges those records without writing them.
+ * Orders one idempotent producer's batches in one partition by sequence number. Some clients (KafkaJS) reuse a failed
+ * batch's sequence numbers for different records. Brokers detect retries only by sequence number, so they acknowledge
+ * those records without writing them.
  */
 import { getOrInsert } from "../../simulator/maps.js";
 import { acknowledgement, isRefused, type Sent } from "./sent.js";
 
 export interface Sequence {
-  /** The batch that must be in the log before each. */
+  /** Maps each batch to the batch that must precede it in the log. */
   readonly previous: ReadonlyMap<Sent, Sent>;
-  /** Acknowledged batches that the broker may have taken for a retry of other records. */
+  /** Acknowledged batches that the broker may have mistaken for a retry of different records. */
   readonly mistaken: ReadonlySet<Sent>;
   readonly reusesNumbers: boolean;
 }
@@ -30,7 +31,8 @@ export function sequenceOf(batches: readonly Sent[]): Sequence {
   for (const one of batches) {
     const first = firstSequence(one);
     const candidates = byEnd.get(first) ?? [];
-    // A leader that has nothing of a producer accepts any batch, so the first ones may be missing (docs/concepts/guarantees.md).
+    // A leader without state for a producer accepts any sequence number, so the producer's first batches may be missing
+    // (docs/concepts/guarantees.md).
     const before =
       candidates.find(isFound) ??
       (firstFound < first || candidates.some(acknowledgement) ? candidates.at(-1) : undefined);

@@ -1,4 +1,4 @@
-/** What the parts of a history share. */
+/** The context shared by the modules that build a history. */
 import type { Partition } from "../../simulator/oracle/operation.js";
 import type { Evidence, PartitionContent, PartitionLog } from "../exchange.js";
 import { type Batches, readBatches } from "./batches.js";
@@ -9,14 +9,14 @@ export interface Source {
   readonly evidence: Evidence;
   readonly topics: Topics;
   readonly timeline: Timeline;
-  /** Before the first request, and after all others. */
+  /** The history's time bounds: no request was sent before `startMs` or after `endMs`. */
   readonly startMs: number;
   readonly endMs: number;
   readonly before: ReadonlyMap<Partition, Log>;
   readonly after: ReadonlyMap<Partition, Log>;
 }
 
-/** A leader's log; at the end also what is above the high watermark. */
+/** A leader's decoded log. Final logs also include the batches above the high watermark. */
 export interface Log extends Batches, Omit<PartitionContent, "batches" | "partition"> {}
 
 export function logsOf(contents: readonly (PartitionContent | PartitionLog)[], topics: Topics): Map<Partition, Log> {

@@ -1,14 +1,20 @@
-/** Entries are made API by API, and with hindsight. The rules need them by time, and each operation in the state that it had then. */
+/**
+ * History entries are generated one API at a time, when their outcomes are already known. The timeline replays them in
+ * time order, so that the checker sees each operation in the state that it had at that time.
+ */
 import type { Entry } from "../../simulator/oracle/history.js";
 import type { Operation, Completion } from "../../simulator/oracle/operation.js";
 
 export interface Step {
   readonly entry: Entry;
-  /** `"shown"`: in the history, but no rule can judge it soundly. `"judged"`: tells the rules what no client did. Default: both. */
+  /**
+   * Restricts the entry's use. A `"shown"` entry appears in the history but cannot be checked soundly. A `"judged"`
+   * entry is synthetic input for the checker only. By default, an entry is both shown and checked.
+   */
   readonly only?: "shown" | "judged" | undefined;
 }
 
-/** Changes an operation at that time. */
+/** An update to an operation's state, applied when the replay reaches `atMs`. */
 interface Change {
   readonly atMs: number;
   readonly change: () => void;
@@ -17,7 +23,7 @@ interface Change {
 export class Timeline {
   readonly #steps: (Step | Change)[] = [];
 
-  /** What happens at Infinity has not happened yet. */
+  /** Adds an entry, unless its time is Infinity, which means that it has not happened yet. */
   add(entry: Entry, only?: Step["only"]): void {
     if (entry.atMs < Infinity) this.#steps.push({ entry, only });
   }
@@ -32,7 +38,7 @@ export class Timeline {
     this.add(entry, only);
   }
 
-  /** Once. Steps of the same time keep the order in which they were added. */
+  /** Replays the steps in time order, with ties in insertion order. May be called only once. */
   *play(): Generator<Step, void, void> {
     const timeOf = (step: Step | Change) => ("entry" in step ? step.entry.atMs : step.atMs);
     for (const step of this.#steps.sort((a, b) => timeOf(a) - timeOf(b))) {

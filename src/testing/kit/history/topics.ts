@@ -1,4 +1,4 @@
-/** Which partition a request means. Most versions name a topic, and a name may have belonged to several topics. */
+/** Resolves the partition that a request refers to. Most API versions use topic names, which recreated topics reuse. */
 import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
 import { getOrInsert } from "../../simulator/maps.js";
 import type { Partition } from "../../simulator/oracle/operation.js";
@@ -6,7 +6,7 @@ import type { ObservedLogs } from "../../simulator/oracle/observed-logs.js";
 import type { TopicFacts } from "../exchange.js";
 import type { Call } from "./calls.js";
 
-/** As in a message: the id is NO_UUID in versions that have names. */
+/** A topic reference in a message. The id is `NO_UUID` in versions that use names. */
 export interface TopicName {
   readonly name: string;
   readonly topicId?: Uuid;
@@ -14,7 +14,7 @@ export interface TopicName {
 
 type Span = Pick<Call, "sentMs" | "endedMs">;
 
-/** Coordinators write them, so their records are no client's. */
+/** Topics that are excluded because coordinators write them, not clients. */
 const INTERNAL: readonly string[] = ["__consumer_offsets", "__transaction_state", "__share_group_state"];
 
 export class Topics {
@@ -40,7 +40,9 @@ export class Topics {
     return this.#byId.get(topicId)?.isCompacted ?? false;
   }
 
-  /** Topics that a broker may have taken the name for: several if the call was under way while one replaced another. */
+  /**
+   * Returns the topics that a name may have resolved to. There are several if the topic was recreated during the call.
+   */
   candidates({ name, topicId = NO_UUID }: TopicName, { sentMs, endedMs }: Span): readonly TopicFacts[] {
     if (topicId !== NO_UUID) return [this.#byId.get(topicId) ?? []].flat();
     const all = this.#byName.get(name) ?? [];
@@ -54,13 +56,13 @@ export class Topics {
     return this.candidates(topic, span).map(({ name, id }) => this.observed.partition(name, id, index));
   }
 
-  /** Null if there is none, or more than one. */
+  /** Returns the partition, or null if the topic is unknown or ambiguous. */
   partition(topic: TopicName, index: number, span: Span): Partition | null {
     const [only, other] = this.partitions(topic, index, span);
     return other === undefined ? (only ?? null) : null;
   }
 
-  /** The same partition of the topics that had its name before. */
+  /** Returns the partition with the same index in each earlier topic of the same name. */
   predecessors({ topic, topicId, index }: Partition): Partition[] {
     const all = this.#byName.get(topic) ?? [];
     const position = all.findIndex(({ id }) => id === topicId);

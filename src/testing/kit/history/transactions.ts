@@ -1,8 +1,9 @@
 /**
- * Finds the transactions in what producers sent. A transaction begins with its first batch or offset, and ends with an acknowledged EndTxn.
+ * Reconstructs transactions from producers' requests. A transaction begins with its first batch or offset commit, and
+ * ends with an acknowledged EndTxn.
  *
- * Older clients keep their epoch from one transaction to the next, so a request without a response may take effect in a later one (docs/concepts/guarantees.md).
- * The rules get only the transactions, and the batches of them, about which there is no such doubt.
+ * Older clients keep the same epoch across transactions, so a request without a response may take effect in a later
+ * transaction (docs/concepts/guarantees.md). Only transactions and batches without this ambiguity are checked.
  */
 import { getOrInsert } from "../../simulator/maps.js";
 import type { Identity, Transaction } from "../../simulator/oracle/history.js";
@@ -11,7 +12,7 @@ import { acknowledgement, type Sent } from "./sent.js";
 import type { Source } from "./source.js";
 import { OPEN, shownUnless } from "./timeline.js";
 
-/** One transaction, with hindsight. */
+/** One reconstructed transaction, with all its EndTxn attempts. */
 export interface Course {
   readonly transaction: Transaction;
   readonly beganMs: number;
@@ -24,9 +25,9 @@ interface End extends Result {
 }
 
 export interface Courses {
-  /** That of its first attempt. */
+  /** The transaction in which each batch was first sent. */
   readonly ofBatch: ReadonlyMap<Sent, Course>;
-  /** Batches that are certainly in no other transaction. */
+  /** The batches that cannot belong to any other transaction. */
   readonly certain: ReadonlySet<Sent>;
   readonly ofOffsets: readonly { readonly call: CallOf<"TxnOffsetCommit">; readonly course: Course }[];
 }
@@ -37,7 +38,7 @@ interface Producer {
   readonly producerEpoch: number;
 }
 
-/** The first version of EndTxn after which the producer has a new epoch (KIP-890). */
+/** The first EndTxn version that bumps the producer epoch (KIP-890). */
 const EPOCH_RISES = 5;
 
 export function addTransactions(source: Source, sent: readonly Sent[]): Courses {
@@ -76,13 +77,19 @@ export function addTransactions(source: Source, sent: readonly Sent[]): Courses 
   return { ofBatch, certain: new Set(certain.map(([one]) => one)), ofOffsets };
 }
 
-/** Whether a request of this transaction can have taken effect in no other. @param acknowledged undefined if it never was */
+/**
+ * Whether a request sent in this transaction cannot have taken effect in another.
+ * @param acknowledged the acknowledged attempt, if any
+ */
 export function isWithin({ isCertain, ends: [end] }: Course, acknowledged: Call | undefined): boolean {
   if (!isCertain) return false;
   return end === undefined || end.call.version >= EPOCH_RISES || (acknowledged?.endedMs ?? Infinity) <= end.call.sentMs;
 }
 
-/** What became of it, and when that was known; null before the first EndTxn. `fail`: it will not be committed. */
+/**
+ * Returns a transaction's outcome and when it became known, or null without an EndTxn. `fail` means that it will not
+ * commit.
+ */
 export function fateOf({ ends }: Course): (Result & { readonly atMs: number; readonly isCommitted: boolean }) | null {
   const commits = ends.filter(({ call }) => call.request.committed);
   const end = ends.find(({ outcome }) => outcome === "ok") ?? ends.at(-1);
@@ -130,21 +137,21 @@ function keyOf({ transactionalId, producerId, producerEpoch }: Producer): string
   return `${producerId}/${producerEpoch}/${transactionalId}`;
 }
 
-/** The latest transaction of each producer id and epoch. Takes requests in the order in which they were sent. */
+/** Tracks the latest transaction of each producer id and epoch. Requests must be passed in send order. */
 class Producers {
   readonly courses: Course[] = [];
   readonly #latest = new Map<string, Course>();
-  /** Producers with an EndTxn that may still arrive. */
+  /** Producers with an EndTxn that got no broker response and may still take effect. */
   readonly #late = new Set<string>();
 
   constructor(readonly identities: ReadonlyMap<string, Identity>) {}
 
-  /** @returns the transaction that a batch or an offset is sent in */
+  /** Returns the transaction that a batch or offset commit belongs to, and begins a new one if necessary. */
   work(producer: Producer, { client, sentMs }: Call): Course {
     const key = keyOf(producer);
     const last = this.#latest.get(key);
     if (last?.ends.length === 0) return last;
-    // Without an acknowledged end, the coordinator may take both for one transaction.
+    // Without an acknowledged EndTxn, the coordinator may treat this transaction and the previous one as one.
     if (last !== undefined && !hasEnded(last, sentMs)) last.isCertain = false;
     const isCertain = last?.isCertain !== false && !this.#late.has(key);
 
@@ -178,7 +185,8 @@ class Producers {
     const last = this.#latest.get(key);
     const end = { ...resultOf("end", call, call.response?.errorCode), call };
     if (end.outcome === "info" && brokersResponse(call) === null) this.#late.add(key);
-    if (last !== undefined && !hasEnded(last, call.sentMs)) last.ends.push(end); // transactions without batches are left out
+    // The EndTxn of an empty transaction is ignored.
+    if (last !== undefined && !hasEnded(last, call.sentMs)) last.ends.push(end);
   }
 }
 

@@ -1,4 +1,4 @@
-/** Says what the rules have found, to somebody who has not heard of the simulator. */
+/** Formats invariant violations for users who do not know the simulator's notation. */
 import { valueOf, type Write } from "../../simulator/oracle/history.js";
 import type { ObservedLogs } from "../../simulator/oracle/observed-logs.js";
 import { RULES } from "../../simulator/oracle/oracle.js";
@@ -27,7 +27,7 @@ export function historyViolation(violations: readonly Violation[]): Error & { vi
   return Object.assign(new Error(message), { name: "HistoryViolation", violations });
 }
 
-/** Spells out partitions, the client of each record, and outcomes. */
+/** Expands the simulator's shorthand for partitions, records and outcomes. */
 export function inWords(text: string, observed: ObservedLogs): string {
   const partitions = new Map(observed.partitions.map((one) => [one.text, one]));
   return text

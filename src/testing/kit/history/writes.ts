@@ -1,6 +1,6 @@
 /**
- * Makes the oracle's writes of the sent batches. A writer is one producer in one partition; its records are numbered
- * as if they carried a counter.
+ * Converts produced batches into the checker's write operations. A writer is one producer in one partition. Its records
+ * are numbered as if they contained a counter, like the records of simulated clients.
  */
 import { getOrInsert } from "../../simulator/maps.js";
 import type { Write, Writer } from "../../simulator/oracle/history.js";
@@ -11,7 +11,7 @@ import { firstSequence, NO_SEQUENCE, type Sequence, sequenceOf } from "./sequenc
 import type { Source } from "./source.js";
 import { type Courses, fateOf } from "./transactions.js";
 
-/** A value has 32 bits for its counter. */
+/** The checker's record values have a 32-bit counter. */
 const COUNTERS = 2 ** 32;
 const MISTAKEN = "acknowledged, but the client had sent other records with the same sequence numbers";
 
@@ -80,7 +80,8 @@ function addEntries({ timeline }: Source, sent: Sent, write: Write, sequence: Se
   timeline.add({ f: "write", type: "invoke", atMs: write.invokedMs, write });
   for (const { call } of attempts) timeline.change(call.sentMs, () => write.attempts++);
 
-  // Only the broker that has acknowledged the previous batch is sure to know of it.
+  // A sequence error is a violation only on the broker that acknowledged the previous batch, which must know that
+  // batch.
   const previous = sequence.previous.get(sent);
   const before = previous && acknowledgement(previous)?.call;
   if (before !== undefined && write.before?.acks === -1 && !sequence.reusesNumbers)
@@ -98,7 +99,8 @@ function addEntries({ timeline }: Source, sent: Sent, write: Write, sequence: Se
 }
 
 /**
- * The keys of compacted topics whose last value is known. Of the others, the rule `last-value` must expect nothing.
+ * Returns a lookup of each batch's keys in compacted topics. Keys whose last value is uncertain are masked, so that the
+ * `last-value` rule does not check them.
  */
 export function keysOf(source: Source, sent: readonly Sent[], courses: Courses): (sent: Sent) => Write["keys"] {
   const doubtful = new Map<Partition, Set<string | null>>();
@@ -114,7 +116,7 @@ export function keysOf(source: Source, sent: readonly Sent[], courses: Courses):
   return ({ partition, batch }) => {
     const unknown = doubtful.get(partition);
     if (unknown === undefined) return undefined;
-    // A tombstone of a key that no other record has may be there or not.
+    // Mask with tombstones that have unique keys, because the checker allows those to be present or absent.
     const keys = Array.from({ length: batch.count }, () => ({ key: `#${unique++}`, tombstone: true }));
     for (const { delta, key, isTombstone } of batch.records)
       if (!unknown.has(key)) keys[delta] = { key: `key ${JSON.stringify(key)}`, tombstone: isTombstone };
@@ -123,8 +125,9 @@ export function keysOf(source: Source, sent: readonly Sent[], courses: Courses):
 }
 
 /**
- * `all`: it may be gone, or aborted, although it was acknowledged or read. `tombstones`: it may have deleted keys and
- * left no trace.
+ * Returns which of a batch's keys have an uncertain last value.
+ * - `all`: the batch may be lost or aborted, even though it was acknowledged or read.
+ * - `tombstones`: its tombstones may have deleted keys and then been compacted away.
  */
 function doubtAbout(sent: Sent, { after }: Source, courses: Courses): "all" | "tombstones" | "none" {
   if (isRefused(sent)) return "none";

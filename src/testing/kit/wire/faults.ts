@@ -1,11 +1,11 @@
-/** The faults that a test has asked for: how long each lasts, how often it has struck, and why not. */
+/** Tracks injected faults: their lifetimes, their trigger counts, and why a fault never triggered. */
 import type { Clock, Timer } from "../../../platform/world/clock.js";
 import { durationMs } from "../duration.js";
 import type { ActiveFault, Duration } from "../types.js";
 import { checkWhole, type Rule } from "./rule.js";
 import { type Facts, judge, type Miss, REASONS, type Verdict } from "./verdict.js";
 
-/** Values that a hint lists. */
+/** The maximum number of non-matching values listed in a diagnostic hint. */
 const SEEN_MAX = 5;
 
 interface Waiter {
@@ -15,26 +15,29 @@ interface Waiter {
 }
 
 export class LiveFault {
-  /** `over`: it strikes no more. `cleared`: what it has delayed or dropped waits no more either. */
+  /**
+   * An `over` fault no longer triggers. Clearing a fault also ends the waits caused by its delayed or dropped
+   * responses.
+   */
   state: "active" | "over" | "cleared" = "active";
-  /** Requests that it has taken, and those of them that the broker is done with. */
+  /** `#taken` counts matched requests, and `#struck` counts those that the broker has finished processing. */
   #taken = 0;
   #struck = 0;
   #waiters: Waiter[] = [];
   #timer: Timer | null = null;
   #missed = 0;
-  /** Of the requests that came closest. */
+  /** The mismatch reason and values of the requests that came closest to matching. */
   #closest: { readonly reason: Miss["reason"]; readonly seen: Set<string | number> } | null = null;
 
   constructor(
     readonly rule: Rule,
-    /** Rises with each fault. */
+    /** The fault's sequence number, in order of creation. */
     readonly number: number,
     private readonly clock: Clock,
     private readonly onEnd: () => void,
   ) {}
 
-  /** What the user gets. */
+  /** Returns the public handle for this fault. */
   handle(): ActiveFault {
     const struck = () => this.#struck;
     return {
@@ -46,7 +49,7 @@ export class LiveFault {
     };
   }
 
-  /** Each call is followed by one of `land`. */
+  /** Counts a matched request. Each call must be followed by one call of `land`. */
   take(): void {
     const { times, forMs } = this.rule;
     if (++this.#taken >= times) this.#stop("over");
@@ -72,7 +75,7 @@ export class LiveFault {
     this.onEnd();
   }
 
-  /** Null if it has struck. */
+  /** Explains why the fault never triggered, or is null if it did. */
   get complaint(): string | null {
     return this.#taken > 0 ? null : `${this.rule.text}: ${this.#hint()}`;
   }
@@ -97,7 +100,7 @@ export class LiveFault {
       });
     });
     const end = () => timer?.cancel();
-    promise.then(end, end); // also since a test that has failed for another reason no longer awaits it
+    promise.then(end, end); // also avoids an unhandled rejection if the test fails before awaiting it
     return promise;
   }
 
@@ -130,11 +133,11 @@ export class LiveFault {
 }
 
 export class Faults {
-  /** Since the last `clear`. */
+  /** The faults added since the last `clear`. */
   #all: LiveFault[] = [];
   #count = 0;
 
-  /** @param onEnd called when a fault has ended by time or was cleared */
+  /** @param onEnd called when a fault expires or is cleared */
   constructor(
     private readonly clock: Clock,
     private readonly onEnd: () => void,
@@ -155,7 +158,10 @@ export class Faults {
     return fault.handle();
   }
 
-  /** Lets those active faults strike that are `eligible`; null if none does. The caller has to `land` each. */
+  /**
+   * Triggers the eligible active faults that match a request, or returns null if none match. The caller must call
+   * `land` on each triggered fault.
+   */
   strike(facts: Facts, eligible: (fault: LiveFault) => boolean): Verdict<LiveFault> | null {
     if (this.#all.length === 0) return null;
     const verdict = judge(this.active.filter(eligible), facts);
@@ -164,7 +170,7 @@ export class Faults {
     return verdict.struck.length === 0 ? null : verdict;
   }
 
-  /** @returns a complaint about each that never struck */
+  /** Removes all faults, and returns an explanation for each fault that never triggered. */
   clear(): readonly string[] {
     const all = this.#all;
     this.#all = [];

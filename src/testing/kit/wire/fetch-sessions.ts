@@ -1,10 +1,13 @@
-/** The partitions of clients' fetch sessions (KIP-227): an incremental Fetch is about all of them, and lists only those that have changed. */
+/**
+ * Tracks the partitions of fetch sessions (KIP-227), because an incremental Fetch covers all of them but lists only the
+ * changed ones.
+ */
 import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
 import { isFlexible } from "../../../protocol/wire/frame.js";
 import type { Request } from "./request.js";
 import type { Naming, Target } from "./targets.js";
 
-/** More than five brokers keep by default. The oldest is forgotten. */
+/** Exceeds the default session cache size of five brokers combined. Beyond it, the oldest session is evicted. */
 const SESSIONS_MAX = 10_000;
 const SESSIONS_SINCE = 7;
 
@@ -19,7 +22,7 @@ export class FetchSessions {
 
   constructor(private readonly naming: Naming) {}
 
-  /** What this Fetch is about; null unless it continues a session that is known. */
+  /** Returns the partitions that an incremental Fetch covers, or null unless it continues a known session. */
   targetsOf(request: Request, broker: string): readonly Target[] | null {
     const known = this.#continued(request, broker);
     if (known === undefined) return null;
@@ -31,10 +34,10 @@ export class FetchSessions {
     return targets.length > 0 ? targets : null;
   }
 
-  /** @param response the broker's, without its length */
+  /** @param response the broker's response, without the length prefix */
   onResponse(request: Request, response: Buffer, broker: string): void {
     if (request.api !== "Fetch" || request.version < SESSIONS_SINCE) return;
-    // After the correlation id, an empty list of tags, the throttle time and the error.
+    // The session id follows the correlation id, empty tagged fields (if flexible), throttle time and error code.
     const id = response.readInt32BE(isFlexible(request.header.apiKey, request.version) ? 11 : 10);
     if (id === 0) return;
     const key = `${broker}/${id}`;

@@ -1,12 +1,12 @@
-/** Splits a stream into frames and loses no byte: what is no frame is passed on as it came, which `FrameSplitter` cannot do. */
+/** Splits a byte stream into frames. Unlike `FrameSplitter`, it passes invalid data through unchanged. */
 
 export const LENGTH_BYTES = 4;
 
-/** Both kinds are copies. */
+/** A part of the stream. Its bytes are always copied from the input. */
 export type Piece =
-  /** With its length. */
+  /** A complete frame, including the length prefix. */
   | { readonly is: "frame"; readonly bytes: Buffer }
-  /** From the first length that is out of bounds on. */
+  /** Unparsed data, starting at the first invalid length prefix. */
   | { readonly is: "raw"; readonly bytes: Buffer };
 
 export class Frames {
@@ -17,7 +17,7 @@ export class Frames {
 
   constructor(private readonly maxBytes: number) {}
 
-  /** What has come of the next frame. Valid until the next `push`. */
+  /** The bytes received so far of the incomplete frame. Valid until the next `push`. */
   get partial(): Buffer {
     return (this.#frame ?? this.#length).subarray(0, this.#filled);
   }

@@ -1,4 +1,6 @@
-/** Bytes on their way to the broker, which wait while it is paused or a request before them is held. */
+/**
+ * The queue of request bytes for the broker. It blocks while the broker pauses reading or an earlier request is held.
+ */
 import type { Passage } from "./passage.js";
 
 export class Inbox {
@@ -17,13 +19,13 @@ export class Inbox {
     return this.#waiting.some(({ passage }) => passage?.isHeld() === true);
   }
 
-  /** @param passage of the request that these bytes complete */
+  /** @param passage the request that these bytes complete, if any */
   add(bytes: Uint8Array, passage: Passage | null): void {
     this.#waiting.push({ bytes, passage });
     this.#bytes += bytes.length;
   }
 
-  /** The broker learns it after the bytes that wait. */
+  /** Signals end of stream to the broker once the queued bytes are delivered. */
   finish(): void {
     if (this.#end === "none") this.#end = "due";
   }

@@ -1,4 +1,4 @@
-/** What the broker gets of a request that errors strike, and what its client gets. Frames have their length. */
+/** Rewrites requests and responses to inject errors. All frames include the length prefix. */
 import { unsupportedApiVersions } from "../../../broker/server/api/18-api-versions.js";
 import { errorResponse } from "../../../broker/server/error-answers.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
@@ -10,14 +10,14 @@ import type { ErrorStrike, Ruled } from "./verdict.js";
 
 type Errors = readonly ErrorStrike<Ruled>[];
 
-/** Null: nothing. */
+/** Returns the frame to forward to the broker, without the items that should fail, or null to forward nothing. */
 export function requestDespite(errors: Errors, request: Request, frame: Buffer): Buffer | null {
   const { api, version, body } = request;
   const unhandled = errors.filter(({ fault }) => !fault.rule.isHandled);
   if (errors.length === 0 || body === null) return frame;
   if (unhandled.some(({ depth }) => depth === 0)) return null;
-  // The broker's fetch session has to see all that the client's has. It sends the same records again, since the client does not move on.
-  // An error ends the wait for records.
+  // All partitions are forwarded to keep the broker's and client's fetch sessions in sync. The client's offset does not
+  // advance, so it later receives the same records again. `maxWaitMs` is 0, because errors return immediately.
   if (api === "Fetch") return request.withBody({ ...body, maxWaitMs: 0 });
   if (unhandled.length === 0) return frame;
   const rest = without(
@@ -25,12 +25,15 @@ export function requestDespite(errors: Errors, request: Request, frame: Buffer):
     levelsOf(api, version),
     unhandled.flatMap(({ targets }) => targets),
   );
-  // The broker's share session counts requests, so it gets each one, also without partitions.
+  // The share session epoch advances with every request, so the request is forwarded even if no partitions remain.
   if (hasShareSession(api)) return request.withBody({ ...(rest ?? { ...body, topics: [] }), maxWaitMs: 0 });
   return rest === null ? null : request.withBody(rest);
 }
 
-/** @param response the broker's; null if it was not asked */
+/**
+ * Returns the response with the errors injected.
+ * @param response the broker's response, or null if the request was not forwarded
+ */
 export function responseWith(errors: Errors, request: Request, response: Buffer | null): Buffer | null {
   const whole = errors.find(({ depth }) => depth === 0);
   const frame = whole === undefined ? response : refusal(request, whole.error);

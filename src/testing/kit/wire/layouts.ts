@@ -5,20 +5,20 @@ import type { Body } from "./request.js";
 
 export type Kind = "group" | "topic" | "partition";
 
-/** A list, and the field that identifies an entry of it. Without such a field the entries are plain names or numbers. */
+/** The name of an array field, and of the key field of its entries. Without a key, the entries are names or numbers. */
 export type Place = readonly [list: string, key?: string];
 
-/** One of the nested lists. */
+/** One nesting level of a message: its array of groups, topics or partitions. */
 export interface Level {
   readonly kind: Kind;
-  /** Null: only responses have it. */
+  /** Null if only responses have this level. */
   readonly request: Place | null;
   readonly response: Required<Place>;
-  /** Only entries with these fields are of this kind. */
+  /** Restricts the level to entries with these field values. */
   readonly only?: Body;
   /** Fields of an entry with an error, where they differ from the defaults. */
   readonly failed?: Body;
-  /** An entry with an error keeps its other fields. */
+  /** Whether an entry keeps its other fields when an error is injected. */
   readonly keepsFields?: true;
 }
 
@@ -35,7 +35,7 @@ const topics = level("topic");
 const partitions = level("partition");
 
 const TOPICS = topics(["topics", "name"], ["topics", "name"]);
-/** These have no field for a name: the id is read in its place. */
+/** For messages that have no topic name field, so that the topic id is used instead. */
 const BY_ID = topics(["topics", "name"], ["responses", "name"]);
 const INDEXED = ["partitions", "partitionIndex"] as const;
 const PARTITIONS = partitions(INDEXED, INDEXED);
@@ -59,7 +59,7 @@ const LAYOUTS: { readonly [api in ApiName]?: (version: number) => readonly Level
   DeleteTopics: (version) => [topics(version >= 6 ? ["topics", "name"] : ["topicNames"], ["responses", "name"])],
   DeleteRecords: () => [TOPICS, partitions(INDEXED, INDEXED, { failed: { lowWatermark: -1n } })],
   OffsetForLeaderEpoch: () => [topics(["topics", "topic"], ["topics", "topic"]), partitions(["partitions", "partition"], ["partitions", "partition"])],
-  // From version 4 on only brokers send it.
+  // Only brokers send version 4 and later.
   AddPartitionsToTxn: (version) => version >= 4 ? [] : [topics(["v3AndBelowTopics", "name"], ["resultsByTopicV3AndBelow", "name"]), partitions(["partitions"], ["resultsByPartition", "partitionIndex"])],
   TxnOffsetCommit: () => [TOPICS, PARTITIONS],
   DescribeConfigs: () => configs("results"),
@@ -80,7 +80,7 @@ const LAYOUTS: { readonly [api in ApiName]?: (version: number) => readonly Level
   DescribeShareGroupOffsets: () => [groups(["groups", "groupId"], ["groups", "groupId"])],
 };
 
-/** From the outside in. */
+/** Returns an API's nesting levels, outermost first. */
 export function levelsOf(api: ApiName, version: number): readonly Level[] {
   return LAYOUTS[api]?.(version) ?? [];
 }
@@ -92,7 +92,7 @@ export function canFilter(api: ApiName, version: number, kind: Kind): boolean {
   return kind === "group" && (hasGroupId || api === "FindCoordinator");
 }
 
-/** These change nothing, and may ask for "all": only the response says what they are about. */
+/** Whether faults match on the response. These read-only APIs can request all topics, which only the response lists. */
 export function isKnownByResponse(api: ApiName): boolean {
   return api === "Metadata" || api === "OffsetFetch" || api === "DescribeTopicPartitions";
 }
@@ -106,9 +106,9 @@ const OF_SHARE_SESSIONS = /SHARE_SESSION|GROUP_AUTHORIZATION|UNSUPPORTED_VERSION
 const OF_OFFSETS = /TOPIC|UNSTABLE_OFFSET_COMMIT/;
 
 /**
- * The level whose entries carry this error, from 1; 0 if it is the answer to the whole request.
+ * Returns the 1-based nesting level whose entries carry this error, or 0 if the error applies to the whole request.
  *
- * @param filtered what the fault is limited to
+ * @param filtered the resource kinds that the fault filters on
  */
 export function errorDepth(api: ApiName, version: number, error: ErrorName, filtered: readonly Kind[]): number {
   const levels = levelsOf(api, version);

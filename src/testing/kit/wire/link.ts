@@ -1,7 +1,7 @@
 /**
- * The connection that a broker gets in place of a client's. It keeps requests and responses in order, whatever becomes of each.
+ * A proxy between a client's connection and the broker. It keeps requests and responses in order under any fault.
  *
- *   client ─▶ Frames ─▶ Inbox ─▶ broker
+ *   client ─▶ Frames ─▶ queue ──▶ broker
  *   client ◀─ slots ◀── Frames ◀─ broker      one slot for each request
  */
 import type { Clock, Timer } from "../../../platform/world/clock.js";
@@ -11,9 +11,9 @@ import { Frames, LENGTH_BYTES } from "./frames.js";
 import { Inbox } from "./inbox.js";
 import { type Inspector, type Outcome, type Passage, type RequestState, untouched } from "./passage.js";
 
-/** The default of socket.request.max.bytes. From a larger request on, the connection is left to the broker. */
+/** The default `socket.request.max.bytes`. From the first larger request on, data is forwarded without inspection. */
 const REQUEST_MAX_BYTES = 100 << 20;
-/** Requests without a response, before the client is paused. */
+/** The number of pending requests above which reading from the client is paused. */
 const SLOTS_MAX = 1_024;
 
 interface Slot {
@@ -32,7 +32,9 @@ export class Link implements Connection {
   #onDrain: () => void = nothing;
 
   readonly #requests = new Frames(REQUEST_MAX_BYTES);
-  /** Of the next request: what the broker has already. So it can refuse a request by its length alone. */
+  /**
+   * Bytes of the incomplete request already forwarded. Early forwarding lets the broker reject a request by its length.
+   */
   #begunBytes = 0;
   readonly #inbox = new Inbox();
 
@@ -42,7 +44,7 @@ export class Link implements Connection {
   #timer: Timer | null = null;
   /** The last response that was dropped. */
   #dropped: Outcome | null = null;
-  /** A fault closes the connection when its turn has come. */
+  /** Whether a fault will close the connection once the earlier responses have been sent. */
   #isDoomed = false;
   #state: "open" | "finishing" | "closed" = "open";
 
@@ -88,7 +90,7 @@ export class Link implements Connection {
     if (this.#state === "open")
       for (const part of parts) for (const { bytes } of this.#responses.push(part)) this.#onResponse(bytes);
     this.run();
-    // The parts are copied by now. The client's connection calls back later, also if it has ended.
+    // The parts have been copied. An empty write calls `release` asynchronously, even if the connection has closed.
     if (release !== undefined) this.#send([], release);
     if (this.#isClientCongested || this.#slotsBytes > CONNECTION_MARKS.highBytes) this.#isBrokerCongested = true;
     return !this.#isBrokerCongested;
@@ -118,9 +120,9 @@ export class Link implements Connection {
     this.client.destroy();
   }
 
-  /** Moves on whatever can. To be called when a fault has ended. */
+  /** Forwards all requests and responses that are ready. Must also be called when a fault ends. */
   run(): void {
-    if (this.#isRunning) return; // the broker calls back from within; the loop below sees what it has changed
+    if (this.#isRunning) return; // reentrant call from the broker, whose changes the running loop picks up
     this.#isRunning = true;
     try {
       while (this.#state !== "closed" && (this.#respond() || this.#inbox.deliverNext() || this.#drain()));
@@ -146,7 +148,8 @@ export class Link implements Connection {
     const state = this.#requestState();
     if (partial.length > 0 && (state === "begun" || (state === "open" && !this.inspector.needsWholeFrames))) {
       const part = partial.subarray(this.#begunBytes);
-      this.#inbox.add(partial.length <= LENGTH_BYTES ? Buffer.from(part) : part, null); // the bytes of a length are overwritten
+      // A partial length prefix is copied, because its buffer is reused.
+      this.#inbox.add(partial.length <= LENGTH_BYTES ? Buffer.from(part) : part, null);
       this.#begunBytes = partial.length;
     }
     this.run();
@@ -171,7 +174,7 @@ export class Link implements Connection {
     const slot: Slot = { passage, outcome: null, readyMs: 0 };
     this.#slots.push(slot);
     if (awaitsBroker) return;
-    // No response tells when the broker has handled this one. It finishes once it has handled all.
+    // No response will signal completion, so send EOF: the broker closes its side after handling all requests.
     if (forward !== null && fate === "close") this.#inbox.finish();
     this.#settle(slot, null);
   }
@@ -188,7 +191,7 @@ export class Link implements Connection {
     this.#slotsBytes += slot.outcome.response?.length ?? 0;
   }
 
-  /** This and the next take one step. @returns whether they have */
+  /** Sends, drops or cuts the next response if it is ready. Like `#drain`, returns whether it made progress. */
   #respond(): boolean {
     this.#timer?.cancel();
     this.#timer = null;
@@ -205,7 +208,8 @@ export class Link implements Connection {
     const awaitsFinish = fate === "close" && passage.forward !== null && !passage.awaitsBroker;
     if (awaitsFinish && this.#state === "open") return false;
     if (fate === "close") return this.#close([]);
-    if (fate !== "drop" && response !== null && this.#dropped !== null) return this.#close([]); // it must not overtake
+    // A response must not overtake a dropped response.
+    if (fate !== "drop" && response !== null && this.#dropped !== null) return this.#close([]);
     if (fate === "cut") return this.#close(response === null ? [] : [response.subarray(0, response.length >> 1)]);
     this.#slots.shift();
     this.#slotsBytes -= response?.length ?? 0;
@@ -233,7 +237,7 @@ export class Link implements Connection {
     return true;
   }
 
-  /** Once the responses before it, and these last bytes, have left. */
+  /** Closes the connection after the earlier responses and `last` have been written. */
   #close(last: readonly Uint8Array[]): true {
     this.#stop();
     this.client.write(last, () => this.client.destroy());
@@ -242,7 +246,7 @@ export class Link implements Connection {
 
   #onClientFinish(): void {
     this.#noteClientClose();
-    // It would wait for responses that may never come, and a held JoinGroup would add a member that is gone.
+    // Close now, because dropped responses never arrive, and a held JoinGroup would add a member that has left.
     if (this.#isSilentBefore(null) || this.#inbox.isHolding) this.#close([]);
     this.#inbox.finish();
     this.run();

@@ -1,8 +1,8 @@
-/** When the client of each group member was last heard, and on which connection. */
+/** Tracks each group member's connection and the time of its last request. */
 import type { Request } from "./request.js";
 import type { Facts } from "./verdict.js";
 
-/** One connection. */
+/** One client connection. */
 export interface Peer {
   readonly broker: number;
   isClosedByClient: boolean;
@@ -12,7 +12,7 @@ interface Member {
   peer: Peer;
   clientId: string;
   heardMs: number;
-  /** Its JoinGroup and SyncGroup requests without a response. */
+  /** The member's in-flight JoinGroup and SyncGroup requests. */
   readonly pending: Set<Request>;
   heartbeat: Pick<Facts, "api" | "version">;
 }
@@ -28,7 +28,7 @@ const OF_MEMBERS: ReadonlySet<string> = new Set(["JoinGroup", "SyncGroup", "Offs
 export class Members {
   readonly #members = new Map<string, Member>();
 
-  /** The request is on its way to the broker, where it may be held up. */
+  /** Called when a request is queued for the broker. A fault may still hold it back. */
   onRequest(request: Request, peer: Peer): void {
     if (request.api === "JoinGroup" || request.api === "SyncGroup") this.#note(request, peer)?.pending.add(request);
   }
@@ -38,7 +38,7 @@ export class Members {
     if (member !== null) member.heardMs = nowMs;
   }
 
-  /** The broker has responded: a member's session begins anew, and a new member has its id. */
+  /** Called on the broker's response, which restarts the member's session and gives a new member its id. */
   onResponse(request: Request, response: Uint8Array, peer: Peer, nowMs: number): void {
     const joined = request.responseAs("JoinGroup", response) ?? request.responseAs("ConsumerGroupHeartbeat", response);
     if (joined === null && request.api !== "SyncGroup") return;
@@ -51,7 +51,7 @@ export class Members {
       this.#members.get(keyOf(request) ?? "")?.pending.delete(request);
   }
 
-  /** The heartbeat that this member's client will send; null if that client is gone. */
+  /** Describes the member's next expected heartbeat. Returns null if its client has disconnected or is inactive. */
   nextHeartbeat(group: string, memberId: string, sinceMs: number): Facts | null {
     const member = this.#members.get(JSON.stringify([group, memberId]));
     if (member === undefined || member.peer.isClosedByClient) return null;
@@ -77,14 +77,15 @@ export class Members {
       pending: new Set(),
       heartbeat: { api: "Heartbeat", version: null },
     };
-    if (!peer.isClosedByClient) member.peer = peer; // a late response says nothing about a client that has reconnected
+    // A late response must not replace the connection of a client that has reconnected.
+    if (!peer.isClosedByClient) member.peer = peer;
     if (HEARTBEATS.includes(api)) member.heartbeat = { api, version };
     this.#members.set(key, member);
     return member;
   }
 }
 
-/** Null without a member id. */
+/** Returns the map key for the request's group and member, or null without a member id. */
 export function keyOf({ body }: Request, memberId: unknown = body?.["memberId"]): string | null {
   return body === null || memberId === "" ? null : JSON.stringify([body["groupId"], memberId]);
 }

@@ -1,48 +1,49 @@
-/** What a `Link`, which knows bytes and order, asks about each request. Frames have their length. */
+/** The interfaces through which `Link` decides how to handle each request. All frames include the length prefix. */
 
 export interface Inspector {
-  /** A fault may strike the next request, so no part of it goes to the broker before all of it has come. */
+  /** Whether a fault may match the next request, which must then be fully received before it is forwarded. */
   readonly needsWholeFrames: boolean;
   onRequest(frame: Buffer, state: RequestState): Passage;
-  /** The client has closed the connection of its own accord. */
+  /** Called when the client closes the connection for a reason other than a fault. */
   onClientClose(): void;
   onEnd(): void;
 }
 
 /**
- * - `begun`: the broker has a part of the request already
- * - `silent`: a response before it was dropped
- * - `closing`: the connection closes before its turn
+ * The connection's state when a request arrives:
+ * - `begun`: part of the request has already been forwarded
+ * - `silent`: an earlier response was dropped
+ * - `closing`: the connection will close before this request is reached
  */
 export type RequestState = "open" | "begun" | "silent" | "closing";
 
-/** The way of one request. */
+/** The handling of one intercepted request and its response. */
 export interface Passage {
-  /** What the broker gets; null: nothing. */
+  /** The frame to forward to the broker, or null to forward nothing. */
   readonly forward: Buffer | null;
-  /** The broker responds to that. */
+  /** Whether the broker will respond to the forwarded frame. */
   readonly awaitsBroker: boolean;
-  /** What is known already to become of the response. */
+  /** The action for the response, as far as it is known when the request arrives. */
   readonly fate: Fate;
-  /** It waits in front of the broker, and so do the requests behind it. */
+  /** Whether the request is being held back from the broker, which also blocks later requests. */
   isHeld(): boolean;
   onForwarded(): void;
-  /** Called once: with the broker's response, or at once with null if none is awaited. */
+  /** Called once with the broker's response, or immediately with null if no response is expected. */
   outcome(response: Buffer | null, state: "open" | "silent"): Outcome;
-  /** Called once, with what the client got. */
+  /** Called once with the response that the client received, or null if it received none. */
   onDone(response: Buffer | null): void;
 }
 
-/** `cut`: half of the response, then the connection closes. */
+/** The action for a response. `cut` sends half of the response and then closes the connection. */
 export type Fate = "send" | "drop" | "close" | "cut";
 
 export interface Outcome {
   readonly fate: Fate;
-  /** Null if there is none, as with acks=0. */
+  /** Null if there is no response, as with acks=0. */
   readonly response: Buffer | null;
-  /** From now on. It shrinks when a fault is cleared. */
+  /** The delay, measured from when the response became ready. It decreases when a fault is cleared. */
   delayMs(): number;
-  /** The fault that drops the response was cleared. */
+  /** Whether the fault that dropped the response has been cleared. */
   isCleared(): boolean;
 }
 
@@ -50,7 +51,7 @@ export function plainOutcome(response: Buffer | null, fate: Fate = "send"): Outc
   return { fate, response, delayMs: () => 0, isCleared: () => false };
 }
 
-/** Of a frame that is no request that we know. */
+/** Passes a frame that is not a known request through unchanged. */
 export function untouched(frame: Buffer): Passage {
   return {
     forward: frame,

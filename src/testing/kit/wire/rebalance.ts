@@ -1,25 +1,30 @@
 /**
- * A rebalance that does not end, as the members see it. The coordinator knows nothing of it.
+ * Simulates an endless rebalance for group members, without involving the coordinator.
  *
- *   classic    Heartbeat and SyncGroup get REBALANCE_IN_PROGRESS; the JoinGroup that follows is held in front of the broker
- *   KIP-848    heartbeats get an empty assignment; the first one after the fault gets the real one
+ * - Classic groups: Heartbeat and SyncGroup return REBALANCE_IN_PROGRESS, and the next JoinGroup is held back.
+ * - KIP-848 groups: heartbeats return an empty assignment. The first heartbeat after the fault returns the real one.
  */
 import type { ConsumerGroupHeartbeatResponse } from "../../../protocol/wire/messages/68-consumer-group-heartbeat.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { keyOf } from "./members.js";
 import { type Request, withoutLength } from "./request.js";
 
-/** So that members go on soon after the fault. Our broker does the same for members that wait for partitions. */
+/**
+ * A short heartbeat interval, so that members resume soon after the fault. The broker does the same for members that
+ * are waiting for partitions.
+ */
 const WAITING_INTERVAL_MS = 500;
 
 export class Rebalances {
-  /** Of members of the consumer protocol. A broker sends an assignment only when it changes. */
+  /**
+   * The real assignments of KIP-848 members. They are saved because a broker sends an assignment only when it changes.
+   */
   readonly #assignments = new Map<
     string,
     { real: ConsumerGroupHeartbeatResponse["assignment"]; isWithheld: boolean }
   >();
 
-  /** The response that the client gets in place of the broker's. To be called for every response. */
+  /** Returns the response to send instead of the broker's. Must be called for every response. */
   respond(request: Request, response: Buffer, { isEndless }: { readonly isEndless: boolean }): Buffer {
     if (request.api === "ConsumerGroupHeartbeat") return this.#withhold(request, response, isEndless);
     if (!isEndless || request.api === "JoinGroup") return response;

@@ -1,4 +1,4 @@
-/** The exchanges that a history is made of, within limits. */
+/** Records requests and responses for the client history, up to a size limit. */
 import type { ApiName, OwnApiName } from "../../../protocol/wire/apis.js";
 import type { Exchange } from "../exchange.js";
 import { Request } from "./request.js";
@@ -6,7 +6,7 @@ import { Request } from "./request.js";
 export interface Limits {
   readonly bytes: number;
   readonly count: number;
-  /** So many exchanges pass between two removals of idle ones. */
+  /** The number of completed exchanges between sweeps, which discard idle exchanges. */
   readonly sweepCount: number;
 }
 
@@ -18,10 +18,10 @@ const SECRET: ReadonlySet<ApiName | OwnApiName> = new Set([
 ]);
 
 export class Recording {
-  /** In the order of their requests. Null beyond the limits. */
+  /** The exchanges in request order, or null once a limit has been exceeded. */
   #kept: Set<Exchange> | null = new Set();
   #bytes = 0;
-  /** Ended since the last sweep. */
+  /** The exchanges completed since the last sweep. */
   #unswept: Exchange[] = [];
 
   constructor(private readonly limits = LIMITS) {}
@@ -40,7 +40,7 @@ export class Recording {
     this.#grow(response.length);
   }
 
-  /** @throws RangeError beyond the limits */
+  /** @throws RangeError if a limit has been exceeded */
   exchanges(): readonly Exchange[] {
     if (this.#kept !== null) return [...this.#kept];
     const { bytes, count } = this.limits;
@@ -71,7 +71,7 @@ export class Recording {
   }
 }
 
-/** Did it tell neither side anything new? */
+/** Whether the exchange carried no new information, such as a routine heartbeat or an empty fetch. */
 function isIdle({ request: frame, response }: Exchange): boolean {
   const request = Request.read(frame);
   if (request === null || response === null) return false;
@@ -91,7 +91,7 @@ function isIdle({ request: frame, response }: Exchange): boolean {
   const fetched = request.responseAs("Fetch", response);
   const fetch = request.as("Fetch");
   if (fetched?.errorCode !== 0 || fetch === null) return false;
-  // Later requests of a session rely on the offsets that this one has named.
+  // Keep a fetch that changes its session, because later incremental fetches depend on its offsets.
   const changesSession = fetched.sessionId !== 0 && fetch.topics.length + fetch.forgottenTopicsData.length > 0;
   const partitions = fetched.responses.flatMap((topic) => topic.partitions);
   return (

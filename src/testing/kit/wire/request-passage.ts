@@ -1,4 +1,4 @@
-/** One request on its way to the broker and back: lets faults strike it, and records it. */
+/** Intercepts one request and its response, applies matching faults, and records the exchange. */
 import type { Clock } from "../../../platform/world/clock.js";
 import type { Exchange } from "../exchange.js";
 import type { Faults, LiveFault } from "./faults.js";
@@ -13,7 +13,7 @@ import { type Request, withoutLength } from "./request.js";
 import { type Naming, rootOf, type Target, targetsIn } from "./targets.js";
 import type { Verdict } from "./verdict.js";
 
-/** What all connections have in common. */
+/** State shared by all connections. */
 export interface Shared {
   readonly clock: Clock;
   readonly naming: Naming;
@@ -30,10 +30,10 @@ export interface Origin extends Pick<Exchange, "connection" | "broker"> {
 
 export interface Arrival {
   readonly request: Request;
-  /** With its length. */
+  /** The request frame, including the length prefix. */
   readonly frame: Buffer;
   readonly state: RequestState;
-  /** Gets what the client gets. */
+  /** Called with the response that the client receives. */
   readonly onAnswered?: (response: Uint8Array) => void;
 }
 
@@ -44,7 +44,7 @@ export class RequestPassage implements Passage {
   readonly #request: Request;
   readonly #hasResponse: boolean;
   readonly #exchange: Exchange;
-  /** Faults up to this number have had their turn. */
+  /** The number of the latest fault that has already been matched against this request. */
   readonly #judgedBy: number;
   #verdict: Verdict<LiveFault> | null = null;
   #hasLanded = false;
@@ -63,7 +63,7 @@ export class RequestPassage implements Passage {
     if (isJudged) this.#judge(null, state, 0);
 
     const { errors = [], loss = null } = this.#verdict ?? {};
-    // Its response could not be sent, so the broker is not to handle it.
+    // No response can follow a dropped response, so this request is not forwarded.
     const wouldOvertake = state === "silent" && isJudged && loss === null && this.#hasResponse;
     const isLost = wouldOvertake || state === "closing" || loss?.rule.isHandled === false;
     this.forward = isLost ? null : requestDespite(errors, request, frame);
@@ -123,7 +123,7 @@ export class RequestPassage implements Passage {
   #onResponse(response: Buffer, state: RequestState): void {
     const { members, sessions, clock } = this.shared;
     const request = this.#request;
-    // A Fetch that waited while a fault was added must not bring records past it.
+    // Match faults added while a Fetch was waiting, so that its records do not bypass them.
     if (this.#verdict === null && (request.api === "Fetch" || isKnownByResponse(request.api)))
       this.#judge(request.api === "Fetch" ? null : response, state, this.#judgedBy);
     sessions.onResponse(request, response, this.#brokerKey);
@@ -141,12 +141,12 @@ export class RequestPassage implements Passage {
       hasResponse: this.#hasResponse,
       targets: () => (targets ??= this.#targets(response)),
     };
-    // On a silent connection no other effect could be seen.
+    // After a dropped response, a client that expects a response can observe no effect other than another drop.
     const isVisible = ({ rule }: LiveFault) => state !== "silent" || !this.#hasResponse || rule.effect.is === "drop";
     this.#verdict = this.shared.faults.strike(facts, (fault) => fault.number > after && isVisible(fault));
   }
 
-  /** None if the request is malformed: that is left to the broker. */
+  /** Returns the request's groups, topics or partitions. A malformed request has none, and is left to the broker. */
   #targets(response: Buffer | null): readonly Target[] {
     const { naming, sessions } = this.shared;
     const request = this.#request;
@@ -168,6 +168,6 @@ export class RequestPassage implements Passage {
 function fateOf(verdict: Verdict<LiveFault> | null, hasResponse: boolean): Fate {
   const loss = verdict?.loss?.rule.effect.is;
   if (hasResponse) return loss === "drop" || loss === "close" || loss === "cut" ? loss : "send";
-  // With acks=0 an error closes the connection, as in Kafka, and no response is missed.
+  // With acks=0, an error closes the connection, as in Kafka, and there is no response to drop.
   return loss === "close" || loss === "cut" || (verdict?.errors.length ?? 0) > 0 ? "close" : "send";
 }

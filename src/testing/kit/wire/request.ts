@@ -1,4 +1,4 @@
-/** A client's request, read no further than somebody asks. */
+/** A lazily decoded client request. */
 import { APIS, type ApiName, type Messages } from "../../../protocol/wire/apis.js";
 import {
   decodeRequestHeader,
@@ -22,23 +22,23 @@ interface Api {
   readonly response: Message<Body, Body>;
 }
 
-// Every message is a struct.
+// The cast is safe, because every message is a struct.
 const BY_KEY: ReadonlyMap<number, Api> = new Map(APIS.map((api) => [api.request.key, api as unknown as Api]));
 
-/** @param frame a request without its length */
+/** @param frame a request without the length prefix */
 export const apiKeyOf = (frame: Uint8Array): number => ((frame[0] ?? -1) << 8) | (frame[1] ?? -1);
 
 export class Request {
   #body: Body | null | undefined;
 
   private constructor(
-    /** Without its length, as responses are here too. */
+    /** The frame without the length prefix. Response frames passed to this class also omit it. */
     readonly frame: Uint8Array,
     readonly header: RequestHeader,
     private readonly messages: Api,
   ) {}
 
-  /** Null if our broker does not serve it. */
+  /** Decodes the header. Returns null if it is malformed, or the API or version is unsupported. */
   static read(frame: Uint8Array): Request | null {
     const header = unlessMalformed(() => decodeRequestHeader(frame));
     const api = BY_KEY.get(header?.apiKey ?? -1);
@@ -57,14 +57,14 @@ export class Request {
     return this.frame.subarray(this.header.bytes);
   }
 
-  /** Null if it is malformed. */
+  /** The decoded body, or null if it is malformed. */
   get body(): Body | null {
     if (this.#body === undefined)
       this.#body = unlessMalformed(() => this.messages.request.decode(this.bodyBytes, this.version));
     return this.#body;
   }
 
-  /** All but Produce with acks=0 have. */
+  /** True for every request except Produce with acks=0. */
   get hasResponse(): boolean {
     if (this.api !== "Produce") return true;
     const acks = unlessMalformed(() => {
@@ -76,7 +76,7 @@ export class Request {
     return acks !== 0;
   }
 
-  /** The body, if it is of this API. */
+  /** Returns the typed body, or null if the request belongs to another API. */
   as<Name extends ApiName>(api: Name): Infer<Messages<Name>["request"]> | null {
     return api === this.api ? (this.body as Infer<Messages<Name>["request"]> | null) : null;
   }
@@ -89,7 +89,7 @@ export class Request {
     return unlessMalformed(() => decodeResponse(this.messages.response, this.version, frame).body);
   }
 
-  /** This request with another body. This and the next two return frames with their length. */
+  /** Encodes the request with a different body. Like `respond` and `respondWith`, it includes the length prefix. */
   withBody(body: Body): Buffer {
     return Buffer.concat(encodeRequestFrame(this.messages.request, this.version, this.header, body));
   }

@@ -1,4 +1,4 @@
-/** Checks a fault as a user has written it, who may have no types to help. */
+/** Validates a user's fault definition at run time, because the caller may not use TypeScript. */
 import { nearestOf } from "../../../platform/base/similar-names.js";
 import { possibleErrors } from "../../../protocol/wire/api-errors.js";
 import { APIS, type ApiName } from "../../../protocol/wire/apis.js";
@@ -7,9 +7,9 @@ import { durationMs } from "../duration.js";
 import type { Fault } from "../types.js";
 import { canFilter, type Kind } from "./layouts.js";
 
-/** A valid fault. Null: any, or without end. */
+/** A validated fault. A null filter matches everything, and a null `forMs` means no time limit. */
 export interface Rule {
-  /** As it was written. */
+  /** The fault as the user wrote it, for error messages. */
   readonly text: string;
   readonly api: ApiName | null;
   readonly versions: readonly number[] | null;
@@ -35,7 +35,7 @@ const KEYS: readonly (keyof Fault)[] = ["api", "version", "topic", "partition", 
 const EFFECTS = ["error", "drop", "close", "rebalance"] as const;
 const NOT_WITH_REBALANCE = ["api", "version", "topic", "partition", "times", "delay", "handled"] as const;
 
-/** Names of earlier Kafkas, which kafkajs and librdkafka still use. */
+/** API and error names from older Kafka versions, which KafkaJS and librdkafka still use. */
 const RENAMED: ReadonlyMap<string, string> = new Map([
   ["GROUPCOORDINATOR", "FINDCOORDINATOR"],
   ["NOT_LEADER_FOR_PARTITION", "NOT_LEADER_OR_FOLLOWER"],
@@ -47,7 +47,10 @@ const RENAMED: ReadonlyMap<string, string> = new Map([
 
 const current = (name: string): string => RENAMED.get(name.toUpperCase()) ?? name.toUpperCase();
 
-/** @param site where the test has asked for it. @throws TypeError, RangeError */
+/**
+ * @param site the source location of the test's `fail` call
+ * @throws TypeError, RangeError
+ */
 export function ruleOf(fault: Fault, brokers: number, site: string | null = null): Rule {
   checkShape(fault);
   const api = fault.api === undefined ? null : apiOf(fault.api);
@@ -180,7 +183,7 @@ function errorOf({ error: given = "", version }: Fault, api: ApiName, versions: 
 }
 
 function versionsWith(api: ApiName, error: string, versions: readonly number[]): readonly number[] {
-  const first = api === "DescribeLogDirs" ? 3 : 0; // before it, the response has no error of its own
+  const first = api === "DescribeLogDirs" ? 3 : 0; // earlier versions have no top-level error code
   return versions.filter((version) => version >= first && possibleErrors(api, version).some((one) => one === error));
 }
 
@@ -213,7 +216,7 @@ function showVersions(versions: readonly number[]): string {
   return versions.length === 1 ? `version ${versions[0]}` : `versions ${versions[0]} to ${versions.at(-1)}`;
 }
 
-/** As in source code. */
+/** Formats a value as a JavaScript literal. */
 function show(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (Array.isArray(value)) return `[${value.map(show).join(", ")}]`;

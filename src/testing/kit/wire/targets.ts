@@ -1,11 +1,14 @@
-/** The groups, topics and partitions of a message: finds them, takes them out of a request, and gives them an error in a response. */
+/**
+ * Finds the groups, topics and partitions in a message, removes them from a request, or sets their errors in a
+ * response.
+ */
 import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
 import type { Level, Place } from "./layouts.js";
 import type { Body } from "./request.js";
 
-/** One thing that a request is about. */
+/** A group, topic or partition that a request refers to. */
 export interface Target {
-  /** How many of the API's levels name it. */
+  /** The target's nesting depth in the message, where 0 is the whole request. */
   readonly depth: number;
   readonly group?: string;
   readonly topic?: string;
@@ -17,13 +20,13 @@ export interface Naming {
   topicName(id: Uuid): string | null;
 }
 
-/** What all targets of this request have in common. */
+/** Returns the top-level target, whose fields all nested targets inherit. */
 export function rootOf(request: Body): Target {
   const group = request["groupId"] ?? (request["keyType"] === 0 ? request["key"] : undefined);
   return typeof group === "string" && group !== "" ? { depth: 0, group } : { depth: 0 };
 }
 
-/** The innermost entries; `root` alone if there are none. */
+/** Returns the innermost entries of a message, or only `root` if it has none. */
 export function targetsIn(
   message: Body,
   side: "request" | "response",
@@ -57,7 +60,7 @@ export function without(request: Body, levels: readonly Level[], targets: readon
   return left.length === 0 ? null : { ...request, [place[0]]: left };
 }
 
-/** The response with `error` in the target's entry on the last of `levels`, which is added if it is missing. */
+/** Sets `error` in the target's entry at the last of `levels`, and adds the entry if it is missing. */
 export function withError(response: Body, levels: readonly Level[], target: Target, error: Body): Body {
   const [level, ...inner] = levels;
   if (level === undefined) return response;
@@ -73,13 +76,13 @@ export function withError(response: Body, levels: readonly Level[], target: Targ
   return { ...response, [list]: at < 0 ? [...entries, after] : entries.with(at, after) };
 }
 
-/** FindCoordinator for transactional ids. */
+/** Whether this is a FindCoordinator request whose keys are not group ids, such as transactional ids. */
 function namesNoGroups(message: Body): boolean {
   return (message["keyType"] ?? 0) !== 0;
 }
 
 function entriesOf(message: Body, [list]: Place): readonly unknown[] {
-  return (message[list] ?? []) as readonly unknown[]; // a place names a list
+  return (message[list] ?? []) as readonly unknown[]; // a `Place` always names an array field
 }
 
 function asBody(entry: unknown): Body {

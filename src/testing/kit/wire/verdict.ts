@@ -1,6 +1,7 @@
 /**
- * Which faults strike a request. They have their turn in the order in which they were added: delays add up, each error takes the partitions that are left,
- * and a drop or a close takes the request unless errors have taken all of it.
+ * Determines which faults apply to a request, in the order in which they were added. Delays accumulate, each error
+ * claims the matching partitions that are still unclaimed, and a drop or close applies unless errors have claimed the
+ * entire request.
  */
 import type { ApiName } from "../../../protocol/wire/apis.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
@@ -8,10 +9,10 @@ import { errorDepth } from "./layouts.js";
 import { KINDS, type Rule } from "./rule.js";
 import type { Target } from "./targets.js";
 
-/** What faults are matched against. */
+/** The request attributes that faults are matched against. */
 export interface Facts {
   readonly api: ApiName;
-  /** Null: unknown, and any matches. */
+  /** The API version. Null means unknown, and matches any version filter. */
   readonly version: number | null;
   readonly broker: number;
   readonly clientId: string;
@@ -35,13 +36,13 @@ export interface ErrorStrike<F> {
 export interface Verdict<F> {
   readonly struck: readonly F[];
   readonly errors: readonly ErrorStrike<F>[];
-  /** What drops the response or closes the connection. */
+  /** The fault that drops the response or closes the connection, if any. */
   readonly loss: F | null;
-  /** Faults on this API that did not strike. */
+  /** The faults for this API that did not match, with the reasons. */
   readonly misses: readonly (readonly [F, Miss])[];
 }
 
-/** In the order of the checks. */
+/** The reasons for a mismatch, in the order in which they are checked. */
 export const REASONS = [
   "version",
   "broker",
@@ -56,7 +57,7 @@ export const REASONS = [
 
 export interface Miss {
   readonly reason: (typeof REASONS)[number];
-  /** What the request had instead. */
+  /** The request's actual values for the filter that did not match. */
   readonly seen: readonly (string | number)[];
 }
 

@@ -1,13 +1,10 @@
 /**
- * The door of `wire/`: what sits between clients' connections and the brokers. It records exchanges, and injects
- * faults.
+ * The entry point of the proxy between clients and brokers, which records exchanges and injects faults. Its layers are:
  *
- *   client ◀─▶ Link ◀─▶ broker         bytes, their order, back-pressure
- *               │
- *          Conversation                requests or SASL tokens
- *               │
- *         RequestPassage ─▶ Faults     rule.ts checks them, verdict.ts says which strike
- *               └─▶ Recording, Members, FetchSessions, Rebalances
+ * 1. `Link` forwards bytes, preserves their order, and applies back-pressure.
+ * 2. `Conversation` separates requests from SASL tokens.
+ * 3. `RequestPassage` applies `Faults`, which rule.ts validates and verdict.ts matches. It also updates `Recording`,
+ *    `Members`, `FetchSessions` and `Rebalances`.
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Clock } from "../../../platform/world/clock.js";
@@ -28,9 +25,9 @@ import { ruleOf } from "./rule.js";
 import { judge } from "./verdict.js";
 
 export interface WireParts {
-  /** The clock of real time. */
+  /** The real clock. */
   readonly clock: Clock;
-  /** Their ids begin with 1. */
+  /** The number of brokers, whose ids start at 1. */
   readonly brokers: number;
   topicName(id: Uuid): string | null;
 }
@@ -52,7 +49,7 @@ export class Wire {
     };
   }
 
-  /** Called in the turn in which `client` was accepted. @returns the connection that the broker gets */
+  /** Wraps a client connection for the broker. Must be called in the event loop iteration in which it was accepted. */
   between(client: Connection, broker: Exchange["broker"]): Connection {
     const origin = { connection: this.#connections++, broker, peer: { broker: broker.id, isClosedByClient: false } };
     const conversation = new Conversation(this.#shared, origin, () => this.#links.delete(link));
@@ -66,14 +63,14 @@ export class Wire {
     return this.#shared.faults.add(ruleOf(fault, this.parts.brokers, site));
   }
 
-  /** Ends all faults, and their timers. @returns a description of each since the last call that never struck */
+  /** Removes all faults and their timers. Returns a description of each removed fault that never triggered. */
   clearFaults(): readonly string[] {
     return this.#shared.faults.clear();
   }
 
   /**
-   * The exchanges since the last `forget`, without logins. Those of idle clients are removed from time to time.
-   * @throws RangeError if they were too many
+   * Returns the exchanges since the last `forget`, excluding SASL. Idle exchanges are discarded periodically.
+   * @throws RangeError if the recording limits were exceeded
    */
   exchanges(): readonly Exchange[] {
     return this.#shared.recording.exchanges();
@@ -85,9 +82,9 @@ export class Wire {
   }
 
   /**
-   * Would this member's client have sent heartbeats while time was skipped? A fault that would have kept them from the
-   * broker has struck. One with `times` is left for real requests: the client is to see it, and would have sent
-   * another heartbeat.
+   * Whether the member's heartbeats would have reached the broker during skipped time. A fault that would have blocked
+   * them counts as triggered. Faults with `times` are saved for real requests, because the client should observe them
+   * and would have sent another heartbeat.
    */
   isAlive(group: string, memberId: string, sessionMs: number): boolean {
     const { members, faults, clock } = this.#shared;
@@ -102,9 +99,9 @@ export class Wire {
   }
 }
 
-/** The requests of one connection: tells them from SASL tokens, and sends each on its way. */
+/** Handles one connection's frames: passes raw SASL tokens through, and intercepts each request. */
 class Conversation implements Inspector {
-  /** After version 0 of SaslHandshake, so many frames are tokens without a header. */
+  /** The number of headerless SASL token frames still expected after a SaslHandshake v0. */
   #tokensDue = 0;
 
   constructor(
@@ -136,7 +133,7 @@ class Conversation implements Inspector {
     return new RequestPassage(this.shared, this.origin, { request, frame, state, onAnswered });
   }
 
-  /** Faults do not apply to Kontiki's own APIs, but the history needs the records that this one appends. */
+  /** Records AppendCopied requests. Faults do not apply to Kontiki's own APIs, but the history needs these records. */
   #recordCopy(request: Uint8Array): void {
     if (apiKeyOf(request) !== AppendCopiedRequest.key) return;
     const { connection, broker } = this.origin;

@@ -1,9 +1,9 @@
-/** Checks of values from a file. One declaration is both the check and the type of what it accepts. */
+/** Composable validators for JSON values. Each validator also defines the TypeScript type that it accepts. */
 
-/** Returns what is wrong with a value, as a sentence that begins with its path; null if it is accepted. */
+/** Returns an error message that begins with the value's path, or null if the value is valid. */
 export interface Check<T> {
   (value: unknown, path: string): string | null;
-  /** Never set: it carries the type. */
+  /** A phantom field that carries the accepted type, and is never set. */
   readonly accepts?: T;
 }
 
@@ -16,7 +16,7 @@ const MAX_CHARACTERS = 2_000;
 const MIN_AMOUNT = 1e-6;
 const MAX_AMOUNT = 1e12;
 
-/** What was measured: drawings and ratios need bounds. */
+/** Validates a measured value. Plots and ratios require bounded values. */
 export const amount: Check<number> = (value, path) => {
   if (typeof value !== "number" || !Number.isFinite(value)) return `${path} is not a number`;
   const isWithin = value === 0 || (value >= MIN_AMOUNT && value <= MAX_AMOUNT);
@@ -65,7 +65,7 @@ export function object<Needed extends Fields, Optional extends Fields = Record<n
   };
 }
 
-/** Any names, all of one kind. */
+/** Validates an object with arbitrary keys, whose values all have the same type. */
 export function named<T>(check: Check<T>): Check<{ readonly [name: string]: T }> {
   return (value, path) => {
     if (!isObject(value)) return `${path} is not an object`;

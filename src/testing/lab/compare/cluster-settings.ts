@@ -1,4 +1,7 @@
-/** Settings of the nodes of one cluster: those of `kontiki dev`, with one lease for all, and with addresses that may lead through relays. */
+/**
+ * Builds node settings for a benchmark cluster: those of `kontiki dev`, plus a common session timeout and addresses
+ * that may point to relays.
+ */
 import { nodeSettings } from "../../../node/dev-settings.js";
 import type { Remote } from "../../../platform/world/network.js";
 import { type Contender, leaseSettings, type Profile } from "./contender.js";
@@ -6,13 +9,13 @@ import { type Contender, leaseSettings, type Profile } from "./contender.js";
 /** Where a node listens, and what it advertises. */
 export interface NodePorts {
   readonly client: Port;
-  /** For the other nodes: the listener of its controller, or with ZooKeeper the one where controllers reach the broker. */
+  /** The port for other nodes: the controller listener, or the broker's control plane listener in ZooKeeper mode. */
   readonly control: Port;
 }
 
 interface Port {
   readonly port: number;
-  /** Of a relay in front of it, or the same. */
+  /** The relay's port, or the same as `port` without a relay. */
   readonly advertised: number;
 }
 
@@ -21,9 +24,9 @@ export interface ClusterPlan {
   readonly profile: Profile;
   /** Separate controllers come after the brokers. */
   readonly nodes: readonly NodePorts[];
-  /** Empty where the nodes are their own quorum. */
+  /** The ZooKeeper servers. Empty in Raft mode. */
   readonly zookeeper: readonly Remote[];
-  /** Also the chroot, so that clusters can share an ensemble. */
+  /** The cluster name. It is also the ZooKeeper chroot, so that clusters can share an ensemble. */
   readonly name: string;
   readonly folder: string;
 }

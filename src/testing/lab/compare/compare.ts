@@ -1,8 +1,9 @@
 /**
- * Measures the same brokers under several coordinators, in turn, on one machine. The results are plain data (results.ts), for the table and the page.
+ * Benchmarks the same brokers under several coordination modes ("arms") on one machine. The results are plain data
+ * (results.ts), from which the terminal table and the HTML report are generated.
  *
- *     turns A B C, B C A, ... ──▶ the arm's coordination service (service.ts)
- *                                    └─▶ each experiment: a cluster of its own, work, a fault ──▶ measurements
+ * Arms run in rotating order (A B C, B C A, ...). Each turn starts the arm's coordination service (service.ts). Each
+ * experiment then starts its own cluster, applies load and a fault, and returns measurements.
  */
 import type { HostWorld } from "../../../platform/host/world.js";
 import { machineConditions, probeDisk, watchOthers } from "./conditions.js";
@@ -17,24 +18,26 @@ import { startService, unavailableReason } from "./services.js";
 const NOTE_MAX_CHARACTERS = 1_000;
 
 export interface CompareOptions extends Wanted {
-  /** After these an experiment is repeated until its medians are steady, `rounds` times at most. */
+  /** The minimum number of rounds. An experiment then repeats until its medians are stable, up to `rounds` times. */
   readonly leastRounds: number;
   readonly profile: ProfileName;
-  /** Of this program. */
+  /** The Kontiki version. */
   readonly version: string;
 }
 
 export interface Observer {
-  /** At the start of each experiment. */
+  /** Called at the start of each experiment. */
   onProgress(at: {
     readonly what: string;
     readonly done: number;
     readonly steps: number;
     readonly leftMs: number;
   }): void;
-  /** After each turn, with all results so far. */
+  /** Called after each arm's turn, with all results so far. */
   onFound(results: Results): void;
-  /** For readers of the results. Notes are in the conditions, too. */
+  /**
+   * Called with a remark about the run, such as a failed experiment. Notes are also stored in the results' conditions.
+   */
   onNote(text: string): void;
 }
 
@@ -49,7 +52,7 @@ export class Comparison {
   #service: CoordinationService | null = null;
   #isStopped = false;
 
-  /** @param folder for temporary files. The caller removes it. */
+  /** @param folder the directory for temporary files, which the caller removes */
   constructor(
     readonly world: HostWorld,
     readonly folder: string,
@@ -59,7 +62,10 @@ export class Comparison {
     this.#processes = new Processes(world.clock);
   }
 
-  /** Failed experiments are noted, and the others go on. @throws Error if fewer than two arms can be measured */
+  /**
+   * Runs all experiments. A failed experiment adds a note and does not stop the others.
+   * @throws Error if fewer than two arms can be measured
+   */
   async run(): Promise<void> {
     const { world, folder, options } = this;
     const { clock } = world;
@@ -97,7 +103,7 @@ export class Comparison {
     };
   }
 
-  /** Ends all processes; `run` may fail then. */
+  /** Kills all processes, which may cause `run` to reject. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all([this.#processes.end(), this.#service?.kill()]);
@@ -173,7 +179,7 @@ export class Comparison {
   }
 
   #failed(what: string, error: unknown): void {
-    if (this.#isStopped) return; // its processes were killed
+    if (this.#isStopped) return; // failures are expected after `stop` has killed the processes
     this.#note(`${what}: ${reasonOf(error)}`);
   }
 

@@ -27,7 +27,10 @@ export async function probeDisk(
   return { p50Ms: times[APPENDS / 2] ?? 0, p99Ms: times[Math.floor(APPENDS * 0.99)] ?? 0 };
 }
 
-/** @returns how many cores other programs have used since this call, on average. To be called when all child processes have exited: until then they count as other programs */
+/**
+ * Returns a function that reports the average number of cores used by other programs since this call. Call that
+ * function after all child processes have exited, because running children count as other programs.
+ */
 export function watchOthers(clock: World["clock"]): () => number {
   const [began, beganMs] = [machineCpu(), clock.nowMs()];
   return () => {

@@ -1,20 +1,21 @@
-/** What is measured, and with which timeouts. */
+/** The benchmarked configurations and their timeout profiles. */
 import type { Arm, Conditions, FaultArm } from "./results.js";
 import { NOTHING } from "./summary/groups.js";
 
-// A contender is an arm, as shipped or with one property turned off, which shows the causes of a gap.
+// A contender is a coordination mode ("arm"), either unmodified or with one feature disabled to measure that feature's
+// contribution to a performance gap.
 
 export interface Contender {
   readonly arm: Arm;
-  /** The controllers of its quorum are nodes of their own. */
+  /** Whether the Raft controllers run on dedicated nodes. */
   readonly isSeparate?: true;
-  /** As in `Measurement.without`. */
+  /** The disabled feature, if any: see `Measurement.without`. */
   readonly without: string | null;
-  /** Settings of each node that turn it off. */
+  /** The node settings that disable the feature. */
   readonly switches: readonly (readonly [string, string])[];
 }
 
-/** Properties that can be turned off. Each is an advantage that the other arm does not have. */
+/** The features that can be disabled. Each is an advantage of one arm that the other arm lacks. */
 const SWITCHES: readonly Contender[] = [
   { arm: "raft", without: "a standby that holds the image", switches: [["kontiki.lab.cold.standby", "true"]] },
   { arm: "raft", without: "pulling what is new alone", switches: [["kontiki.lab.full.push", "true"]] },
@@ -35,14 +36,14 @@ export function faultArmOf({ arm, isSeparate }: Contender): FaultArm {
   return isSeparate === true ? "raft-separate" : arm;
 }
 
-/** The first arm again, which shows the noise. Empty if an arm was named twice anyway. */
+/** Repeats the first arm to measure noise. Returns nothing if an arm is already listed twice. */
 export function onceMore(arms: readonly Arm[]): readonly Contender[] {
   const [arm] = arms;
   return arm === undefined || new Set(arms).size < arms.length ? [] : [{ arm, without: NOTHING, switches: [] }];
 }
 
 export function withoutOneThing(arms: readonly Arm[]): readonly Contender[] {
-  const isApache = arms.includes("zookeeper"); // one arm is enough to measure batches
+  const isApache = arms.includes("zookeeper"); // batching is measured with only one of the ZooKeeper arms
   return SWITCHES.filter(({ arm }) => arms.includes(arm) && !(isApache && arm === "zookeeper-design"));
 }
 
@@ -52,20 +53,21 @@ export function nameOf(contender: Contender): string {
   return without === null ? arm : `${arm} without ${without}`;
 }
 
-// A profile sets the timeouts for silent processes. `equal` gives all arms the same lease, and their coordination
-// services the same timeout for their own leader, so that designs are compared and not defaults. `shipped` are the
-// defaults.
+// A profile sets the failure detection timeouts. `equal` gives all arms the same session and leader timeouts, to
+// compare designs instead of defaults. `shipped` uses each design's defaults.
 
 export type ProfileName = Conditions["profile"];
 
 export interface Profile {
-  /** The lease of a broker; with ZooKeeper the timeout of its session, which is also the controller's. */
+  /**
+   * The broker session timeout. In ZooKeeper mode, it is the ZooKeeper session timeout and also covers the controller.
+   */
   readonly leaseMs: (arm: Arm) => number;
-  /** The silence after which the members of a quorum or an ensemble elect a new leader. */
+  /** The timeout after which a quorum or an ensemble replaces an unresponsive leader. */
   readonly leaderMs: (arm: Arm) => number;
   /** ZooKeeper limits sessions to 2 to 20 ticks. */
   readonly tickMs: number;
-  /** The most requests in flight to ZooKeeper. */
+  /** The maximum number of in-flight ZooKeeper requests. */
   readonly inFlightMax: number;
 }
 

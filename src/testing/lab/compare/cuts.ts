@@ -1,6 +1,7 @@
 /**
- * The links that a fault cuts: those of coordination, and those of records only where a whole machine is cut off. Nodes connect to each other's control ports and to the servers of the service. A direction between two
- * nodes has two kinds of connections: those that the first node has opened, and those that it has accepted.
+ * Computes the links that a network partition blocks. Coordination traffic goes to the nodes' control ports and to
+ * ZooKeeper. Replication traffic is blocked only when a whole machine is isolated. Blocking one direction between two
+ * nodes affects both the connections that the sender opened and those that it accepted.
  */
 import type { Cut, Party } from "./relay.js";
 
@@ -14,7 +15,7 @@ export function controlParty(id: number): Party {
   return `control port ${id}`;
 }
 
-/** Followers fetch from it. */
+/** A broker's client port, from which followers also fetch. */
 export function clientParty(id: number): Party {
   return `client port ${id}`;
 }
@@ -22,7 +23,7 @@ export function clientParty(id: number): Party {
 export const WAYS = ["both ways", "outgoing", "incoming"] as const;
 export type Way = (typeof WAYS)[number];
 
-/** @param way from the view of `id` */
+/** @param way the blocked direction, as seen from node `id` */
 export function betweenNodes(id: number, others: readonly number[], way: Way): readonly Cut[] {
   return others.flatMap((other) => [
     ...(way === "incoming" ? [] : oneWay(id, other)),
@@ -37,7 +38,7 @@ export function fromService(id: number, way: Way): readonly Cut[] {
   ];
 }
 
-/** From all other nodes and from the service, both ways. @param ids of all nodes */
+/** Isolates a node from all other nodes and from ZooKeeper, in both directions. @param ids all node ids */
 export function wholeMachine(id: number, ids: readonly number[]): readonly Cut[] {
   const others = ids.filter((one) => one !== id);
   return [

@@ -1,15 +1,18 @@
-/** Events in the logs of nodes that a comparison needs, found by their fields and not by their messages. */
+/** Extracts benchmark events from node logs, matching structured fields instead of message text. */
 
 export interface LoggedEvent {
-  /** On the clock that all processes of this machine share. */
+  /** The event time on the monotonic clock that all processes on this machine share. */
   readonly atMs: number;
   readonly node: number;
   readonly name: LoggedName;
-  /** How long a controller read the metadata before it was active. */
+  /** The time that a controller spent loading metadata before it became active. */
   readonly loadMs?: number;
 }
 
-/** `no-leader`: a controller of the quorum has lost its leader; `leads`: it was elected, and may still load metadata. */
+/**
+ * `no-leader` means that a Raft controller lost its leader. `leads` means that it was elected, but may still be loading
+ * metadata.
+ */
 export type LoggedName = "no-leader" | "leads" | (typeof BY_NAME)[number];
 
 const BY_NAME = [
@@ -20,17 +23,17 @@ const BY_NAME = [
   "leader-elected",
   "node-ready",
 ] as const;
-/** Most lines are about topics: parsing them would distort the measurement. */
+/** A cheap filter. Most log lines concern topics, and parsing them all would distort the measurement. */
 const RELEVANT = /"event":"(controller-|broker-|leader-|node-ready)|"ready":/;
 
-/** @param machineMsOf converts wall time to that clock */
+/** @param machineMsOf converts wall time to the machine's shared monotonic clock */
 export function readEvent(line: string, node: number, machineMsOf: (wallMs: number) => number): LoggedEvent | null {
   if (!RELEVANT.test(line)) return null;
   let fields: { readonly [name: string]: unknown };
   try {
     fields = JSON.parse(line) as { readonly [name: string]: unknown };
   } catch {
-    return null; // not a line of the log
+    return null; // not a JSON log line
   }
   const name = nameOf(fields);
   if (name === null) return null;

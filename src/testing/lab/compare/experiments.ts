@@ -1,4 +1,6 @@
-/** The experiments of a comparison. The quick one repeats the two that show most, and runs the others once. */
+/**
+ * The list of experiments. A quick comparison repeats the two most informative experiments and runs the others once.
+ */
 import { controllerFailover, controllerKills } from "./experiments/controller-failover.js";
 import { cutsOf, FAULTS, SERVICE_FAULTS, type Fault } from "./experiments/fault-list.js";
 import { underFault } from "./experiments/faults.js";
@@ -9,12 +11,15 @@ import { footprint, powerLoss, restarts } from "./experiments/whole-cluster.js";
 import type { Experiment } from "./lab.js";
 import type { Profile } from "./contender.js";
 
-/** Small sizes are quick, and measured twice a round. */
+/** Small partition counts are quick to test, so each is measured twice per round. */
 const SMALL: readonly number[] = [100, 100, 1_000, 1_000];
-/** For runs that look for causes: large enough for a clear gap, and quick to fill. */
+/** The partition count for runs with a disabled feature: large enough to show a clear gap, but quick to create. */
 const CAUSES_SIZE = 20_000;
 
-/** Experiments that fill the coordination service come last: its content would add to its memory and its restarts, while a cluster that is its own quorum begins empty. */
+/**
+ * Experiments that create much metadata run last. ZooKeeper is shared between experiments, so leftover data would
+ * inflate its memory use and restart time, whereas each Raft cluster starts empty.
+ */
 export function experiments(isFull: boolean, profile: Profile, isRepeated = false): readonly Experiment[] {
   const leaseMs = profile.leaseMs("zookeeper");
   const leaders = leaderFailover(leaseMs);
@@ -46,7 +51,7 @@ export function experiments(isFull: boolean, profile: Profile, isRepeated = fals
   ];
 }
 
-/** Experiments that were asked for by name. They run in every round. */
+/** Returns the explicitly requested experiments, which run in every round. */
 export function chosenExperiments(
   { faults = [], kills = 0 }: { readonly faults?: readonly Fault[]; readonly kills?: number },
   profile: Profile,

@@ -1,4 +1,4 @@
-/** The nodes of one cluster as processes of their own, to be killed, frozen and started again. */
+/** Runs a cluster's nodes as child processes, which experiments can kill, freeze and restart. */
 import type { startNodeProcess } from "../../../platform/host/process/child.js";
 import type { ClusterPlan } from "./cluster-settings.js";
 import type { LoggedEvent } from "./events.js";
@@ -9,7 +9,7 @@ export const NODES = 3;
 export const READY = { withinMs: 60_000 };
 
 export class LabCluster {
-  /** Of all nodes, in the order in which they were read. */
+  /** The log events of all nodes, in the order in which they were read. */
   readonly events: LoggedEvent[] = [];
   readonly #processes = new Map<number, LabProcess>();
 
@@ -22,7 +22,7 @@ export class LabCluster {
     return this.plan.nodes.map((_, i) => i + 1);
   }
 
-  /** Frozen ones included. */
+  /** The ids of the nodes with a live process, including frozen nodes. */
   get running(): readonly number[] {
     return this.ids.filter((id) => this.#processes.get(id)?.isRunning === true);
   }
@@ -37,7 +37,7 @@ export class LabCluster {
     return process;
   }
 
-  /** In place of the node's last process, if there was one. */
+  /** Starts a process for the node, which replaces any previous process in `#processes`. */
   protected startNode(id: number, options: Parameters<typeof startNodeProcess>[0]): LabProcess {
     const { lab, name } = this.trial;
     const process = lab.processes.start({ ...options, name: `${name}, node ${id}`, node: id });

@@ -1,4 +1,4 @@
-/** What all experiments share: a World, a folder, and the processes that were started. */
+/** Types and helpers shared by all experiments, including their `World`, temporary directory and child processes. */
 import { errorMessage } from "../../../platform/base/realm.js";
 import type { HostWorld } from "../../../platform/host/world.js";
 import type { Contender, Profile } from "./contender.js";
@@ -13,13 +13,13 @@ export interface Lab {
   readonly profile: Profile;
 }
 
-/** One contender's turn at one experiment. */
+/** One run of one experiment with one configuration. */
 export interface Trial {
   readonly lab: Lab;
   readonly contender: Contender;
   readonly round: number;
   readonly service: CoordinationService;
-  /** Unique. */
+  /** A unique name for this run. */
   readonly name: string;
 }
 
@@ -34,15 +34,15 @@ export interface Found {
 export interface Experiment {
   readonly title: string;
   readonly metrics: readonly MetricId[];
-  /** An estimate. */
+  /** The estimated duration. */
   readonly seconds: number;
-  /** Left out: as many as the comparison has. */
+  /** The maximum number of rounds. By default, the experiment runs in every round. */
   readonly rounds?: number;
-  /** Raft with separate controllers runs no other experiments. */
+  /** Whether this is a fault experiment, the only kind that the `raft-separate` arm runs. */
   readonly isFault?: true;
-  /** The part that is repeated with the same arm, to show the noise. */
+  /** The variant that is repeated with the same arm, to measure noise. */
   readonly forNoise?: Experiment;
-  /** The part that is repeated with one property turned off, to show causes. */
+  /** The variant that is repeated with one feature disabled, to explain performance gaps. */
   readonly forCauses?: Experiment;
   run(trial: Trial): Promise<Found>;
 }
@@ -70,7 +70,7 @@ export async function inTurn<Step>(steps: readonly Step[], run: (step: Step) => 
   return together(found);
 }
 
-/** In one line. */
+/** Returns the first line of an error's message. */
 export function reasonOf(error: unknown): string {
   return errorMessage(error).split("\n")[0] ?? "";
 }
@@ -90,7 +90,7 @@ export function measured(
   return { metric, arm, without, case: "", partitions: null, round, value: rounded(value), ...others, ...split };
 }
 
-/** To thousandths: the rest is floating-point error. */
+/** Rounds to three decimal places, to remove floating-point noise. */
 export function rounded(value: number): number {
   return Math.round(value * 1_000) / 1_000;
 }

@@ -1,4 +1,4 @@
-/** Three metadata nodes under one coordinator, to be killed, frozen and restarted. */
+/** A cluster of three metadata-only nodes, which experiments can kill, freeze and restart. */
 import { errorMessage } from "../../../platform/base/realm.js";
 import { freePorts } from "../../../platform/host/network/free-ports.js";
 import { pathBeside } from "../../../platform/host/process/process.js";
@@ -17,7 +17,7 @@ type Ask = <What extends keyof MetadataNode>(
 export class MetadataCluster extends LabCluster {
   readonly #nodes = new Map<number, Ask>();
 
-  /** Resolves when all have a lease and see each other. */
+  /** Resolves when every node has a session and sees all nodes as unfenced. */
   static async start(trial: Trial): Promise<MetadataCluster> {
     const { contender, lab, service, name } = trial;
     const ports = await freePorts(2 * NODES);
@@ -46,7 +46,7 @@ export class MetadataCluster extends LabCluster {
     return this.node(this.running[0] ?? 1);
   }
 
-  /** Every running node sees the others up. */
+  /** Waits until every running node has a session and sees all running nodes as unfenced. */
   async ready(): Promise<void> {
     const { running } = this;
     let awaits = "";
@@ -80,7 +80,7 @@ export class MetadataCluster extends LabCluster {
   }
 }
 
-/** Calls wait until the process listens, and fail when it exits. */
+/** Returns an RPC function for the process. Calls wait until the process is listening, and fail if it exits. */
 function callsTo(process: LabProcess): Ask {
   const open = new Map<number, (answer: AnswerFact) => void>();
   let count = 0;

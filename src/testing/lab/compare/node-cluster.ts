@@ -1,4 +1,4 @@
-/** Three brokers under one coordinator, as `kontiki node` runs them, with a topic that a client writes to all the time. */
+/** A cluster of three full brokers, each a `kontiki node` process, for experiments with a continuous producer. */
 import { freePorts } from "../../../platform/host/network/free-ports.js";
 import { machineMs } from "../../../platform/host/machine-clock.js";
 import { pathBeside } from "../../../platform/host/process/process.js";
@@ -15,13 +15,13 @@ import { clientParty, controlParty, nodeParty, SERVICE } from "./cuts.js";
 import { Cuts, Relay, type Party } from "./relay.js";
 
 const HOST = "127.0.0.1";
-/** Of a request, before an administrator would retry. */
+/** The timeout of one topic creation attempt, after which an administrator would retry. */
 const TRY_MS = 1_000;
 
 export class NodeCluster extends LabCluster {
   readonly brokers: Brokers;
   readonly brokerIds: readonly number[];
-  /** Of the nodes that can be the active controller. */
+  /** The ids of the nodes that can become the active controller. */
   readonly controllerIds: readonly number[];
 
   private constructor(
@@ -38,7 +38,7 @@ export class NodeCluster extends LabCluster {
     this.brokers = new Brokers(trial.lab.world, new Map(addresses));
   }
 
-  /** @param isRelayed connections between nodes and to the service lead through relays, which can cut them */
+  /** @param isRelayed whether connections between nodes and to ZooKeeper pass through relays, which can block them */
   static async start(trial: Trial, isRelayed = false): Promise<NodeCluster> {
     const { lab, contender, service, name } = trial;
     const count = contender.isSeparate === true ? 2 * NODES : NODES;
@@ -74,7 +74,7 @@ export class NodeCluster extends LabCluster {
     return cluster;
   }
 
-  /** In the files of all nodes. */
+  /** The total number of configuration lines of all nodes. */
   get settingLines(): number {
     return this.ids.reduce((sum, id) => sum + clusterSettings(this.plan, id - 1).size, 0);
   }
@@ -85,10 +85,11 @@ export class NodeCluster extends LabCluster {
     );
     const script = pathBeside(__dirname, "../../../main.js");
     this.startNode(id, { script, arguments: ["node"], environment: Object.fromEntries(settings) });
-    this.events.push({ atMs: machineMs(), node: id, name: "controller-resigned" }); // a new process controls nothing
+    // A new process is not the active controller.
+    this.events.push({ atMs: machineMs(), node: id, name: "controller-resigned" });
   }
 
-  /** Every node runs, and every broker serves clients. */
+  /** Waits until every node is running and every broker serves clients. */
   async ready(): Promise<void> {
     await until(this.trial.lab.world, READY, `${this.trial.name} is ready`, () =>
       this.ids.every((id) => {
@@ -105,7 +106,7 @@ export class NodeCluster extends LabCluster {
     );
   }
 
-  /** Sends the request to all brokers at once. @returns whether one of them has created the topic in time */
+  /** Sends CreateTopics to all brokers concurrently. Returns whether any of them created the topic in time. */
   async tryTopic(name: string): Promise<boolean> {
     const attempts = this.brokerIds.map(async (id) => {
       const isCreated = await this.#create(this.brokers.link(id), name, {
@@ -138,7 +139,7 @@ export class NodeCluster extends LabCluster {
     await this.brokers.link(1).ask(ElectLeadersRequest, ElectLeadersResponse, request, READY.withinMs);
   }
 
-  /** Every partition has a leader, and all replicas are in sync. */
+  /** Waits until every partition has a leader and all replicas are in sync. */
   async awaitInSync(topic: string, partitions: number): Promise<void> {
     await until(this.trial.lab.world, READY, `${topic} is in sync`, async () => {
       for (let partition = 0; partition < partitions; partition++) {
@@ -154,7 +155,7 @@ export class NodeCluster extends LabCluster {
     return this.activeControllers(machineMs()).at(-1) ?? null;
   }
 
-  /** Nodes that considered themselves the active controller at that moment, in the order of their elections. Killed ones do not count. */
+  /** Returns the live nodes that considered themselves the active controller at `atMs`, in order of election. */
   activeControllers(atMs: number): readonly number[] {
     const turns = new Map<number, boolean>();
     for (const { node, name, atMs: loggedMs } of this.events) {
@@ -167,7 +168,7 @@ export class NodeCluster extends LabCluster {
     return [...turns].filter(([node, isActive]) => isActive && this.process(node).isRunning).map(([node]) => node);
   }
 
-  /** The process that is connected from this local port to that one. */
+  /** Identifies the node whose process has a connection from local port `port` to `toPort`. */
   partyAt(port: number, toPort: number): Party {
     const owners = new Map(this.running.map((id) => [this.process(id).pid, nodeParty(id)]));
     const pid = processAtPort(port, owners.keys(), toPort);

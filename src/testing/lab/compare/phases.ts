@@ -4,7 +4,7 @@ import { PHASES, type Measurement, type Phase } from "./results.js";
 
 export interface Failover {
   readonly faultMs: number;
-  /** Of the surviving nodes, in order. */
+  /** The log events of the surviving nodes, in order. */
   readonly events: readonly LoggedEvent[];
   /** When a client got the response to its first change. */
   readonly decidedMs: number;
@@ -14,7 +14,7 @@ export interface Failover {
   readonly acknowledgedMs?: number | null;
 }
 
-/** For a partition whose leader has failed: detected, another leader elected, its first record acknowledged. */
+/** Splits a partition leader failover into detection, leader election, and the first acknowledged record. */
 export function leaderPhases({
   faultMs,
   events,
@@ -34,8 +34,9 @@ export function leaderPhases({
 }
 
 /**
- * Each phase ends with its event, and is empty if that came before the phase began: a broker may apply a change before the client gets the response. Without a `no-leader` event the
- * successor was elected milliseconds after the loss was detected, and all of that time counts as detection.
+ * Splits a controller failover into phases. Each phase ends with an event, and is empty if that event precedes its
+ * start: for example, a broker may apply a change before the client gets the response. Without a `no-leader` event, the
+ * election followed detection within milliseconds, and all of that time counts as detection.
  */
 export function failoverPhases(failover: Failover): Required<Pick<Measurement, "value" | "phases">> {
   const { faultMs, decidedMs, appliedMs, acknowledgedMs = null } = failover;

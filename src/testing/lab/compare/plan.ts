@@ -10,14 +10,14 @@ import { median } from "./summary/statistics.js";
 export interface Wanted {
   readonly arms: readonly FaultArm[];
   readonly rounds: number;
-  /** Without it the quick comparison repeats only its main experiments. */
+  /** Whether a quick comparison repeats all its metric experiments instead of only the main ones. */
   readonly isRepeated?: boolean;
   readonly isFull: boolean;
-  /** Null means all metrics, unless faults or kills are wanted. */
+  /** The metrics to measure. Null means all, unless `faults` or `kills` is given. */
   readonly metrics: readonly MetricId[] | null;
-  /** These faults, in every round. */
+  /** The faults to inject in every round. */
   readonly faults?: readonly Fault[];
-  /** Kills of the controller of a small cluster, in every round. */
+  /** The number of controller kills per round, each in a small cluster. */
   readonly kills?: number;
 }
 
@@ -27,8 +27,8 @@ export interface PlannedTurn extends Turn<Contender> {
 }
 
 /**
- * A full comparison repeats some experiments with an arm as shipped, which shows the noise, and with one property
- * turned off, which shows causes.
+ * Plans all turns. A full comparison repeats some experiments with an unmodified arm to measure noise, and with one
+ * feature disabled to explain performance gaps.
  */
 export function planned(wanted: Wanted, profile: Profile): readonly PlannedTurn[] {
   const { rounds, isRepeated = false, isFull, metrics } = wanted;
@@ -40,7 +40,7 @@ export function planned(wanted: Wanted, profile: Profile): readonly PlannedTurn[
   const shares: readonly (readonly [readonly Contender[], readonly Experiment[]])[] = [
     [contenders(wanted.arms), all],
     [isFull ? withoutOneThing(arms) : [], all.flatMap((experiment) => experiment.forCauses ?? [])],
-    [isFull ? onceMore(arms) : [], all.flatMap((experiment) => experiment.forNoise ?? [])], // last
+    [isFull ? onceMore(arms) : [], all.flatMap((experiment) => experiment.forNoise ?? [])], // noise runs come last
   ];
   return shares
     .flatMap(([some, share]) => turns(some, rounds).map((turn) => ({ ...turn, experiments: share })))
@@ -51,7 +51,7 @@ export function planned(wanted: Wanted, profile: Profile): readonly PlannedTurn[
         .filter((experiment) => experiment.isFault === true || turn.arm.isSeparate !== true),
     }))
     .filter((turn) => turn.experiments.length > 0)
-    .sort((a, b) => a.round - b.round); // within a round the arms as shipped come first
+    .sort((a, b) => a.round - b.round); // the sort is stable, so unmodified arms come first within a round
 }
 
 /**
@@ -72,7 +72,7 @@ export function turns<Contender>(arms: readonly Contender[], rounds: number): re
   }).flat();
 }
 
-/** Estimates the remaining time from the pace so far. @param plannedMs of each step, in order */
+/** Estimates the remaining time from the pace so far. @param plannedMs the estimated duration of each step, in order */
 export function timeLeftMs(plannedMs: readonly number[], done: number, elapsedMs: number): number {
   const sum = (some: readonly number[]) => some.reduce((all, value) => all + value, 0);
   const [past, coming] = [sum(plannedMs.slice(0, done)), sum(plannedMs.slice(done))];
@@ -80,15 +80,15 @@ export function timeLeftMs(plannedMs: readonly number[], done: number, elapsedMs
   return Math.round(coming * pace);
 }
 
-// An experiment has been repeated enough once no median of it moves any more. Where single rounds lie 20 % apart, that
-// takes about seven rounds, and leaves a median within 8 % of the true one.
+// An experiment stops repeating once all its medians are stable. If individual rounds differ by 20 %, that takes about
+// seven rounds and yields a median within 8 % of the true value.
 
-/** The share by which a median may still have moved over the last rounds. */
+/** A median is stable if it changed by at most the fraction `share` over the last `rounds` rounds. */
 const STEADY = { share: 0.1, rounds: 2 };
 
 /**
- * The experiments of a turn that have to be repeated. Earlier rounds decide, so that all arms have the same ones, and
- * only the arms as shipped: runs with a property turned off end with them.
+ * Returns the experiments of a turn that need another round. Only earlier rounds count, so that all arms run the same
+ * experiments. Only unmodified arms count, and runs with a disabled feature stop when those arms do.
  */
 export function unsteady(
   { round, experiments }: Pick<PlannedTurn, "round" | "experiments">,
@@ -112,14 +112,14 @@ export function unsteady(
   });
 }
 
-/** @param outcomes of one fault, all arms */
+/** @param outcomes the outcomes of one fault in all arms */
 function hasSteadyGaps(outcomes: readonly FaultOutcome[], beforeRound: number): boolean {
   const gaps = outcomes.map(({ arm, round = 1, gapMs }) => ({ arm, round, value: gapMs }));
   const earlier = gaps.filter(({ round }) => round < beforeRound);
   return [...groupBy(earlier, ({ arm }) => arm).values()].every(hasSteadyMedian);
 }
 
-/** @param measurements of one experiment, all arms */
+/** @param measurements the measurements of one experiment in all arms */
 export function isSteady(measurements: readonly Measurement[]): boolean {
   const groups = groupBy(measurements, (measurement) =>
     JSON.stringify([

@@ -1,4 +1,4 @@
-/** All processes that a comparison has started. They end with it, frozen ones too, also after an error. */
+/** Tracks a comparison's child processes. All are killed when it ends or fails, including frozen processes. */
 import { startNodeProcess, type Child } from "../../../platform/host/process/child.js";
 import { machineMs, machineMsOf } from "../../../platform/host/machine-clock.js";
 import type { Clock } from "../../../platform/world/clock.js";
@@ -13,7 +13,10 @@ export class Processes {
 
   constructor(readonly clock: Clock) {}
 
-  /** @param options.node the id in its events. @throws Error after `end` */
+  /**
+   * @param options.node the node id to attach to the process's log events
+   * @throws Error after `end`
+   */
   start(
     options: Parameters<typeof startNodeProcess>[0] & { readonly name: string; readonly node: number },
   ): LabProcess {
@@ -65,7 +68,7 @@ export class LabProcess {
     return this.#isRunning;
   }
 
-  /** The last error that it logged, for error messages. */
+  /** The last error that the process logged, for error messages. */
   get lastWords(): string {
     return lastWords(this.#last);
   }

@@ -1,4 +1,4 @@
-/** The coordinator before and after a failover, as its nodes reported it, for the pictures of the report. */
+/** The schema of the quorum or ZooKeeper state captured before and after a failover, for the report's diagrams. */
 import { type Check, amount, list, nullable, object, oneOf, signedAmount, text, yesOrNo } from "./checks.js";
 import { ROLES } from "../../../console/drawings/words.js";
 import type { Lane, Moment, RaftMoment, Span, ZooKeeperMoment } from "../../../protocol/reports/quorum.js";
@@ -6,11 +6,11 @@ import type { Lane, Moment, RaftMoment, Span, ZooKeeperMoment } from "../../../p
 export interface RecordedFailover {
   readonly before: Moment;
   readonly after: Moment;
-  /** Times count from the fault. */
+  /** Each node's role history, with times relative to the fault. */
   readonly lanes: readonly Lane[];
 }
 
-/** Of nodes, entries or spans: the pictures take time for each pair of nodes. */
+/** Limits lists of nodes, entries or spans, because drawing time is quadratic in the number of nodes. */
 const few = <T>(check: Check<T>) => list(check, 100);
 const absence = nullable(oneOf("down", "frozen", "silent"));
 const broker = <State>(state: Check<State>) =>

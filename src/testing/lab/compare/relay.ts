@@ -1,13 +1,16 @@
 /**
- * A relay in front of each process makes network partitions: processes know each other by the addresses of relays. A cut holds back the bytes of one direction, as a broken route
- * does: no connection ends, and the bytes arrive once the cut is healed.
+ * A TCP relay that injects network partitions. Every process is addressed through its relay. Like a broken route, a
+ * partition stalls one direction without closing connections, and the data arrives once the partition heals.
  *
  *     node 2 ──▶ relay of node 1 ──▶ node 1        the client is identified by its local port
  */
 import { type Connection, type Listener, NetworkFault } from "../../../platform/world/network.js";
 import type { World } from "../../../platform/world/world.js";
 
-/** A node, or a service of several processes; null for a process that is never cut off, such as the measuring client. */
+/**
+ * Identifies a node or a multi-process service. Null for a process that is never isolated, such as the benchmark
+ * client.
+ */
 export type Party = string | null;
 
 export interface Cut {
@@ -17,7 +20,7 @@ export interface Cut {
 
 const CONNECT_MS = 1_000;
 
-/** The directions that are cut at present. */
+/** The set of currently blocked directions. */
 export class Cuts {
   #cuts: readonly Cut[] = [];
   readonly #listeners = new Set<() => void>();
@@ -48,7 +51,10 @@ export class Relay {
     readonly clientAt: (port: number, toPort: number) => Party,
   ) {}
 
-  /** @param clientAt finds the process that is connected from a local port to the relay's. @param host where the relay listens */
+  /**
+   * @param clientAt identifies the process that connected from a local port to the relay's port
+   * @param host the relay's bind address
+   */
   static async start(
     world: Pick<World, "network">,
     cuts: Cuts,
@@ -73,13 +79,13 @@ export class Relay {
   #accept(near: Connection): void {
     let client: Party = null;
     const { party, host, port } = this.target;
-    near.pause(); // until the other connection is open
+    near.pause(); // until the connection to the target is open
     const waiting = this.world.network.connect({ host, port, timeoutMs: CONNECT_MS }).catch((error: unknown) => {
       if (!(error instanceof NetworkFault)) throw error;
       return null;
     });
     let far: Connection | null = null;
-    near.onData((chunk) => far?.write([Buffer.from(chunk)])); // lent until the callback returns
+    near.onData((chunk) => far?.write([Buffer.from(chunk)])); // copied, because the chunk is valid only in the callback
     near.onDrain(() => undefined);
     near.onFinish(() => far?.finish());
     near.onEnd(() => this.#ended(near, () => far, client, party));
@@ -98,7 +104,7 @@ export class Relay {
     });
   }
 
-  /** Reads from each side only while its direction is open: back-pressure keeps the rest with the sender. */
+  /** Reads from each side only while its direction is not blocked. TCP back-pressure then stalls the sender. */
   #applyCuts(near: Connection, far: Connection, client: Party): void {
     const { party } = this.target;
     const update = (): void => {
@@ -114,7 +120,7 @@ export class Relay {
     update();
   }
 
-  /** The end of a connection does not cross a cut either. */
+  /** Closes the other side, but only once the partition has healed, because a partition also blocks a close. */
   #ended(one: Connection, other: () => Connection | null, from: Party, to: Party): void {
     this.#open.delete(one);
     if (!this.cuts.isCut(from, to)) return other()?.destroy();

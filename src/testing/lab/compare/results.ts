@@ -1,15 +1,18 @@
 /**
- * The results of a comparison, as plain data: for the table, the JSON and the page, also later from a file.
+ * The results of a comparison as plain data, which can be saved as JSON and rendered later.
  *
- *     arms in turn (A B C A B C) ──▶ measurements, fault outcomes, timelines ──▶ Results ──▶ summary: median, range, ratio, tie ──▶ table, page
+ *     measurements, fault outcomes, timelines ──▶ Results ──▶ summary (median, range, ratio) ──▶ table, HTML report
  */
 import { type Accepted, amount, list, named, nullable, object, oneOf, signedAmount, text, yesOrNo } from "./checks.js";
 import { RECORDED_FAILOVER } from "./recorded.js";
 
-/** `zookeeper` is Apache ZooKeeper; `zookeeper-design` is our coordinator on our own ZooKeeper server, which separates the design from the runtime. */
+/**
+ * A benchmarked coordination mode. `zookeeper` uses Apache ZooKeeper. `zookeeper-design` uses Kontiki's built-in
+ * ZooKeeper server, to separate the effect of the design from that of the runtime.
+ */
 export type Arm = "raft" | "zookeeper" | "zookeeper-design";
 export const ARMS: readonly Arm[] = ["raft", "zookeeper", "zookeeper-design"];
-/** `raft-separate` has three controllers apart from the brokers, as an ensemble is. It takes part in faults alone. */
+/** `raft-separate` has three dedicated controller nodes, like a ZooKeeper ensemble. It runs only fault experiments. */
 export type FaultArm = Arm | "raft-separate";
 export const FAULT_ARMS: readonly FaultArm[] = ["raft", "raft-separate", "zookeeper", "zookeeper-design"];
 
@@ -52,7 +55,7 @@ const MEASUREMENT = object(
   {
     metric: oneOf(...METRICS.map(({ id }) => id)),
     arm,
-    /** The property that was turned off to find a cause; null as shipped. */
+    /** The feature that was disabled to measure its effect, or null for the unmodified arm. */
     without: nullable(text),
     /** The variant of the experiment: "killed", "frozen", "8 in flight". */
     case: text,
@@ -62,7 +65,7 @@ const MEASUREMENT = object(
     value: amount,
   },
   {
-    /** They sum up to the value. */
+    /** The phase durations, which add up to `value`. */
     phases: object(
       {},
       { detect: amount, elect: amount, load: amount, decide: amount, apply: amount, acknowledge: amount },
@@ -77,23 +80,23 @@ const FAULT_OUTCOME = object(
     /** For instance "controller cut off from the coordination service, both ways". */
     fault: text,
     arm: oneOf(...FAULT_ARMS),
-    /** Nodes that considered themselves the active controller at the same time, at most. */
+    /** The maximum number of nodes that simultaneously considered themselves the active controller. */
     believers: amount,
     administration: course,
     produce: course,
     /** Longest time without an acknowledged record. */
     gapMs: amount,
     healsByItself: yesOrNo,
-    /** With acks=all: anything but 0 is a bug. */
+    /** Lost records that were acknowledged with acks=all. Any value but 0 is a bug. */
     lostAcknowledged: amount,
-    /** With acks=1, where losses are possible by design. */
+    /** Lost records that were acknowledged with acks=1, which allows loss by design. */
     lostAcknowledgedByLeader: amount,
   },
   { round: amount },
 );
 export type FaultOutcome = Accepted<typeof FAULT_OUTCOME>;
 
-/** One failover in detail. Times count from the fault: there may be events before it. */
+/** The events of one failover. Times are relative to the fault, and may be negative. */
 const TIMELINE = object(
   { arm, title: text, events: list(object({ atMs: signedAmount, node: text, event: text })) },
   { recorded: RECORDED_FAILOVER },
@@ -105,13 +108,13 @@ const CONDITIONS = object({
   profile: oneOf("equal", "shipped"),
   rounds: amount,
   machine: object({ cores: amount, memoryMb: amount, system: text }),
-  /** An append of 200 bytes with fdatasync. */
+  /** The latency of appending 200 bytes with fdatasync. */
   disk: object({ p50Ms: amount, p99Ms: amount }),
   /** CPU use of other programs, in cores. */
   othersCores: amount,
   /** By name: "node", "kontiki", "zookeeper", "java". */
   versions: named(text),
-  /** The lease that was asked for, and the granted one. */
+  /** The requested and negotiated session timeout of each arm. */
   leases: list(object({ arm, askedMs: amount, negotiatedMs: amount })),
   notes: list(text),
 });
@@ -123,6 +126,6 @@ export const RESULTS = object({
   faults: list(FAULT_OUTCOME),
   timelines: list(TIMELINE),
 });
-/** Of the format. Older ones can be read. */
+/** The version of the results format. Older versions remain readable. */
 export const VERSION = 1;
 export type Results = { readonly version: typeof VERSION } & Accepted<typeof RESULTS>;

@@ -1,4 +1,6 @@
-/** What coordinates the brokers of an arm: an ensemble of ZooKeeper servers, Apache's or ours; no server where the brokers are their own quorum. */
+/**
+ * An arm's coordination service: an ensemble of Apache or built-in ZooKeeper servers. In Raft mode, it has no servers.
+ */
 import type { World } from "../../../platform/world/world.js";
 import { connectZooKeeper } from "../../../controller/zookeeper/client/client.js";
 import { checkSession } from "../check-zookeeper.js";
@@ -7,9 +9,9 @@ import type { ZooKeeperServerProcess } from "../zookeeper-server.js";
 
 export class CoordinationService {
   /**
-   * @param servers      running ones
-   * @param settingLines lines of configuration of all servers
-   * @param versions     of their software, by name
+   * @param servers the running servers
+   * @param settingLines the total number of configuration lines of all servers
+   * @param versions the servers' software versions, by name
    */
   constructor(
     readonly world: World,
@@ -18,12 +20,12 @@ export class CoordinationService {
     readonly versions: { readonly [name: string]: string } = {},
   ) {}
 
-  /** Of its running processes. */
+  /** The process ids of the running servers. */
   get pids(): readonly number[] {
     return this.servers.flatMap(({ pid }) => pid ?? []);
   }
 
-  /** The session timeout that it grants for this one. */
+  /** Returns the session timeout that the ensemble grants when a client requests `askedMs`. */
   async negotiatedMs(askedMs: number): Promise<number> {
     const { world, servers } = this;
     if (servers.length === 0) return askedMs;
@@ -34,7 +36,7 @@ export class CoordinationService {
     return client.negotiatedMs;
   }
 
-  /** Since its start, summed over all servers. `transactions`: the last index of the log, summed too. */
+  /** Returns the counters since startup, summed over all servers. `transactions` is the sum of their zxid counters. */
   async counters(): Promise<{ readonly [name: string]: number }> {
     const sums: { [name: string]: number } = {};
     const count = (name: string, value: number) => void (sums[name] = (sums[name] ?? 0) + value);
@@ -46,7 +48,7 @@ export class CoordinationService {
     return sums;
   }
 
-  /** All servers at once. */
+  /** Kills all servers concurrently. */
   async kill(): Promise<void> {
     await Promise.all(this.servers.map((one) => one.kill()));
   }

@@ -21,7 +21,10 @@ export async function unavailableReason(world: World, arm: FaultArm): Promise<st
   return "missing" in found ? found.missing : null;
 }
 
-/** @param name of its folder. @throws Error with what to do, if it cannot be started */
+/**
+ * @param name the name of the service's data directory
+ * @throws Error with a suggested fix, if the service cannot be started
+ */
 export async function startService(lab: Lab, arm: Arm, name: string): Promise<CoordinationService> {
   switch (arm) {
     case "raft":
@@ -33,7 +36,7 @@ export async function startService(lab: Lab, arm: Arm, name: string): Promise<Co
   }
 }
 
-/** ZooKeeper's design on our runtime: a process of `kontiki zookeeper` for each server. */
+/** Starts an ensemble of built-in ZooKeeper servers, each as a `kontiki zookeeper` process. */
 async function startOurs({ world, processes, profile, folder }: Lab, name: string): Promise<CoordinationService> {
   const ports = await freePorts(2 * SERVERS);
   const places = ports.slice(0, SERVERS).map((port, i) => ({ id: i + 1, port, quorumPort: ports[SERVERS + i] ?? 0 }));
@@ -65,7 +68,8 @@ async function startApache({ world, profile, folder }: Lab, name: string): Promi
     servers: SERVERS,
     folder: `${folder}/${name}`,
     tickMs,
-    settings: { syncLimit: Math.ceil(profile.leaderMs("zookeeper") / tickMs) }, // ticks after which followers and leader time each other out
+    // `syncLimit` is the timeout between the leader and its followers, in ticks.
+    settings: { syncLimit: Math.ceil(profile.leaderMs("zookeeper") / tickMs) },
   });
   return new CoordinationService(world, servers, SERVERS * APACHE_LINES, { zookeeper: version });
 }

@@ -1,5 +1,6 @@
 /**
- * Summarizes the measurements: for each metric, case and size the median and range of each arm, how it compares with the first arm, and the causes of the gap.
+ * Summarizes the measurements: for each metric, case and size the median and range of each arm, how it compares with
+ * the first arm, and the causes of the gap.
  *
  *     measurements ──▶ rows: figures of each arm ──▶ compared with the first arm ──▶ better, worse, tie
  *                 └──▶ with a property turned off ──▶ causes: its share of the gap
@@ -38,10 +39,13 @@ export interface Summary {
   readonly causes: readonly Cause[];
 }
 
-/** Ranges that do not overlap decide from this many rounds on: between equals that happens in one of 35 comparisons, and with three rounds in one of ten. */
+/**
+ * The number of rounds from which non-overlapping ranges are significant. For equal arms, they occur by chance in 1 of
+ * 35 comparisons with four rounds, but in 1 of 10 with three.
+ */
 export const DECIDING_ROUNDS = 4;
 
-/** Also those that have only met faults. */
+/** Returns all arms in the results, including those that ran only fault experiments. */
 export function measuredArms({ measurements, faults, timelines }: Results): readonly FaultArm[] {
   const seen = new Set([...measurements, ...faults, ...timelines].map(({ arm }) => arm));
   return FAULT_ARMS.filter((arm) => seen.has(arm));
@@ -83,7 +87,7 @@ function rowOf(group: Group, [first, ...others]: readonly Arm[], scatter: Scatte
   return { metric, case: name, partitions, figures, base: base?.arm, versus: isAlone ? itself : versus, itself };
 }
 
-/** Counted, not measured: one round is enough. */
+/** Metrics that are exact counts, for which one round is enough. */
 const COUNTED: readonly MetricId[] = ["processes", "effort"];
 
 function versusOf(metric: Metric, base: Figures, one: Figures, noise: readonly number[], scatter: Scatter): Versus {
@@ -99,7 +103,9 @@ function versusOf(metric: Metric, base: Figures, one: Figures, noise: readonly n
   return { arm, ...found, rounds, verdict: verdictOf(metric, decided) };
 }
 
-/** Readers see the ranges, so there is a tie only where they overlap, whatever the computed noise. */
+/**
+ * Reports a tie only if the ranges overlap, regardless of the computed noise, because the report displays the ranges.
+ */
 function byRanges(base: Figures, one: Figures, rounds: number): Comparison["outcome"] {
   if (one.least <= base.most && base.least <= one.most) return "alike";
   if (rounds < DECIDING_ROUNDS) return "open";
@@ -136,7 +142,7 @@ function figuresOf(
   return [{ arm, median: middle, least, most, samples, phases: phasesOf(measurements, middle) }];
 }
 
-/** The median of each phase, scaled so that they sum up to the median of the whole. */
+/** Returns the median of each phase, scaled so that the phases add up to the median total time. */
 function phasesOf(measurements: readonly Measurement[], whole: number): readonly PhaseTime[] {
   const split = measurements.flatMap(({ phases }) => (phases === undefined ? [] : [phases]));
   if (split.length === 0) return [];

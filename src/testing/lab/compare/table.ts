@@ -1,5 +1,6 @@
 /**
- * The comparison for a terminal: a verdict, a table of the metrics, one of the faults, and what explains the gaps. Plain text of 120 columns at most, so that it can be piped and pasted.
+ * Renders the comparison for a terminal: conclusions, metrics, causes of gaps, and faults. The output is plain text of
+ * at most 120 columns, so that it can be piped and pasted.
  *
  *                                          RAFT  ZOOKEEPER  ZOOKEEPER IS
  *     Controller failover
@@ -36,7 +37,8 @@ export function summaryTable(results: Results): string {
       .join("\n"),
   ];
   const text = parts.filter((part) => part !== "").join("\n\n");
-  return text.replace(/[\u0000-\u0009\u000b-\u001f\u007f-\u009f]/g, "\ufffd"); // names in a foreign file may contain control characters
+  // Names from an untrusted results file may contain control characters.
+  return text.replace(/[\u0000-\u0009\u000b-\u001f\u007f-\u009f]/g, "\ufffd");
 }
 
 function conditionsText(
@@ -74,7 +76,7 @@ function metricsTable(summary: Summary): string {
 
 const LEGEND = `Medians, with the minimum and maximum of all rounds below. Overlapping ranges can be a tie; ranges that do not overlap are significant with ${DECIDING_ROUNDS} or more rounds.`;
 
-/** No line where every arm gave the same in all rounds. */
+/** Returns the row of ranges, or no row if each arm had the same value in all rounds. */
 function rangeCells({ figures, metric }: Row, { arms }: Summary): readonly (readonly Cell[])[] {
   const ranges = arms.map((arm) => {
     const one = figures.find((each) => each.arm === arm);
@@ -119,7 +121,7 @@ function causesText(causes: readonly Cause[]): string {
   return lines.join("\n");
 }
 
-/** Only the largest size is shown here; the page has all. */
+/** The terminal shows causes only for the largest partition count. The HTML report shows all of them. */
 function isSameAtLarger(cause: Cause, other: Cause): boolean {
   const isSame = (["metric", "case", "arm", "without", "against"] as const).every((key) => cause[key] === other[key]);
   return isSame && (other.partitions ?? 0) > (cause.partitions ?? 0);
@@ -151,7 +153,7 @@ const NARROW = { labelWidth: 26, noteWidth: 21 };
 const BELIEVERS_NOTE =
   "A replaced controller counts as active until it detects its successor. It cannot commit any change.";
 
-/** Only the gap if nothing else went wrong; a dash if the arm has not met the fault. */
+/** Lists a fault's outage duration and any other problems, or a dash if the arm did not run the fault. */
 export function outcomeNotes(faults: readonly FaultOutcome[], fault: string, arm: FaultArm): readonly string[] {
   const one = worstOutcome(faults, fault, arm);
   if (one === undefined) return ["-"];
@@ -166,7 +168,7 @@ export function outcomeNotes(faults: readonly FaultOutcome[], fault: string, arm
   ];
 }
 
-/** Cells of several lines each. */
+/** Converts multi-line cells into single-line table rows. */
 function sideBySide(columns: readonly (readonly string[])[]): readonly (readonly string[])[] {
   const height = Math.max(...columns.map((lines) => lines.length));
   return Array.from({ length: height }, (_, i) => columns.map((lines) => lines[i] ?? ""));

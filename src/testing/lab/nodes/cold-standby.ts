@@ -1,5 +1,6 @@
 /**
- * For comparisons: a controller's thread whose controller loads the metadata once it is elected, as one that begins with nothing. The result is the image that it has already.
+ * A benchmark variant of the controller thread that reloads all metadata when elected, to simulate the cost of having
+ * no hot standby. The loaded image equals the one that it already has.
  */
 import "../../../platform/host/process/launch.js";
 import { nodeConfig } from "../../../node/config.js";
@@ -14,7 +15,7 @@ import type { ClusterImage } from "../../../controller/metadata/cluster-image.js
 import { snapshotBlocks, SnapshotLoader } from "../../../controller/metadata/snapshot.js";
 
 async function run(side: ThreadSide): Promise<void> {
-  const { given, level } = side.data as ControllerThreadData; // what metadata-process.ts passes
+  const { given, level } = side.data as ControllerThreadData; // passed by metadata-process.ts
   const config = nodeConfig(new Settings(new Map(given)));
   const own = config.controllerAt(config.nodeId);
   if (config.controllerListener === null || own === null) throw new Error("a controller has a listener");

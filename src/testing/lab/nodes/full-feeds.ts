@@ -1,4 +1,7 @@
-/** For comparisons: all metadata is sent again whenever a session begins, as if each new controller had pushed it. It stands between a broker and its streams. */
+/**
+ * A benchmark wrapper around a broker's RPC streams. It requests all metadata whenever a session begins, to simulate a
+ * full push by each new controller.
+ */
 import { encodeCall } from "../../../controller/coordination/calls/envelope.js";
 import { FEED } from "../../../controller/coordination/wire.js";
 import type { Rpc, RpcAddress, RpcStream } from "../../../platform/world/rpc.js";

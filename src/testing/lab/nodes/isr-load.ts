@@ -1,9 +1,9 @@
-/** ISR changes as a leader makes them: by compare-and-set, many partitions in a request. */
+/** Generates ISR changes as a leader would: by compare-and-set, with many partitions per request. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { Coordination, IsrChange } from "../../../controller/coordination/coordination.js";
 import type { MetadataImage, PartitionImage } from "../../../controller/metadata/image.js";
 
-/** What `node` leads and `wanted` takes, at most `limit`. */
+/** Returns up to `limit` partitions that `node` leads and that match `wanted`. */
 export function ledBy(
   image: MetadataImage,
   node: NodeId,
@@ -38,7 +38,10 @@ export function isrChange(image: MetadataImage, partition: PartitionImage, isr: 
   };
 }
 
-/** One after the other the partitions lose a follower and get it back. @returns how many changes were taken and refused, once `goesOn` says no */
+/**
+ * Alternately shrinks and expands the partitions' ISRs until `goesOn` returns false.
+ * @returns the numbers of accepted and rejected changes
+ */
 export async function shrinkAndGrow(
   coordination: Coordination,
   partitions: readonly PartitionImage[],
@@ -59,7 +62,8 @@ export async function shrinkAndGrow(
       const outcome = outcomes[i];
       if (outcome?.ok !== true) {
         refused++;
-        return coordination.image.topicById(one.topicId)?.partition(one.index) ?? one; // what is known here may be newer
+        // Continue from the local metadata image, which may be newer.
+        return coordination.image.topicById(one.topicId)?.partition(one.index) ?? one;
       }
       taken++;
       const { isr, partitionEpoch, leaderEpoch } = outcome;

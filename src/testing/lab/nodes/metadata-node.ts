@@ -1,11 +1,12 @@
 /**
- * A node that takes part in coordination and holds no logs, so that 50,000 partitions cost it their metadata alone. It registers as a broker would, and then does what the comparison
- * requests.
+ * A benchmark node that takes part in coordination but stores no logs, so 50,000 partitions cost only their metadata.
+ * It registers as a broker and then executes the benchmark's requests.
  *
  *     comparison ──requests──▶ metadata-process.ts ──▶ MetadataNode ──▶ Coordination (any) ──▶ quorum or ZooKeeper
- *                ◀──times, counts──┘                        └── seen.ts: what was applied here, and when
+ *                ◀──times, counts──┘                        └── seen.ts: when each change was applied
  *
- * Each method takes and returns plain data, since it is called from another process. Times are of `machineMs`, which all processes of a machine share.
+ * Methods take and return plain data, because another process calls them. Times come from `machineMs`, a clock that all
+ * processes on the machine share.
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { AdminCommand, AdminReply } from "../../../controller/coordination/admin.js";
@@ -15,15 +16,15 @@ import type { World } from "../../../platform/world/world.js";
 import { aliveReplicas, isrChange, ledBy, shrinkAndGrow } from "./isr-load.js";
 import { Seen } from "./seen.js";
 
-/** For one answer of the controller. */
+/** The timeout of one request to the controller. */
 const ANSWER_MS = 10_000;
-/** Between two attempts, while there is no active controller. */
+/** The retry interval while there is no active controller. */
 const RETRY_MS = 5;
 const GIVE_UP_MS = 120_000;
-/** Partitions whose ISR is filled by one request. */
+/** The number of partitions whose ISRs one request expands. */
 const FILL_TOGETHER = 500;
 const FILL_IN_FLIGHT = 4;
-/** A timer that is so late shows that the process was frozen. */
+/** A timer of `WATCH_MS` that takes longer than `FROZEN_MS` indicates that the process was frozen. */
 const WATCH_MS = 10;
 const FROZEN_MS = 500;
 
@@ -44,7 +45,7 @@ export class MetadataNode {
   readonly #seen: Seen;
   #accepted: readonly string[] | null = null;
 
-  /** @param parts with a coordination that has not started yet */
+  /** @param parts the node's dependencies. `parts.coordination` must not have been started yet. */
   constructor(
     private readonly world: World,
     private readonly parts: MetadataNodeParts,
@@ -53,7 +54,10 @@ export class MetadataNode {
     parts.coordination.onImage((image, _, changes) => this.#seen.note(image, changes));
   }
 
-  /** `leased`: registered, unfenced, with a lease; `awaits`: what keeps it from that, in a sentence. */
+  /**
+   * Returns the node's status. `leased` means registered and unfenced with a valid lease, and `awaits` explains why
+   * not.
+   */
   async standing() {
     const { leased, awaits, controller, image } = this.parts.coordination;
     return {
@@ -65,12 +69,12 @@ export class MetadataNode {
     };
   }
 
-  /** What it can find out about its coordinator. */
+  /** Returns this node's view of the Raft quorum or ZooKeeper. */
   report(scope: ReportScope) {
     return brokerReport(this.parts.nodeId, this.parts.coordination, scope);
   }
 
-  /** Resolves when the last one is created. `together`: topics in one request. */
+  /** Creates `count` topics, with `together` topics per request. */
   async createTopics({
     prefix,
     count,
@@ -103,7 +107,10 @@ export class MetadataNode {
     return { beganMs, endedMs: this.parts.machineMs() };
   }
 
-  /** Creates one topic of one partition and one replica, requested without pause until a controller decides. @returns null if none did */
+  /**
+   * Creates a topic with one partition and one replica, retrying continuously until a controller accepts it.
+   * @returns null on timeout
+   */
   async probe({ name, withinMs }: { readonly name: string; readonly withinMs: number }): Promise<Span | null> {
     const beganMs = this.parts.machineMs();
     const topics = [newTopic(name, 1, 1)];
@@ -111,17 +118,20 @@ export class MetadataNode {
     return done ? { beganMs, endedMs: this.parts.machineMs() } : null;
   }
 
-  /** When this topic was applied here. Its name begins with PROBE. @returns null if it was not within that time */
+  /** Returns when this node applied the topic's creation, or null on timeout. The name must begin with `PROBE`. */
   topicSeen({ name, withinMs }: { readonly name: string; readonly withinMs: number }): Promise<number | null> {
     return this.#seen.topic(name, withinMs);
   }
 
-  /** When so many topics were here for the first time. */
+  /** Returns when this node's metadata first contained the given number of topics. */
   countSeen({ topics, withinMs }: { readonly topics: number; readonly withinMs: number }): Promise<number | null> {
     return this.#seen.count(topics, withinMs);
   }
 
-  /** Returns every replica that is alive to the ISR of what this node leads. @returns how many partitions it was missing from */
+  /**
+   * Adds all live replicas back to the ISRs of the partitions that this node leads.
+   * @returns the number of partitions whose ISR was incomplete
+   */
   async fillIsrs(): Promise<number> {
     const { coordination, nodeId } = this.parts;
     const { image } = coordination;
@@ -137,7 +147,10 @@ export class MetadataNode {
     return missing.length;
   }
 
-  /** Shrinks and grows the ISRs of what this node leads. `together`: partitions in one request, as a leader sends them that has several followers. */
+  /**
+   * Shrinks and expands the ISRs of partitions that this node leads, batching `together` partitions per request like a
+   * real leader.
+   */
   async changeIsrs({
     forMs,
     together,
@@ -164,7 +177,10 @@ export class MetadataNode {
     return { beganMs, endedMs: machineMs(), taken: sum("taken"), refused: sum("refused") };
   }
 
-  /** Removes a follower from the ISR of this topic's first partition, or returns all to it. @returns null where another node leads it, or the change was refused */
+  /**
+   * Removes one follower from the ISR of the topic's first partition, or restores the full ISR if `isWhole` is set.
+   * @returns null if another node leads the partition or the change was rejected
+   */
   async alterProbe({ name, isWhole }: { readonly name: string; readonly isWhole: boolean }) {
     const { coordination, nodeId, machineMs } = this.parts;
     const { image } = coordination;
@@ -178,7 +194,7 @@ export class MetadataNode {
     return outcome?.ok === true ? { beganMs, endedMs: machineMs(), partitionEpoch: outcome.partitionEpoch } : null;
   }
 
-  /** When that partition had this epoch here, or a newer one. */
+  /** Returns when the topic's first partition reached at least this partition epoch on this node. */
   partitionSeen({
     name,
     partitionEpoch,
@@ -195,18 +211,20 @@ export class MetadataNode {
     await this.parts.coordination.admin({ kind: "elect-leaders", type: "preferred", partitions: null }, ANSWER_MS);
   }
 
-  /** Once this process finds that it was frozen, it asks the controller that it knew for these topics. */
+  /** Arranges to request these topics from the last known controller as soon as this process resumes from a freeze. */
   async commandWhenWoken({ names }: { readonly names: readonly string[] }): Promise<void> {
     this.#accepted = null;
     this.world.own(this.#command(names), "commands of a node that was frozen");
   }
 
-  /** Which of them that controller reported as created; null before. */
+  /**
+   * Returns the topics of `commandWhenWoken` that were reported as created, or null until all requests have completed.
+   */
   async acceptedWhenWoken(): Promise<readonly string[] | null> {
     return this.#accepted;
   }
 
-  /** Its own metrics, summed over their labels, by name. */
+  /** Returns the node's metrics by name, summed over their labels. */
   counters(): Promise<{ readonly [name: string]: number }> {
     return this.parts.counters();
   }
@@ -223,14 +241,14 @@ export class MetadataNode {
     this.#accepted = names.filter((_, i) => accepted[i]);
   }
 
-  /** Asked once: a second attempt would reach the successor. */
+  /** Sends the request only once, because a retry would reach the new controller. */
   async #isAccepted(name: string): Promise<boolean> {
     const command: AdminCommand = { kind: "create-topics", topics: [newTopic(name, 1, 1)], validateOnly: false };
     const reply = await this.parts.coordination.admin(command, ANSWER_MS);
     return reply.error === null && reply.results.every((one) => one.error === "NONE");
   }
 
-  /** Retries until everything has happened. */
+  /** Retries until every item of the command has succeeded. Returns false on timeout. */
   async #untilDone(command: AdminCommand, withinMs: number): Promise<boolean> {
     const { clock } = this.world;
     const untilMs = clock.nowMs() + withinMs;
@@ -243,7 +261,7 @@ export class MetadataNode {
   }
 }
 
-/** An attempt whose answer was lost may have been the one that did it. */
+/** TOPIC_ALREADY_EXISTS counts as success, because an attempt whose response was lost may have created the topic. */
 const HAPPENED: ReadonlySet<string> = new Set(["NONE", "TOPIC_ALREADY_EXISTS"]);
 
 function isDone({ error, results }: AdminReply): boolean {

@@ -1,6 +1,6 @@
 /**
- * A metadata node as a process of its own: what it logs goes to standard output, as any node's; requests and responses go through the channel to the process that started it.
- * It ends when that channel does.
+ * Runs a metadata-only node as a child process. It logs to standard output like any node, exchanges requests and
+ * responses with its parent over IPC, and exits when the IPC channel closes.
  */
 import "../../../platform/host/process/launch.js";
 import { machineMs } from "../../../platform/host/machine-clock.js";
@@ -48,12 +48,14 @@ interface Running {
 }
 
 async function run(): Promise<void> {
-  const given = JSON.parse(commandLine()[0] ?? "") as readonly (readonly [string, string])[]; // what metadata-cluster.ts passes: as in a node's file, and switches of the lab
+  // The argument comes from metadata-cluster.ts, and holds node settings and benchmark switches.
+  const given = JSON.parse(commandLine()[0] ?? "") as readonly (readonly [string, string])[];
   const log = openLog({ level: "info" });
   onUncaughtError((error) => fail(log, error));
   onParentGone(() => exit(0, log));
   onStopSignal(() => exit(0, log));
-  const isSwitch = ([name]: readonly [string, string]): boolean => name.startsWith("kontiki.lab."); // of the comparison: no setting of a node
+  // These are benchmark switches, not node settings.
+  const isSwitch = ([name]: readonly [string, string]): boolean => name.startsWith("kontiki.lab.");
   const switches = new Map(given.filter(isSwitch));
   const { settings } = readSettings(new Map(given.filter((one) => !isSwitch(one))));
   const config = processConfig(settings);
@@ -72,7 +74,8 @@ async function run(): Promise<void> {
     clusterId: "",
     nodeId: config.nodeId,
     incarnation: world.random.uuid(),
-    directories: [uuid(`${"D".repeat(20)}${config.nodeId}A`)], // of a disk that it does not have: the same after a restart
+    // A fake log directory id that is stable across restarts.
+    directories: [uuid(`${"D".repeat(20)}${config.nodeId}A`)],
     listeners: [{ name: "PLAINTEXT", ...place, protocol: "PLAINTEXT" }],
     nodePort: place,
     rack: null,
@@ -85,14 +88,15 @@ async function run(): Promise<void> {
 
 async function answer(node: MetadataNode, { id, what, argument }: Question): Promise<void> {
   try {
-    const method = node[what] as (this: MetadataNode, argument: unknown) => Promise<unknown>; // the question's type has paired them
+    // The caller's types ensure that the argument matches the method.
+    const method = node[what] as (this: MetadataNode, argument: unknown) => Promise<unknown>;
     sendToParent({ id, value: (await method.call(node, argument)) ?? null });
   } catch (error) {
     sendToParent({ id, wrong: errorMessage(error) });
   }
 }
 
-/** The controller has a thread of its own, as in `kontiki node`. */
+/** Starts in Raft mode. The controller runs on a separate thread, as in `kontiki node`. */
 async function startInQuorum(
   config: NodeConfig,
   log: LogSink,
@@ -126,7 +130,7 @@ async function startInQuorum(
   };
 }
 
-/** Any broker may be the controller, so that all of it is in one thread. */
+/** Starts in ZooKeeper mode. Any broker may become the controller, so both roles run on one thread. */
 async function startOnZooKeeper(config: ZooKeeperNodeConfig, log: LogSink): Promise<Running> {
   const hub = await RpcHub.start({ listen: config.rpc.listen, self: config.rpc.advertised });
   const world = worldOf(config, hub, log);
@@ -145,7 +149,7 @@ function worldOf({ dataDirectory, nodeId }: BrokerConfig, rpc: Carrier, log: Log
   });
 }
 
-/** A controller takes a port that refuses for the proof of a death. */
+/** Opens a dummy listener, because the controller treats a refused connection as proof that the broker has died. */
 async function refusesOnlyWhenDead(world: World): Promise<number> {
   const listener = await world.network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
     connection.onData(() => undefined);
@@ -156,7 +160,7 @@ async function refusesOnlyWhenDead(world: World): Promise<number> {
   return listener.port;
 }
 
-/** Over labels, and over the broker and the controller. */
+/** Sums each metric over its labels, and over the broker and controller roles. */
 function summed(metrics: readonly MetricSnapshot[]): { readonly [name: string]: number } {
   const sums: { [name: string]: number } = {};
   for (const { name, values } of metrics) for (const value of values) sums[name] = (sums[name] ?? 0) + value;

@@ -1,19 +1,21 @@
-/** What was applied on this node, and when: kept here and read afterwards, so that reporting it disturbs no measurement. */
+/**
+ * Records when this node applied metadata changes. The times are queried later, so reporting does not affect timing.
+ */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { MetadataImage, ImageChanges } from "../../../controller/metadata/image.js";
 import { Signal } from "../../../platform/world/signal.js";
 import type { World } from "../../../platform/world/world.js";
 
-/** Topics whose time is kept begin with it. */
+/** The name prefix of the topics whose apply times are recorded. */
 export const PROBE = "probe-";
-/** Applied batches whose moment is kept. */
+/** The maximum number of applied batches whose times are kept. */
 const MOMENTS_MAX = 100_000;
-/** Of one probe. */
+/** The maximum number of partition epochs recorded per probe topic. */
 const STATES_MAX = 1_000;
 
 export class Seen {
   readonly #probes = new Map<string, number>();
-  /** Of the first partition of each probe, in order. */
+  /** The partition epochs of each probe topic's first partition, with their apply times, in order. */
   readonly #states = new Map<string, { readonly atMs: number; readonly epoch: number }[]>();
   #counts: { readonly atMs: number; readonly topics: number }[] = [];
   readonly #more: Signal;

@@ -1,4 +1,7 @@
-/** `kontiki lab old-consumer`: a group without a coordinator and one with it go through the same events, one after the other, on servers in this process. */
+/**
+ * `kontiki lab old-consumer`: runs the same membership changes on a ZooKeeper-based consumer group and then on a
+ * broker-coordinated group, using in-process servers.
+ */
 import { startCluster } from "../../../node/cluster.js";
 import { startOwnZooKeeper } from "../../../node/own-zookeeper.js";
 import { openLog } from "../../../platform/host/logging/logger.js";
@@ -17,12 +20,12 @@ export interface GroupsOptions {
   readonly members: number;
   readonly partitions: number;
   readonly sessionMs: number;
-  /** As in `zookeeper.connect`; null: one is started. */
+  /** A `zookeeper.connect` string, or null to start a built-in server. */
   readonly zookeeper: string | null;
 }
 
 export interface Costs {
-  /** Of both groups: the ZooKeeper servers may grant another one than was asked for. */
+  /** The session timeout of both groups, as negotiated with ZooKeeper. It may differ from the requested value. */
   readonly sessionMs: number;
   readonly oldConsumer: readonly Cost[];
   readonly groupCoordinator: readonly Cost[];
@@ -30,7 +33,7 @@ export interface Costs {
 
 export interface Surroundings {
   readonly world: World;
-  /** Halted before the servers close. */
+  /** The `World` in which the group members run. It is halted before the servers close. */
   readonly members: World;
   readonly note: (progress: string) => void;
   /** Rejects when the user stops the command. */
@@ -40,14 +43,16 @@ export interface Surroundings {
 const IN_FLIGHT_MAX = 1_000;
 /** ZooKeeper grants sessions of 2 to 20 ticks. */
 const TICKS_PER_SESSION = 4;
-/** As the old consumer was shipped: 2 s between attempts, with sessions of 6 s. */
+/** Matches the old consumer's defaults: a rebalance backoff of 2 s and a session timeout of 6 s. */
 const BACKOFFS_PER_SESSION = 3;
-/** Longer than a crash and all attempts after it take. */
+/**
+ * The timeout per event, in session timeouts. It exceeds the time to detect a crash and finish all rebalance attempts.
+ */
 const TIMEOUT_SESSIONS = 5;
 
 type Cleanups = (() => Promise<void>)[];
 
-/** Leaves nothing behind, also when it is stopped. @returns what is wrong with the given ZooKeeper, if anything is */
+/** Runs the comparison, and cleans up even if it is interrupted. Returns `wrong` if the given ZooKeeper is unusable. */
 export async function compareGroups(
   options: GroupsOptions,
   around: Surroundings,
@@ -98,14 +103,14 @@ async function startZooKeeper(root: string, sessionMs: number, cleanups: Cleanup
   const server = await startOwnZooKeeper({
     root,
     log: openLog({ level: "silent", write: () => undefined }),
-    onFault: () => undefined, // the command reports that its members cannot reach it
+    onFault: () => undefined, // a server failure surfaces as the members' connection errors
     tickMs: sessionMs / TICKS_PER_SESSION,
   });
   cleanups.push(() => server.close());
   return server;
 }
 
-/** A chroot for this run alone: the ensemble may serve a cluster. It is removed with all that is in it. */
+/** Creates a private chroot, because the ensemble may also serve a real cluster. Cleanup removes it recursively. */
 async function createChroot(
   world: World,
   config: ZooKeeperConfig,

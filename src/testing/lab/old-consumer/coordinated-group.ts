@@ -1,8 +1,8 @@
 /**
- * A group that a broker coordinates, as consumers have rebalanced since Kafka 0.9: the coordinator gives one member the list of all, that member computes every assignment, and each
- * gets its own in the response to SyncGroup.
+ * A broker-coordinated group, as used since Kafka 0.9. The coordinator sends the member list to the group leader, the
+ * leader computes all assignments, and each member receives its own in the SyncGroup response.
  *
- *     stop reading ─▶ commit ─▶ JoinGroup ─▶ SyncGroup ─▶ OffsetFetch ─▶ read, with heartbeats until one returns an error
+ *     stop reading ─▶ commit ─▶ JoinGroup ─▶ SyncGroup ─▶ OffsetFetch ─▶ read until a heartbeat returns an error
  */
 import { bytesTotal } from "../../../platform/base/bytes.js";
 import { override } from "../../../platform/base/override.js";
@@ -39,7 +39,7 @@ const CLIENT = {
   ...{ clientId: "kontiki-lab", software: { name: "kontiki-lab", version: "1" } },
   timeoutMs: 60_000, // longer than a member waits in JoinGroup
 };
-/** The last versions that name one group, and the topic instead of its id. */
+/** The newest API versions that take a single group, and topic names instead of topic ids. */
 const FIND_NEWEST = 3;
 const COMMIT_NEWEST = 9;
 const FETCH_NEWEST = 7;
@@ -78,7 +78,9 @@ export class CoordinatedGroup implements Group {
     return new CoordinatedMember(this, await this.#connect());
   }
 
-  /** What the controllers agree on is written to their log; members send them nothing. */
+  /**
+   * Quorum writes are counted from the metadata log's high watermark. Members never contact the controllers directly.
+   */
   async counts(): Promise<Counts> {
     const { topics } = await this.admin.request(DescribeQuorumRequest, DescribeQuorumResponse, {
       topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
@@ -87,7 +89,7 @@ export class CoordinatedGroup implements Group {
     return { ...this.tally, writes, reads: null, watchEvents: null };
   }
 
-  /** Counts the traffic of a member: the client writes each request at once. */
+  /** Opens a connection that counts a member's traffic. The client sends each request in a single write. */
   #connect(): Promise<BrokerClient> {
     const { tally } = this;
     const { network, clock, random } = this.world;
@@ -145,11 +147,11 @@ class CoordinatedMember implements Member {
     try {
       while (!this.#isGone) await this.#takePart();
     } catch (error) {
-      if (!this.#isGone) throw error; // otherwise the connection was closed under a request
+      if (!this.#isGone) throw error; // after leaving, in-flight requests fail as the connection closes
     }
   }
 
-  /** One generation of the group. */
+  /** Takes part in one generation of the group. */
   async #takePart(): Promise<void> {
     const { world, tally, ownerships, sessionMs } = this.group;
     tally.rebalances++;
@@ -166,7 +168,7 @@ class CoordinatedMember implements Member {
     if (!this.#isGone) await this.#commit(ownerships.end(this.name));
   }
 
-  /** @returns its partitions; null if it has to start over */
+  /** @returns the assigned partitions, or null if the member must rejoin */
   async #join(): Promise<readonly number[] | null> {
     const metadata = encodeVersioned(ConsumerProtocolSubscription, 0, { topics: [TOPIC] });
     const joined = await this.client.request(JoinGroupRequest, JoinGroupResponse, {
@@ -176,7 +178,7 @@ class CoordinatedMember implements Member {
     });
     const error = errorName(joined.errorCode);
     if (error === "NONE" || error === "MEMBER_ID_REQUIRED") this.#id = joined.memberId;
-    if (error === "MEMBER_ID_REQUIRED") return this.#join(); // with the id that it was given
+    if (error === "MEMBER_ID_REQUIRED") return this.#join(); // retry with the assigned member id
     if (!this.#isAccepted(joined.errorCode)) return null;
     this.#generation = joined.generationId;
     const synced = await this.client.request(SyncGroupRequest, SyncGroupResponse, {
@@ -199,7 +201,7 @@ class CoordinatedMember implements Member {
     });
   }
 
-  /** @returns false if it has to join again */
+  /** @returns false if the member must rejoin */
   async #heartbeat(): Promise<boolean> {
     const member = { ...GROUP, generationId: this.#generation, memberId: this.#id };
     return this.#isAccepted((await this.client.request(HeartbeatRequest, HeartbeatResponse, member)).errorCode);

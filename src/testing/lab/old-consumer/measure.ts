@@ -1,14 +1,14 @@
-/** The same changes of membership for both kinds of group, and what each of them costs. */
+/** Applies the same membership changes to either kind of consumer group, and measures the cost of each change. */
 import type { Clock } from "../../../platform/world/clock.js";
 import { coverage, type Coverage, type Ownerships } from "./ownership.js";
 
-/** A member takes part from its creation on. */
+/** A group member, which starts joining as soon as it is created. */
 export interface Member {
   readonly name: string;
   /** Commits its positions. */
   commit(): Promise<void>;
   leave(): Promise<void>;
-  /** Ends without a request, as a killed process does. */
+  /** Stops without sending any request, like a killed process. */
   crash(): void;
 }
 
@@ -16,14 +16,18 @@ export interface Member {
 export interface Counts {
   /** Counted once for each member that takes part. */
   readonly rebalances: number;
-  /** Attempts that a member had to repeat, and members that stopped trying until the next change. */
+  /**
+   * `failed` counts failed rebalance attempts, and `gaveUp` counts members that stopped retrying until the next change.
+   */
   readonly failed: number;
   readonly gaveUp: number;
-  /** Of members, heartbeats included. */
+  /** The members' requests, including heartbeats. */
   readonly requests: number;
   readonly sentBytes: number;
   readonly receivedBytes: number;
-  /** To the quorum behind the group: ZooKeeper's ensemble, or the controllers. Null where members do not talk to it. */
+  /**
+   * Operations on the ZooKeeper ensemble or controller quorum. Reads and watches are null if members do not contact it.
+   */
   readonly writes: number;
   readonly reads: number | null;
   readonly watchEvents: number | null;
@@ -42,23 +46,26 @@ export type Event = (typeof EVENTS)[number];
 
 export interface Cost extends Counts, Coverage {
   readonly event: Event;
-  /** In the group after the event. */
+  /** The group size after the event. */
   readonly members: number;
-  /** Assignments computed for other members than the last one. */
+  /** The number of assignments computed from a member list other than the final one. */
   readonly outdatedLists: number;
 }
 
 export interface MeasureOptions {
   readonly members: number;
   readonly partitions: number;
-  /** For one event: a group that is still unbalanced by then is reported as it is. */
+  /** The timeout per event, after which an unbalanced group is reported in its current state. */
   readonly timeoutMs: number;
 }
 
 const START_INTERVAL_MS = 100;
 const QUIET_MS = 500;
 
-/** Members start one after the other, as in a rolling deployment; then one joins, one leaves, one is killed, and the others commit. */
+/**
+ * Members start one after the other, as in a rolling deployment; then one joins, one leaves, one is killed, and the
+ * others commit.
+ */
 export async function measure(
   clock: Clock,
   group: Group,

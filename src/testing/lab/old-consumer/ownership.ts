@@ -1,11 +1,11 @@
-/** Which member reads which partition, and from when to when: the two groups are compared by it. */
+/** Records which member owns each partition over time, which is the basis for comparing the two groups. */
 import type { Clock } from "../../../platform/world/clock.js";
 
 export interface Ownership {
   readonly member: string;
   readonly partition: number;
   readonly sinceMs: number;
-  /** Infinity while it lasts. */
+  /** Infinity while the member still owns the partition. */
   untilMs: number;
   readonly startOffset: number;
 }
@@ -32,7 +32,9 @@ export class Ownerships {
     this.all.push(...begun);
   }
 
-  /** Each partition is read at one record a millisecond: who reads it is compared, not how records travel. */
+  /**
+   * Simulates reading one record per millisecond, because the comparison measures only ownership, not data transfer.
+   */
   positions(member: string): Positions {
     const nowMs = this.clock.nowMs();
     return new Map(
@@ -43,7 +45,7 @@ export class Ownerships {
     );
   }
 
-  /** @returns its last positions */
+  /** Releases the member's partitions, and returns its final positions. */
   end(member: string): Positions {
     const positions = this.positions(member);
     for (const ownership of this.current(member)) ownership.untilMs = this.clock.nowMs();
@@ -54,13 +56,13 @@ export class Ownerships {
 
 export interface Coverage {
   /**
-   * From the start of the span until each partition has exactly one reader for the rest of it; null if that was not
+   * The time from the start of the span until every partition has, and keeps, exactly one reader. Null if never
    * reached.
    */
   readonly wholeAfterMs: number | null;
   /** The longest time that one partition had no reader. */
   readonly longestUnreadMs: number;
-  /** Summed over all partitions: without a reader, and with more than one. */
+  /** The time without a reader and the time with several readers, each summed over all partitions. */
   readonly unreadMs: number;
   readonly doubledMs: number;
 }

@@ -1,16 +1,20 @@
 /**
- * A group of Kafka's first high-level consumers, 0.8 to 1.1, which had no coordinator. Whenever the members or the topic change, each member rebalances by itself:
+ * A group of Kafka's original high-level consumers (0.8 to 1.1), which had no coordinator. Whenever the members or the
+ * topic change, each member rebalances independently:
  *
- *     stop reading ─▶ commit ─▶ release partitions ─▶ read members and partitions ─▶ claim its own ─▶ read from the committed offsets
- *          ▲                                                                               │
- *          └── back off, 4 attempts at most ── release what was claimed ── another member still owns one
+ * 1. It stops reading, commits its offsets, and releases its partitions.
+ * 2. It reads the lists of members and partitions, and claims its share.
+ * 3. If another member still owns one of them, it releases its claims, backs off, and restarts, for up to 4 attempts.
+ * 4. It reads from the committed offsets.
  *
- * An owner's node ends with its session, so members in touch with ZooKeeper never read the same partition. The protocol leaves two gaps:
+ * Owner znodes are ephemeral, so members that are connected to ZooKeeper never read the same partition. The protocol
+ * has two weaknesses:
  *
- *   late expiry  a member that is cut off reads on until it learns that its session has expired, when other members have its partitions
- *   giving up    a member that has failed 4 times reads nothing until the next change, and its share stays unread
+ * - An isolated member keeps reading until it learns that its session has expired, although other members already own
+ *   its partitions.
+ * - After 4 failed attempts, a member reads nothing until the next change, and its share stays unread.
  *
- * Unlike the original, a member reads offsets after it has claimed a partition: read earlier, they could miss the last commit.
+ * Unlike the original, a member reads offsets only after claiming a partition, so that it cannot miss the last commit.
  */
 import type { World } from "../../../platform/world/world.js";
 import type { Answer, ZooKeeper } from "../../../controller/zookeeper/client/client.js";
@@ -18,7 +22,7 @@ import type { Counts, Group, Member } from "./measure.js";
 import { Ownerships, rangesOf } from "./ownership.js";
 
 const GROUP = "/consumers/readers";
-/** An ephemeral node for each member, and one for each partition that is owned. */
+/** Each member and each owned partition has an ephemeral znode. */
 const MEMBERS = `${GROUP}/ids`;
 const ownerPath = (partition: number): string => `${GROUP}/owners/orders/${partition}`;
 const offsetPath = (partition: number): string => `${GROUP}/offsets/orders/${partition}`;
@@ -29,7 +33,7 @@ const RETRY_MS = 100;
 
 const encode = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value));
 
-/** Creates what brokers and earlier members would have left: a topic, and the parents of the nodes above. */
+/** Creates the znodes that brokers and earlier members would have left: the topic, offsets and parent paths. */
 export async function createNodes(zookeeper: ZooKeeper, partitions: number): Promise<void> {
   const ids = Array.from({ length: partitions }, (_, partition) => partition);
   const parents = [
@@ -102,7 +106,7 @@ export class ZooKeeperMember implements Member {
   async leave(): Promise<void> {
     this.#isGone = true;
     await this.#enqueue(() => this.#commit(this.group.ownerships.end(this.name)));
-    await this.#session.close(); // releases what it owns
+    await this.#session.close(); // deletes the member's ephemeral owner znodes
   }
 
   crash(): void {
@@ -164,10 +168,10 @@ export class ZooKeeperMember implements Member {
     this.group.tally.gaveUp++;
   }
 
-  /** @returns false if a member left meanwhile, or still owns a partition of this one's share */
+  /** @returns false if another member left during the attempt, or still owns a partition assigned to this member */
   async #claimShare(): Promise<boolean> {
     const { ownerships, assignedFor } = this.group;
-    await this.#commit(ownerships.end(this.name)); // before the release: the next owner may start at once
+    await this.#commit(ownerships.end(this.name)); // commit first, because the next owner may start immediately
     await this.#release();
     const members = [...((await this.#ask((zk) => zk.children(MEMBERS)))?.names ?? [])].sort();
     for (const name of members) if ((await this.#ask((zk) => zk.get(`${MEMBERS}/${name}`))) === null) return false;
@@ -190,7 +194,7 @@ export class ZooKeeperMember implements Member {
   async #claim(partition: number): Promise<boolean> {
     const path = ownerPath(partition);
     if ((await this.#ask((zk) => zk.create(path, encode(this.name), { ephemeral: true }))) !== null) return true;
-    const owner = await this.#ask((zk) => zk.get(path)); // this member, where the response to its first try was lost
+    const owner = await this.#ask((zk) => zk.get(path)); // may be this member, if an earlier response was lost
     return owner?.stat.ephemeralOwner === this.#session.sessionId;
   }
 
@@ -207,7 +211,11 @@ export class ZooKeeperMember implements Member {
     return JSON.parse(Buffer.from(node?.data ?? "null").toString());
   }
 
-  /** Repeats a request whose response was lost. @returns null where the node is missing, or exists already. @throws SessionExpired */
+  /**
+   * Sends a request, and retries after connection loss.
+   * @returns null if the znode is missing or already exists
+   * @throws SessionExpired
+   */
   async #ask<T>(request: (zookeeper: ZooKeeper) => Promise<Answer<T>>): Promise<T | null> {
     const session = this.#session;
     for (;;) {

@@ -1,4 +1,4 @@
-/** The node of the active controller is killed: the time until another controller has made a change, and all brokers have applied it. */
+/** Kills the active controller, and measures the time until its successor's first change is applied by all brokers. */
 import { inTurn, measured, rounded, type Experiment, type Found, type Trial } from "../lab.js";
 import type { MetadataCluster } from "../metadata-cluster.js";
 import type { Timeline } from "../results.js";
@@ -10,7 +10,7 @@ const CREATED_PER_SECOND = 1_000;
 const SMALL_PARTITIONS = 100;
 const KILLS: readonly string[] = ["killed", "killed after a failover"];
 
-/** @param sizes partitions in the metadata, ascending; repeated ones are measured again */
+/** @param sizes the partition counts to test, ascending. A repeated count is measured again. */
 export function controllerFailover(sizes: readonly number[]): Experiment {
   return {
     title: "controller failover",
@@ -28,7 +28,10 @@ export function controllerFailover(sizes: readonly number[]): Experiment {
   };
 }
 
-/** Each kill has a new cluster. Its next controller is killed too, as soon as the first node is back: that is a case of its own. */
+/**
+ * Measures `count` failovers, each in a new cluster. As soon as the killed node has rejoined, the new controller is
+ * killed too, which is reported as a separate case.
+ */
 export function controllerKills(count: number): Experiment {
   const killTwice = async (trial: Trial, cluster: MetadataCluster): Promise<Found> => {
     await fill(cluster, SMALL_PARTITIONS);

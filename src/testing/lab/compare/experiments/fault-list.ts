@@ -1,18 +1,21 @@
-/** The faults. Their targets are chosen at the start of each, since the controller may have moved. */
+/** The injectable faults. Each selects its target when it starts, because the controller may have moved. */
 import { betweenNodes, fromService, wholeMachine, WAYS, type Way } from "../cuts.js";
 import { until, type Trial } from "../lab.js";
 import type { Cut } from "../relay.js";
 import type { Written } from "./nodes.js";
 
 export interface Fault {
-  /** For the command line. */
+  /** The fault's name on the command line. */
   readonly id: string;
   readonly name: string;
-  /** It cuts links, which needs relays. Other faults run without them: a relay accepts connections for a dead node, whose own port would refuse them. */
+  /**
+   * Whether the fault is a network partition, which requires relays. Other faults run without relays, because a relay
+   * would accept connections that a dead node's own port would refuse.
+   */
   readonly isCut?: true;
-  /** Only for arms with a coordination service. */
+  /** Whether the fault targets ZooKeeper, and is therefore skipped in Raft mode. */
   readonly isOfService?: true;
-  /** @returns how to end it */
+  /** Injects the fault, and returns a function that ends it. */
   start(trial: Trial, written: Written): Promise<() => Promise<void>>;
 }
 
@@ -47,7 +50,7 @@ export function cutsOf(way: Way): readonly Fault[] {
   ];
 }
 
-/** Without a service it is the controllers of the other nodes. */
+/** Isolates a node from ZooKeeper or, in Raft mode, from the other controllers. */
 function fromCoordination({ service }: Trial, { cluster }: Written, id: number, way: Way): readonly Cut[] {
   if (service.servers.length > 0) return fromService(id, way);
   return betweenNodes(
@@ -57,7 +60,7 @@ function fromCoordination({ service }: Trial, { cluster }: Written, id: number, 
   );
 }
 
-/** Clients still reach it. */
+/** Isolates a node from all servers. Clients can still reach it. */
 function machineCut(name: string, target: typeof otherBroker): Fault {
   return cut(`${name}-machine-cut`, `${name}\u2019s machine cut off from all servers`, async (trial, written) =>
     wholeMachine(await target(trial, written), written.cluster.ids),
@@ -155,7 +158,7 @@ function controllerOf({ lab }: Trial, { cluster }: Written): Promise<number> {
   return until(lab.world, TIMEOUT, "a controller is active", () => cluster.controller);
 }
 
-/** A broker without the active controller. Each leads one of the partitions. */
+/** Returns a broker that does not host the active controller. Every broker leads one of the test partitions. */
 async function otherBroker(trial: Trial, written: Written): Promise<number> {
   const controller = await controllerOf(trial, written);
   return written.cluster.brokerIds.find((id) => id !== controller) ?? 0;

@@ -1,4 +1,7 @@
-/** The effect of each fault: on controllers, on clients, whether the cluster recovers by itself, and whether an acknowledged record was lost. */
+/**
+ * Measures each fault's effect on controllers and clients, whether the cluster recovers automatically, and whether
+ * acknowledged records are lost.
+ */
 import { machineMs } from "../../../../platform/host/machine-clock.js";
 import { faultArmOf, type Profile } from "../contender.js";
 import { rounded, until, type Experiment, type Trial } from "../lab.js";
@@ -10,13 +13,13 @@ import { awaitInSync, withWriters, type Written } from "./nodes.js";
 
 const OPTIONS = { partitions: 3, everyMs: 20 };
 const LOOK_MS = 100;
-/** A fault begins at a random moment within this time, so that rounds meet heartbeats at different points. */
+/** The maximum random delay before a fault, so that its timing relative to heartbeats varies between rounds. */
 const SPREAD_MS = 500;
 const RECOVERY = { withinMs: 60_000 };
-/** Between attempts to create a topic, which show whether administration works. */
+/** The interval between topic creation attempts, which test whether admin operations are available. */
 const ADMIN_MS = 200;
 
-/** Each fault has a new cluster: an old one remembers which brokers were silent, and is more patient with them. */
+/** Each fault uses a new cluster, because a cluster extends its timeouts for brokers that were unresponsive before. */
 export function underFault(fault: Fault, profile: Profile): Experiment {
   return {
     title: fault.name,
@@ -34,7 +37,9 @@ export function underFault(fault: Fault, profile: Profile): Experiment {
   };
 }
 
-/** A fault outlasts the slowest election and a lease after it, so that its end does not cut a gap short. */
+/**
+ * A fault lasts longer than the slowest election plus a session timeout, so that its end does not shorten the outage.
+ */
 export function faultMs({ leaseMs, leaderMs }: Profile, arm: Arm): number {
   return Math.max(2.5 * leaseMs(arm), 2 * leaderMs(arm) + leaseMs(arm) + 1_000);
 }
@@ -79,7 +84,7 @@ async function runFault(trial: Trial, written: Written, fault: Fault): Promise<F
   }
 }
 
-/** Replicas may have stayed in sync all along, so a gap is over only when every partition has taken a record. */
+/** Waits until every partition accepts writes. A full ISR is not enough, because it may never have shrunk. */
 async function recovery({ lab }: Trial, written: Written): Promise<void> {
   const endedMs = machineMs();
   await awaitInSync(written);

@@ -1,4 +1,6 @@
-/** The leader of a partition is killed, frozen or shut down: the time until another broker acknowledges a record. */
+/**
+ * Kills, freezes or shuts down a partition leader, and measures the time until another broker acknowledges a record.
+ */
 import { machineMs } from "../../../../platform/host/machine-clock.js";
 import { inTurn, measured, together, until, type Experiment, type Trial } from "../lab.js";
 import { firstByAnother, longestGapMs } from "../probe/audit.js";
@@ -8,7 +10,10 @@ import { audited, awaitInSync, withWriters, type Written } from "./nodes.js";
 const KINDS = ["killed", "frozen", "stopped"] as const;
 type Kind = (typeof KINDS)[number];
 const EVERY_MS = 10;
-/** One of them is led by a broker without the active controller, so that there is no controller failover at the same time. */
+/**
+ * Ensures that some partition's leader does not host the active controller, to avoid a simultaneous controller
+ * failover.
+ */
 const PARTITIONS = 3;
 const TIMEOUT = { withinMs: 60_000, lookMs: 5 };
 const STOP_MS = 30_000;
@@ -44,7 +49,8 @@ async function failOver(trial: Trial, written: Written, kind: Kind) {
   const { atMs } = await until(trial.lab.world, TIMEOUT, "another leader acknowledges", () =>
     firstByAnother(writer.acknowledged, leader, faultMs),
   );
-  // A leader that is shut down serves until another one has taken over: the gap between records counts, not the time of the shutdown.
+  // During a clean shutdown, the leader keeps serving until another broker takes over. The result is therefore the
+  // longest gap between acknowledgements, not the shutdown time.
   const events = cluster.events.filter((one) => one.node !== leader);
   const result =
     kind === "stopped"

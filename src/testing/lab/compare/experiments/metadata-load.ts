@@ -10,14 +10,14 @@ import { applied, createTopics, fill, TIMEOUT_MS, probeName, withMetadataCluster
 const WARM_PARTITIONS = 1_000;
 const PROBES = 50;
 const ISR_PROBES = 20;
-/** Of a quorum or an ensemble. */
+/** The number of members in the Raft quorum or ZooKeeper ensemble. */
 const VOTERS = 3;
 const BURST = { prefix: "burst-", count: 500, partitions: 10, together: 50, inFlight: 8 };
 const CREATED = { count: 1_000, partitions: 3, together: 1 };
 const ISR = { forMs: 2_000, together: 50, inFlight: 2 };
 const COSTED = 200;
 
-/** @param inFlight concurrent requests for topics */
+/** @param inFlight the numbers of concurrent topic creation requests to test */
 export function metadataLoad(inFlight: readonly number[]): Experiment {
   return {
     title: "metadata changes",
@@ -55,7 +55,7 @@ async function isrChanges(trial: Trial, cluster: MetadataCluster) {
   return measured(trial, "isr-changes", sum(perSecond));
 }
 
-/** From the leader's request on: when it notices that a follower is behind is a setting, the same for all. */
+/** Times an ISR change from the leader's request. Lag detection is excluded, as it depends only on a common setting. */
 async function oneIsrChange(trial: Trial, cluster: MetadataCluster) {
   const prefix = `${PROBE}isr-`;
   const name = `${prefix}000000`;
@@ -76,14 +76,17 @@ async function oneIsrChange(trial: Trial, cluster: MetadataCluster) {
   return measured(trial, "isr-change", phases.decide + phases.apply, { phases });
 }
 
-/** A change counts as committed when its client or the first broker knows of it. So this is the lag of the last broker behind the first, without what all of them wait for. */
+/**
+ * Measures how far the last broker lags behind the commit of a change. A change counts as committed once its client or
+ * the first broker learns of it, so latency that all brokers share is excluded.
+ */
 async function oneChange(trial: Trial, cluster: MetadataCluster) {
   const lags: number[] = [];
   for (let i = 0; i < PROBES; i++) lags.push(await lagOf(cluster, cluster.running, "change", i));
   return measured(trial, "propagation", median(lags), { case: "one change" });
 }
 
-/** One broker is frozen for less than its lease: do the others wait for it? */
+/** Measures whether a broker that is frozen for less than its session timeout delays propagation to the others. */
 async function besideSlow(trial: Trial, cluster: MetadataCluster) {
   const controller = await cluster.controller();
   const slow = cluster.running.find((id) => id !== controller) ?? 0;
@@ -124,7 +127,7 @@ async function manyTopics(trial: Trial, cluster: MetadataCluster, inFlight: numb
   });
 }
 
-/** Sequential, so that changes share neither syncs nor messages. */
+/** Measures the cost per change. Changes are sequential, so that they share neither fsyncs nor messages. */
 async function costOfDecisions(trial: Trial, cluster: MetadataCluster) {
   const before = await costs(trial, cluster);
   await createTopics(cluster, { prefix: "cost-", count: COSTED, partitions: 3, together: 1, inFlight: 1 });
@@ -138,7 +141,7 @@ async function costOfDecisions(trial: Trial, cluster: MetadataCluster) {
 
 const COSTS = ["fsyncs", "log-entries", "messages", "bytes"] as const;
 
-/** Totals of the nodes and of their coordination service. */
+/** Returns the cost counters, summed over the nodes and the ZooKeeper servers. */
 async function costs(
   { service }: Trial,
   cluster: MetadataCluster,
@@ -148,7 +151,7 @@ async function costs(
   const total = (...names: readonly string[]) => sum(all.flatMap((one) => names.map((name) => one[name] ?? 0)));
   return {
     fsyncs: total("kontiki_disk_syncs_total", "zk_cnt_fsynctime"),
-    "log-entries": total("kontiki_raft_last_index", "transactions") / VOTERS, // each has a copy of the log
+    "log-entries": total("kontiki_raft_last_index", "transactions") / VOTERS, // every voter counts the same entries
     messages: traffic?.messages ?? null,
     bytes: traffic === null ? null : traffic.bytes / 1_000,
   };

@@ -1,4 +1,4 @@
-/** For experiments on metadata nodes. */
+/** Helpers for experiments on metadata-only nodes. */
 import type { MetadataNode } from "../../nodes/metadata-node.js";
 import { PROBE } from "../../nodes/seen.js";
 import type { Found, Trial } from "../lab.js";
@@ -23,14 +23,17 @@ export async function withMetadataCluster(
   }
 }
 
-/** Creates topics up to that number of partitions. */
+/** Creates topics until the cluster has the given number of partitions. */
 export async function fill(cluster: MetadataCluster, partitions: number): Promise<void> {
   const missing = Math.ceil(partitions / PARTITIONS_PER_TOPIC) - (await topicCount(cluster));
   const wanted = { partitions: PARTITIONS_PER_TOPIC, together: 20, inFlight: 8 };
   await createTopics(cluster, { ...wanted, prefix: `filled-${partitions}-`, count: Math.max(0, missing) });
 }
 
-/** Creates topics that are replicated to all nodes, and waits until all know them. @returns `seenMs`: when each running node knew all of them */
+/**
+ * Creates topics with a replica on every node, and waits until all nodes have applied them.
+ * @returns `seenMs`: the time at which each running node had applied all topics
+ */
 export async function createTopics(
   cluster: MetadataCluster,
   wanted: Omit<Parameters<MetadataNode["createTopics"]>[0], "replicas">,
@@ -48,7 +51,7 @@ async function topicCount(cluster: MetadataCluster): Promise<number> {
   return Math.max(...standings.map(({ topics }) => topics));
 }
 
-/** @returns when each of them had applied the topic */
+/** Returns the time at which each of the nodes applied the topic's creation. */
 export async function applied(
   cluster: MetadataCluster,
   ids: readonly number[],
@@ -57,7 +60,10 @@ export async function applied(
   return timesOf(ids, `${name} is applied`, (id) => cluster.node(id)("topicSeen", { name, withinMs: TIMEOUT_MS }));
 }
 
-/** The active controller's node has failed: waits until another controller has made a change, and the other nodes have applied it. */
+/**
+ * After the active controller fails, waits until its successor has made a change and all surviving nodes have applied
+ * it.
+ */
 export async function nextController(
   cluster: MetadataCluster,
   { failed, faultMs, name }: { readonly failed: number; readonly faultMs: number; readonly name: string },

@@ -1,4 +1,4 @@
-/** For experiments on whole nodes: a cluster, and a client that writes to it continuously. */
+/** Helpers for experiments on full brokers: a cluster with a client that produces continuously. */
 import type { Found, Trial } from "../lab.js";
 import { until } from "../lab.js";
 import { NodeCluster } from "../node-cluster.js";
@@ -40,7 +40,7 @@ export async function awaitInSync({ cluster, partitions }: Written): Promise<voi
   for (const topic of Object.values(TOPICS)) await cluster.awaitInSync(topic, partitions);
 }
 
-/** Notes acknowledged records that were lost: with acks=all there may be none. */
+/** Adds a note if any record acknowledged with acks=all was lost, which must never happen. */
 export async function audited({ writers }: Written): Promise<Found> {
   const { byAll } = await writers.audit();
   return {

@@ -1,4 +1,6 @@
-/** Asks nodes and ZooKeeper servers for their state before a fault and after the failover, and never while it is timed. */
+/**
+ * Captures the state of nodes and ZooKeeper servers before a fault and after the failover, outside the timed interval.
+ */
 import { joinBrokers } from "../../../../protocol/reports/join-reports.js";
 import type { Lane, Moment, Span, ZooKeeperServer } from "../../../../protocol/reports/quorum.js";
 import { halvesOf } from "../../../../controller/zookeeper/coordination/report.js";
@@ -28,7 +30,7 @@ export async function look(cluster: MetadataCluster): Promise<Look> {
   return { atMs, moment: { ...moment, brokers: moment.brokers.map(withEnded), servers }, lanes };
 }
 
-/** With what the server itself answers to `srvr`. */
+/** Returns a ZooKeeper server's state from its response to `srvr`. */
 async function asked(
   seen: ZooKeeperServer,
   i: number,
@@ -44,7 +46,11 @@ async function asked(
   };
 }
 
-/** The victim's lane is what it had reported before. Nothing is known after the second look. @param faultMs wall time */
+/**
+ * Combines the two captures into role histories. The killed node's history comes from `before`, and all roles are
+ * unknown after the second capture.
+ * @param faultMs wall time
+ */
 export function recordedFailover(before: Look, after: Look, victim: number, faultMs: number): RecordedFailover {
   const killed: Span = { fromMs: faultMs, role: "down", term: 0 };
   const lanes = before.lanes.map(({ id, spans }) => {

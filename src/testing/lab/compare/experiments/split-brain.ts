@@ -1,11 +1,14 @@
-/** The node of the active controller is frozen for longer than its lease, and resumed: how long are two controllers active, and is a command of the old one still accepted? */
+/**
+ * Freezes the active controller for longer than its session timeout, and resumes it. Measures how long two controllers
+ * are active, and whether the stale controller still accepts commands.
+ */
 import { measured, until, type Experiment, type Trial } from "../lab.js";
 import type { MetadataCluster } from "../metadata-cluster.js";
 import { fill, nextController, probeName, TIMEOUT_MS, withMetadataCluster } from "./metadata.js";
 
 const PARTITIONS = 1_000;
 const COMMANDS = 8;
-/** After which the other nodes would have seen an accepted command of the old controller. */
+/** The time allowed for a command that the old controller accepted to reach the other nodes. */
 const SPREAD_MS = 2_000;
 
 export function splitBrain(leaseMs: number): Experiment {

@@ -1,4 +1,4 @@
-/** Of the whole cluster: footprint while idle, cold start, recovery from a power loss, rolling restart. */
+/** Whole-cluster experiments: idle footprint, cold start, recovery from power loss, and rolling restart. */
 import { machineMs } from "../../../../platform/host/machine-clock.js";
 import { usageOf } from "../../../../platform/host/process/usage.js";
 import { socketTraffic } from "../../../../platform/host/network/process-sockets.js";
@@ -12,7 +12,7 @@ const SETTLE_MS = 3_000;
 const TIMEOUT = { withinMs: 60_000, lookMs: 5 };
 const STOP_MS = 30_000;
 
-/** Of a cluster without clients. */
+/** Measures the resource use of a cluster without clients. */
 export function footprint(idleMs: number): Experiment {
   return {
     title: "an idle cluster",
@@ -83,7 +83,10 @@ export const restarts: Experiment = {
     }),
 };
 
-/** Ends all nodes, then the coordination service, and starts everything at once. @returns the time from the start to an acknowledged record in every partition */
+/**
+ * Stops all nodes and then ZooKeeper, and restarts everything concurrently.
+ * @returns the time from the restart until every partition has acknowledged a record
+ */
 async function startAgain(
   trial: Trial,
   { cluster, writers }: Written,
@@ -105,7 +108,7 @@ async function startAgain(
   return first - startedMs;
 }
 
-/** When every partition had acknowledged a record after that time. */
+/** Returns the time by which every partition had acknowledged a record after `afterMs`, or null if one has not yet. */
 function firstOfAll(streams: readonly (readonly Acknowledged[])[], afterMs: number): number | null {
   const firsts = streams.map((one) => one.find(({ atMs }) => atMs > afterMs)?.atMs ?? Infinity);
   const last = Math.max(...firsts);

@@ -1,4 +1,4 @@
-/** The effect of a fault on a client, from when its requests succeeded; and whether an acknowledged record is missing. */
+/** Derives a client's outages from the times of its successful requests, and finds lost acknowledged records. */
 import type { FaultOutcome } from "../results.js";
 
 /** A longer pause is an outage. */
@@ -16,16 +16,16 @@ interface Span {
 
 export interface Acknowledged extends Success {
   readonly sequence: number;
-  /** The broker that answered. */
+  /** The id of the broker that acknowledged the record. */
   readonly by: number;
 }
 
-/** Sequences that were acknowledged and are not there. A record that was written twice, since its first answer was lost, is there. */
+/** Returns the acknowledged sequence numbers that were not read back. Duplicates caused by retries are ignored. */
 export function missing(acknowledged: readonly Acknowledged[], found: ReadonlySet<number>): readonly number[] {
   return acknowledged.filter(({ sequence }) => !found.has(sequence)).map(({ sequence }) => sequence);
 }
 
-/** The longest time without a success; the last one may end after the span. @param successes in order */
+/** Returns the longest interval without a success, clipped to the span. @param successes in time order */
 export function longestGapMs(successes: readonly Success[], { fromMs, untilMs }: Span): number {
   let beforeMs = fromMs;
   let longestMs = 0;
@@ -43,7 +43,7 @@ export function courseOf(successes: readonly Success[], span: Span): FaultOutcom
   return last !== undefined && span.untilMs - last.atMs <= PAUSE_MAX_MS ? "comes back" : "stops";
 }
 
-/** When a record was acknowledged by another than that broker, after that moment. */
+/** Returns the first acknowledgement at or after `afterMs` from a broker other than `broker`. */
 export function firstByAnother(
   acknowledged: readonly Acknowledged[],
   broker: number,

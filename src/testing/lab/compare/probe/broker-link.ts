@@ -1,6 +1,7 @@
 /**
- * Connections to one broker, for measuring. A broker answers the requests of a connection in order, so each request has one to itself: a request that waits delays no other.
- * Both sides are of one build, so versions are not negotiated.
+ * The benchmark client's connection pool for one broker. A broker responds in order on each connection, so every
+ * in-flight request gets its own connection to avoid head-of-line blocking. Client and broker are the same build, so
+ * API versions are not negotiated.
  */
 import { BrokerConnection, ConnectionLost } from "../../../../client/connection/connection.js";
 import type { Message } from "../../../../protocol/wire/schema.js";
@@ -19,7 +20,7 @@ export class BrokerLink {
     readonly address: Remote,
   ) {}
 
-  /** @returns null where there was no answer: it may have happened */
+  /** @returns null if no response arrived, in which case the request may still have been processed */
   async ask<Q, QIn, R, RIn>(
     request: Message<Q, QIn>,
     response: Message<R, RIn>,

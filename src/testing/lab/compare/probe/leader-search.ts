@@ -1,4 +1,4 @@
-/** Who leads a partition, as the newest of all brokers knows it. */
+/** Finds a partition's leader from the newest metadata of any broker. */
 import { NO_UUID, type Uuid } from "../../../../platform/base/ids.js";
 import { ClusterMetadata, type PartitionLeader } from "../../../../client/connection/cluster-metadata.js";
 import { MetadataRequest, MetadataResponse } from "../../../../protocol/wire/messages/03-metadata.js";
@@ -30,13 +30,16 @@ export class Brokers {
     return link;
   }
 
-  /** Waits for all brokers, so it is not for measuring times. @returns null while there is no leader */
+  /** Returns the leader, or null if there is none. It waits for all brokers, so it is unsuitable for timing. */
   async leader(topic: string, partition: number): Promise<Leader | null> {
     const answers = await Promise.all([...this.#links.values()].map((link) => describe(link, topic)));
     return newestLeader(answers, topic, partition);
   }
 
-  /** Asks each broker at its own pace, until one knows of a leader after that epoch. @returns null once `goesOn` says no */
+  /**
+   * Polls each broker independently until one reports a leader epoch greater than `after`.
+   * @returns null if `goesOn` returns false first
+   */
   async nextLeader(topic: string, partition: number, after: number, goesOn: () => boolean): Promise<Leader | null> {
     let found: Leader | null = null;
     const poll = async (link: BrokerLink): Promise<void> => {

@@ -1,4 +1,4 @@
-/** Reads what a writer has written, to its end. */
+/** Reads a partition up to its high watermark, and collects the sequence numbers that the probe writer produced. */
 import type { Uuid } from "../../../../platform/base/ids.js";
 import { FetchRequest, FetchResponse } from "../../../../protocol/wire/messages/01-fetch.js";
 import { readBatchHeader, splitBatches } from "../../../../protocol/records/batch.js";
@@ -9,7 +9,7 @@ const ANSWER_MS = 10_000;
 const PART_BYTES = 4 << 20;
 const AGAIN_MS = 100;
 
-/** @throws Error when the partition cannot be read to its end in that time */
+/** @throws Error if the partition cannot be read to its end within `withinMs` */
 export async function readBack(
   brokers: Brokers,
   { topic, partition, withinMs }: { readonly topic: string; readonly partition: number; readonly withinMs: number },

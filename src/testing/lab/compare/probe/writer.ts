@@ -1,6 +1,6 @@
 /**
- * Writes one record after the other to one partition, and notes when each is acknowledged. It goes to a new leader as soon as any broker knows of one, so that its gaps are those
- * of the cluster and not of a client's timeouts.
+ * Produces records sequentially to one partition, and records each acknowledgement time. It switches leaders as soon as
+ * any broker reports a new one, so measured outages reflect the cluster and not client timeouts.
  */
 import { machineMs } from "../../../../platform/host/machine-clock.js";
 import { ProduceRequest, ProduceResponse } from "../../../../protocol/wire/messages/00-produce.js";
@@ -9,16 +9,16 @@ import type { World } from "../../../../platform/world/world.js";
 import type { Acknowledged } from "./audit.js";
 import type { Brokers, Leader } from "./leader-search.js";
 
-/** A client's, for an answer; a leader that is gone is found out about long before. */
+/** A typical client request timeout. A failed leader is detected much sooner. */
 const ANSWER_MS = 30_000;
-/** After a wait of this length, or a refusal, it looks for another leader. */
+/** After waiting this long for a response, or after an error, the writer starts polling for a new leader. */
 const DOUBT_MS = 50;
 const RETRY_MS = 10;
 
 export interface Stream {
   readonly topic: string;
   readonly partition: number;
-  /** -1: all in sync; 1: the leader alone. */
+  /** -1 waits for all in-sync replicas, and 1 only for the leader. */
   readonly acks: -1 | 1;
   readonly everyMs: number;
 }
@@ -39,7 +39,7 @@ export class ProbeWriter {
     this.#ended = this.#run();
   }
 
-  /** What is under way then may or may not be written. */
+  /** Stops writing. A record that is in flight may or may not be written. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#ended;
@@ -52,7 +52,10 @@ export class ProbeWriter {
     }
   }
 
-  /** Tries one leader until it takes the record, or has a successor. It never returns to an older one, which a broker that is cut off still names. */
+  /**
+   * Retries one leader until it acknowledges the record or a newer leader is found. The writer never returns to an
+   * older leader, which an isolated broker may still report.
+   */
   async #write(sequence: number): Promise<boolean> {
     const { clock } = this.world;
     const { topic, partition } = this.stream;

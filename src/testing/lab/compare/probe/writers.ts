@@ -8,13 +8,13 @@ import { ProbeWriter } from "./writer.js";
 const READ_MS = 60_000;
 const SHOWN_MS = 500;
 
-/** A partition has one writer, so each kind of acknowledgement has a topic. */
+/** Each partition has a single writer, so acks=all and acks=1 use separate topics. */
 export const TOPICS = { all: "written", byLeader: "written-by-leader" };
 
 export interface Lost {
-  /** With acks=all. */
+  /** The number of lost records that were acknowledged with acks=all. */
   readonly byAll: number;
-  /** With acks=1. */
+  /** The number of lost records that were acknowledged with acks=1. */
   readonly byLeader: number;
 }
 
@@ -45,7 +45,7 @@ export class Writers {
     await Promise.all([...this.all, ...this.byLeader].map((one) => one.stop()));
   }
 
-  /** Reads everything back, and counts what was acknowledged until now and is not there. Writing may go on. */
+  /** Reads all partitions and counts the acknowledged records that are missing. Writers may keep running. */
   async audit(): Promise<Lost> {
     const [byAll, byLeader] = await Promise.all([this.#lost(this.all), this.#lost(this.byLeader)]);
     return { byAll, byLeader };

@@ -1,4 +1,4 @@
-/** Cumulative distribution: the share of rounds with an acknowledged record after a time. Each step is a round. */
+/** Plots the cumulative distribution of the time to the first acknowledged record. Each step is one round. */
 import { measuredDurationText } from "../../../../platform/format/durations.js";
 import { linear, type Scale } from "../../../../console/drawings/scale.js";
 import { line, type Point, text, textWidth } from "../../../../console/drawings/svg.js";
@@ -34,7 +34,9 @@ export function distributionPlot(row: Row): Markup {
   ]);
 }
 
-/** Above the last round of its line, with the slowest arm on top, so that names and leader lines do not cross. */
+/**
+ * Labels an arm's line above its slowest round. The slowest arm is on top, so labels and pointer lines do not cross.
+ */
 function name({ arm, most }: Figures, at: Point, top: number): Markup {
   const label = `${ARM_NAMES[arm]}, at most ${measuredDurationText(most)}`;
   const hasRoom = at.x - textWidth(label) > 0;

@@ -1,4 +1,6 @@
-/** Shared by the plots of the report. An arm has a colour, a sign and a line style, so that it can be recognized in greyscale, too. */
+/**
+ * Helpers for the report's plots. Each arm has its own colour, marker and line style, so plots also work in greyscale.
+ */
 import type { Point, Size } from "../../../../console/drawings/svg.js";
 import type { Arm } from "../results.js";
 import { type Content, type Markup, markup } from "./markup.js";
@@ -9,12 +11,12 @@ export function drawing({ width, height }: Size, label: string, content: Content
 `;
 }
 
-/** Through all points, in the arm's line style. */
+/** Draws a line through the points in the arm's line style. */
 export function path(points: readonly Point[], arm: Arm): Markup {
   return markup`<polyline class="path ${arm}" points="${points.map(({ x, y }) => `${round(x)},${round(y)}`).join(" ")}"/>`;
 }
 
-/** One round: a circle, a square or a triangle, with a tooltip. */
+/** Draws the marker for one round: a circle, square or triangle with a tooltip. */
 export function sign(arm: Arm, { x, y }: Point, label: string): Markup {
   return markup`<g class="sign ${arm}">${shape(arm, { x, y })}<title>${label}</title></g>`;
 }
@@ -30,7 +32,7 @@ function shape(arm: Arm, { x, y }: Point): Markup {
   }
 }
 
-/** Moves positions apart until they are `distance` from each other, in order, each close to the wanted one. */
+/** Spreads positions at least `distance` apart, preserving their order and moving them as little as possible. */
 export function apart(wanted: readonly number[], distance: number): readonly number[] {
   const order = wanted.map((place, i) => ({ place, i })).sort((a, b) => a.place - b.place || a.i - b.i);
   const blocks: { places: number[]; start: number }[] = [];

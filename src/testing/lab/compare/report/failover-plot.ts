@@ -1,4 +1,4 @@
-/** The pictures of a controller failover in the report. */
+/** The report's plots and diagrams of controller failover. */
 import { closeUp, electionsIn } from "../../../../console/drawings/lanes.js";
 import { picturesOf } from "../../../../console/drawings/moment.js";
 import { logarithmic, type Scale } from "../../../../console/drawings/scale.js";
@@ -14,12 +14,12 @@ import { type Markup, markup, type Content } from "./markup.js";
 
 const SIZE = { width: 760, height: 360 };
 const PLOT = { left: 62, right: 590, top: 14, bottom: 304 };
-/** Horizontal offsets, so that the signs of different arms do not overlap. */
+/** Horizontal offsets, so that the markers of different arms do not overlap. */
 const BESIDE: { readonly [arm in Arm]: number } = { raft: -7, zookeeper: 0, "zookeeper-design": 7 };
 
 /**
- * Controller failover over the number of partitions, both logarithmic.
- * @param rows of one metric and case, at least two sizes
+ * Plots controller failover time against the number of partitions, on logarithmic axes.
+ * @param rows the rows of one metric and case, with at least two partition counts
  */
 export function failoverPlot(rows: readonly Row[]): Markup {
   const sizes = rows.map(({ partitions }) => partitions ?? 0);
@@ -71,8 +71,8 @@ const WIDTH = 760;
 const HALF_WIDTH = 370;
 
 /**
- * One failover in each design, in the pictures of the console: before, over time, and after. Results of older builds
- * have not recorded them, and get none.
+ * Shows one failover per design with the console's diagrams: the state before, a timeline, and the state after. Results
+ * from older builds lack this data and get no diagrams.
  */
 export function failoverPictures(timelines: readonly Timeline[]): readonly Content[] {
   const failovers = timelines.flatMap(({ recorded, ...rest }) =>

@@ -33,7 +33,9 @@ function cell(one: FaultOutcome | undefined, gaps: readonly number[]): Markup {
   }</td>`;
 }
 
-/** Full, half, empty. */
+/**
+ * Returns a full, half or empty circle for no outage, a temporary outage, or an outage that lasts as long as the fault.
+ */
 function mark(outcome: FaultOutcome["produce"]): string {
   return { "goes on": "\u25cf", "comes back": "\u25d0", stops: "\u25cb" }[outcome];
 }

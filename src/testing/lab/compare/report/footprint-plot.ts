@@ -1,4 +1,4 @@
-/** Memory of all processes as bars, with a sign for each round and the number of processes. */
+/** A bar chart of total process memory, with a marker for each round and the number of processes. */
 import { linear, type Scale } from "../../../../console/drawings/scale.js";
 import { line, text } from "../../../../console/drawings/svg.js";
 import type { Figures, Row } from "../summary/row.js";

@@ -1,4 +1,4 @@
-/** The conditions of the measurements, and what to be careful with. */
+/** The report section on measurement conditions and caveats. */
 import { measuredDurationText } from "../../../../platform/format/durations.js";
 import { counted, thousands } from "../../../../platform/base/counted.js";
 import { type Conditions, type Results } from "../results.js";
@@ -9,7 +9,7 @@ import { type Content, type Markup, markup } from "./markup.js";
 
 /** With fewer rounds only large differences are visible. */
 const FEW_ROUNDS = 5;
-/** CPU use of other programs, in cores, that affects the results. */
+/** The CPU use of other programs, in cores, above which the report shows a warning. */
 const MUCH_LOAD = 0.25;
 
 export function howMeasured({ conditions }: Results): Markup {

@@ -1,4 +1,4 @@
-/** The limits of the comparison. */
+/** The report section on the limitations of the comparison. */
 import { thousands } from "../../../../platform/base/counted.js";
 import type { Results } from "../results.js";
 import type { Summary } from "../summary.js";

@@ -41,7 +41,7 @@ function versusCell(versus: Versus | undefined): Markup {
   return markup`<td class="versus">${versusText(versus)}<small>${betweenText(versus)}</small></td>`;
 }
 
-/** The interval of the factor, in the direction of the verdict. With few rounds it is too wide to be useful. */
+/** Formats the ratio's confidence interval, inverted if the displayed factor is. Omitted with too few rounds. */
 function betweenText({ ratio, noise, rounds, verdict }: Versus): string {
   if (ratio === null || noise === null || noise === 0 || rounds < DECIDING_ROUNDS) return "";
   const factor = ratio < 1 && verdict !== "tie" ? 1 / ratio : ratio;

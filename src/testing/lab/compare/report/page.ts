@@ -1,7 +1,6 @@
 /**
- * The comparison as one HTML file: nothing is fetched, no script runs, and it prints.
- *
- *     verdict ── failover by size ── its phases ── distribution ── timelines ── pictures ── faults ── memory ── all metrics ── why ── how ── context ── limits
+ * Renders the comparison as one printable HTML file without scripts or external resources. The conclusions come first,
+ * followed by the parts listed in `sections`.
  */
 import { listed } from "../../../../platform/format/lists.js";
 import { PICTURE_STYLE } from "../../../../console/drawings/style.js";
@@ -69,7 +68,7 @@ function sections(results: Results, summary: Summary): readonly Markup[] {
   ];
 }
 
-/** Empty without content. */
+/** Renders a section, or nothing if it has no content. */
 function section(title: string, content: Content): Markup {
   return Array.isArray(content) && content.length === 0
     ? markup``

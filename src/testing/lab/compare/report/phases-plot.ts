@@ -23,7 +23,7 @@ export const PHASE_NAMES: { readonly [phase in Phase]: string } = {
   acknowledge: "first record",
 };
 
-/** @param rows  with phases, all of one unit */
+/** @param rows rows that have phase timings, all in the same unit */
 export function phasesPlot(rows: readonly Row[], label: string): Markup {
   const longest = Math.max(0, ...rows.flatMap(({ figures }) => figures.filter(hasPhases).map(({ median }) => median)));
   const x = linear(longest, { from: BARS.left, to: BARS.right });
@@ -68,7 +68,7 @@ function bar({ arm, median, phases }: Figures, x: Scale, y: number): Markup {
   )}${text({ x: x.at(median) + 6, y: middle }, "tick", measuredDurationText(median))}`;
 }
 
-/** Consecutive, from 0 to the median of the whole. */
+/** Lays out the phases end to end, from 0 to the median total time. */
 export function segments(
   phases: readonly PhaseTime[],
   x: Scale,
@@ -81,7 +81,7 @@ export function segments(
   });
 }
 
-/** A name without room is only in the legend. */
+/** Labels a bar segment if the name fits. Otherwise, the name appears only in the legend. */
 function inside(
   name: string,
   phase: Phase,

@@ -1,10 +1,10 @@
-/** Reads results from a file, and checks each field: the file may be truncated, edited or another one. */
+/** Parses a results file and validates every field, because the file may be truncated, edited or unrelated. */
 import { isObject } from "../checks.js";
 import { RESULTS, type Results, VERSION } from "../results.js";
 
 const NOT_OURS = "does not contain comparison results: `kontiki compare --out FILE` writes them";
 
-/** @returns `wrong`: the end of a sentence that begins with the file's name */
+/** @returns the results, or `wrong`: an error message to be prefixed with the file name */
 export function readResults(text: string): Results | { readonly wrong: string } {
   const value = parsed(text);
   if (value === undefined) return { wrong: noJson(text.trim()) };
@@ -16,14 +16,15 @@ export function readResults(text: string): Results | { readonly wrong: string } 
     };
   }
   const wrong = RESULTS(value, "");
-  return wrong === null ? (value as unknown as Results) : { wrong: `is corrupt: ${wrong}` }; // each field was looked at
+  // The cast is safe, because every field was validated.
+  return wrong === null ? (value as unknown as Results) : { wrong: `is corrupt: ${wrong}` };
 }
 
 function parsed(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
   } catch {
-    return undefined; // what JSON.parse never gives
+    return undefined; // unambiguous, because JSON.parse never returns undefined
   }
 }
 

@@ -1,4 +1,4 @@
-/** One failover in detail: a lane for each node, and the same time scale for all arms, which begins at the fault. */
+/** Plots one failover's events with a row per node. The time axis starts at the fault and is the same for all arms. */
 import { measuredDurationText } from "../../../../platform/format/durations.js";
 import { linear, type Scale } from "../../../../console/drawings/scale.js";
 import { line, text, textWidth } from "../../../../console/drawings/svg.js";
@@ -57,11 +57,11 @@ interface Label {
   readonly row: number;
   readonly label: string;
   readonly isLeft: boolean;
-  /** Shown even without room for the label. */
+  /** The tooltip, which is available even if the label does not fit. */
   readonly title: string;
 }
 
-/** Places each label beside its sign, in the first free row; without one, only the sign is drawn. */
+/** Places each label next to its marker in the first free row. If no row is free, only the marker is drawn. */
 function placed(events: readonly Event[], x: Scale): readonly Label[] {
   const taken: { readonly from: number; readonly to: number }[][] = [];
   return events.map(({ atMs, event, count }) => {
@@ -96,7 +96,7 @@ function lane(node: string, arm: Timeline["arm"], labels: readonly Label[], top:
   )}`;
 }
 
-/** "broker 2" before "broker 10". */
+/** Sorts naturally, with "broker 2" before "broker 10". */
 function byNumber(a: string, b: string): number {
   const [first, second] = [a, b].map((name) => name.replace(/\d+/g, (digits) => digits.padStart(6, "0")));
   return (first ?? "") < (second ?? "") ? -1 : 1;

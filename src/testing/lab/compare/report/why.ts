@@ -1,10 +1,13 @@
-/** Why the arms differ: the differences of the designs, and their share of each gap, from runs with one property turned off. */
+/**
+ * The report section that describes the design differences, and their share of each performance gap as measured by
+ * disabling one feature at a time.
+ */
 import type { Summary } from "../summary.js";
 import { ARM_NAMES, valueText } from "../summary/words.js";
 import { type Cause, placeText, shareText } from "../summary/causes.js";
 import { type Markup, markup } from "./markup.js";
 
-/** Facts of the designs; no figures here. */
+/** Qualitative descriptions of the designs, without measured figures. */
 const DIFFERENCES: readonly (readonly [string, string])[] = [
   [
     "Failure detection",

@@ -1,6 +1,7 @@
 /**
- * The share of a gap between two arms that one property of an arm causes: the arm is measured without it, and the change is compared with the gap. Shares need not sum up to 100 %,
- * since causes interact, and others may not have been measured.
+ * Estimates how much of the performance gap between two arms one feature causes. The arm is measured with the feature
+ * disabled, and the change is divided by the gap. Shares need not add up to 100 %, because causes interact and some may
+ * not have been measured.
  */
 import type { Arm } from "../results.js";
 import type { Row } from "./row.js";
@@ -12,20 +13,20 @@ export interface Cause {
   readonly metric: Metric;
   readonly case: string;
   readonly partitions: number | null;
-  /** The arm that was measured without it, and how its median changed. */
+  /** The arm that ran with the feature `without` disabled, which changed its median from `before` to `after`. */
   readonly arm: Arm;
   readonly without: string;
   readonly before: number;
   readonly after: number;
-  /** The other arm of the gap. */
+  /** The arm against which the gap is measured. */
   readonly against: Arm;
-  /** 0.6 for 60 % of the gap; below 0 if the gap grows without the property. */
+  /** The fraction of the gap that the feature explains. Negative if disabling the feature widens the gap. */
   readonly share: number;
-  /** The error of the share; null after a single round. */
+  /** The margin of error of `share`, or null after a single round. */
   readonly noise: number | null;
 }
 
-/** Only gaps that are more than noise have causes. */
+/** Attributes causes only to statistically significant gaps. */
 export function causesOf(
   groups: readonly Group[],
   rows: readonly Row[],
@@ -44,7 +45,7 @@ export function causesOf(
   });
 }
 
-/** Each arm with each property that it was run without. */
+/** Returns the distinct pairs of arm and disabled feature in the group. */
 function switches(group: Group): readonly { readonly arm: Arm; readonly without: string }[] {
   const found = new Map<string, { readonly arm: Arm; readonly without: string }>();
   for (const { arm, without } of group.measurements) {
@@ -82,14 +83,14 @@ export function isClear({ share, noise }: Cause): boolean {
   return noise !== null && Math.abs(share) > noise;
 }
 
-// ---- in words
+// ---- formatting
 
-/** Where the gap is. */
+/** Names the metric and case in which the gap was measured. */
 export function placeText(cause: Cause | undefined): string {
   return cause === undefined ? "" : [cause.metric.title, caseText(cause)].filter((one) => one !== "").join(", ");
 }
 
-/** For a line below what was measured. */
+/** Formats a cause as one line, shown below the heading from `placeText`. */
 export function causeText(cause: Cause): string {
   const { arm, without, before, after, metric } = cause;
   const change = `${valueText(after, metric.unit)} instead of ${valueText(before, metric.unit)}`;

@@ -15,7 +15,7 @@ export interface Group {
   readonly measurements: readonly Measurement[];
 }
 
-/** An arm with "nothing" turned off is compared with itself. */
+/** The `without` value that marks a repeated run of an unmodified arm, which measures noise. */
 export const NOTHING = "nothing";
 
 /** The groups in the order of the metrics, then by case and size. */
@@ -43,14 +43,14 @@ function compareCases(a: string, b: string): number {
   return (first ?? 0) - (second ?? 0) || (a < b ? -1 : a > b ? 1 : 0);
 }
 
-/** @param without  what was turned off; null for the arm as shipped */
+/** @param without the disabled feature, or null for the unmodified arm */
 export function measured(group: Group, arm: Arm, without: string | null): readonly Measurement[] {
   return group.measurements.filter((measurement) => measurement.arm === arm && measurement.without === without);
 }
 
 /**
- * The scatter between rounds of a metric, over all cases, sizes and contenders, each relative to the first one of its
- * group. It is taken of logarithms, since times scatter by factors.
+ * Returns each metric's variance between rounds, pooled over all cases, sizes and configurations, each relative to the
+ * first configuration in its group. It uses logarithms, because timing noise is multiplicative.
  */
 export function metricScatters(groups: readonly Group[]): ReadonlyMap<Metric, Scatter> {
   const byMetric = groupBy(groups, ({ metric }) => metric);

@@ -15,15 +15,15 @@ export interface Row {
   readonly itself: readonly Versus[];
 }
 
-/** Of one arm, as shipped. */
+/** The statistics of one unmodified arm. */
 export interface Figures {
   readonly arm: Arm;
   readonly median: number;
-  /** Of all rounds, those of a second run of the same arm included. */
+  /** The range over all rounds, including those of a repeated run of the same arm. */
   readonly least: number;
   readonly most: number;
   readonly samples: readonly Sample[];
-  /** They sum up to the median. Empty if they were not measured. */
+  /** The phase durations, which add up to the median. Empty if they were not measured. */
   readonly phases: readonly PhaseTime[];
 }
 
@@ -38,11 +38,11 @@ export type Verdict = "better" | "worse" | "tie" | "open";
 /** One arm, compared with the first one. */
 export interface Versus {
   readonly arm: Arm;
-  /** Its value as a multiple of the first arm's; null where one is 0. */
+  /** This arm's value divided by the first arm's, or null if either is 0. */
   readonly ratio: number | null;
   /** The error of the ratio, 0.09 for 9 %; null if it is unknown. */
   readonly noise: number | null;
-  /** In which both were measured. */
+  /** The number of rounds in which both arms were measured. */
   readonly rounds: number;
   readonly verdict: Verdict;
 }

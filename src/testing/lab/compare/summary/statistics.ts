@@ -1,13 +1,17 @@
 /**
- * Statistics for few samples: 3 to 12 rounds of each arm.
+ * Statistics for small samples of 3 to 12 rounds per arm.
  *
- * - Arms run in turn, so a temporary load slows a whole round. Hence values are compared within a round: one ratio per round, and the scatter of these ratios is the noise.
- * - Times scatter by factors, not by sums: we work on logarithms, and the typical ratio is the geometric mean.
- * - The noise is the half width of Student's 95 % interval around it. With few rounds it is wide, and with a single one infinite, so that one round never decides.
- * - Two or three rounds are too few to estimate their scatter. So it is pooled over all cases, sizes and arms of a metric; a case with more scatter keeps its own.
- * - Rounds that agree by chance would make any difference significant. So there are two minimums: the difference of an arm from itself, where that was measured, and 2 %.
+ * - Arms take turns, so temporary load slows a whole round. Values are therefore paired by round, and the variation of
+ *   the per-round ratios is the noise.
+ * - Timing noise is multiplicative, so the analysis uses logarithms, and the reported ratio is a geometric mean.
+ * - The noise is the half width of the 95 % Student's t interval around that mean. It is infinite for a single round,
+ *   so one round is never significant.
+ * - Two or three rounds are too few to estimate a variance, so it is pooled over all cases, sizes and arms of a metric.
+ *   A case with a higher variance keeps its own.
+ * - Rounds that agree by chance would make any difference significant. The noise therefore has two lower bounds: 2 %,
+ *   and the difference between two runs of the same arm, if measured.
  *
- * One of twenty comparisons between equal arms shows a difference by chance.
+ * One in twenty comparisons between equal arms shows a difference by chance.
  */
 import { assert } from "../../../../platform/base/assert.js";
 import { groupBy } from "../../../../platform/base/group-by.js";
@@ -21,18 +25,20 @@ export interface Sample {
 /** Smaller differences are irrelevant. */
 export const LEAST_RATIO = 1.02;
 
-/** Half the width of the 95 % interval, in standard errors, for 1, 2, 3... degrees of freedom. The last one stands for all above. */
+/**
+ * Two-sided 95 % critical values of Student's t for 1 to 20 degrees of freedom. The last value is also used above 20.
+ */
 const STUDENT_95: readonly number[] = [
   ...[12.706, 4.303, 3.182, 2.776, 2.571, 2.447, 2.365, 2.306, 2.262, 2.228],
   ...[2.201, 2.179, 2.16, 2.145, 2.131, 2.12, 2.11, 2.101, 2.093, 2.086],
 ];
 
-/** Infinite without a degree of freedom. */
+/** Returns the critical value, or Infinity for zero degrees of freedom. */
 function student95(freedom: number): number {
   return freedom < 1 ? Infinity : (STUDENT_95[freedom - 1] ?? 2.086);
 }
 
-/** Sums up in order of size, so that the order of the values does not change the last digit. */
+/** Sums in sorted order, so that floating-point rounding does not depend on the input order. */
 export function mean(values: readonly number[]): number {
   assert(values.length > 0, "a mean needs values");
   return sorted(values).reduce((sum, value) => sum + value, 0) / values.length;
@@ -59,7 +65,7 @@ export interface Scatter {
 
 export const UNKNOWN_SCATTER: Scatter = { variance: 0, freedom: 0 };
 
-/** @param comparisons one value per round each */
+/** Returns the pooled variance. @param comparisons series with one value per round */
 export function scatterOf(comparisons: readonly (readonly number[])[]): Scatter {
   const known = comparisons.filter((values) => values.length > 1);
   const freedom = known.reduce((sum, values) => sum + values.length - 1, 0);
@@ -72,7 +78,7 @@ function spread(values: readonly number[]): number {
   return Math.sqrt(mean(values.map((value) => (value - middle) ** 2)));
 }
 
-/** Where the true mean lies, by the scatter of the values: within `halfWidth` of `middle`, in 19 of 20 cases. */
+/** A 95 % confidence interval for the mean: `middle` ± `halfWidth`. */
 export interface Interval {
   readonly middle: number;
   readonly halfWidth: number;
@@ -85,12 +91,15 @@ export function interval(values: readonly number[], { variance, freedom } = UNKN
   return { middle, halfWidth: student95(freedom) * Math.max(own, Math.sqrt(variance / values.length)) };
 }
 
-/** 1 for a single value: Student's factor makes the interval infinite. */
+/** Returns a placeholder of 1 for a single value, because the critical value then makes the interval infinite. */
 function standardError(values: readonly number[]): number {
   return values.length < 2 ? 1 : spread(values) / Math.sqrt(values.length - 1);
 }
 
-/** `second` minus `first`, within rounds if at least two match. Otherwise the samples are independent, and their variances add up. */
+/**
+ * Returns the confidence interval of `second` minus `first`. Samples are paired by round if at least two rounds match.
+ * Otherwise, they are treated as independent and their variances are added.
+ */
 export function difference(
   first: readonly Sample[],
   second: readonly Sample[],
@@ -126,17 +135,17 @@ export function byRound(samples: readonly Sample[]): ReadonlyMap<number, number>
 
 /** The second of two arms, compared with the first. */
 export interface Comparison {
-  /** Null if one of them is 0. */
+  /** The second arm's value divided by the first's, or null if any sample is 0. */
   readonly ratio: number | null;
   /** The error of the ratio, 0.09 for 9 %; null without a ratio, and after a single round. */
   readonly noise: number | null;
-  /** `open` after a single round. */
+  /** The result is `open` (undecided) after a single round. */
   readonly outcome: "more" | "less" | "alike" | "open";
 }
 
 /**
- * @param itself   differences of an arm from itself: logarithms of ratios, one per round; empty if they were not measured
- * @param scatter  of the logarithms of ratios of this metric
+ * @param itself the per-round log ratios between two runs of the same arm, or empty if not measured
+ * @param scatter the pooled variance of this metric's log ratios
  */
 export function compare(
   first: readonly Sample[],
@@ -163,7 +172,7 @@ export function logarithms(samples: readonly Sample[]): readonly Sample[] {
   return samples.map(({ round, value }) => ({ round, value: Math.log(value) }));
 }
 
-/** The true ratio is 1, so no degree of freedom is lost to the mean. */
+/** Estimates noise from two runs of one arm. The true ratio is known to be 1, so no degree of freedom is lost. */
 function noiseOfItself(logs: readonly number[], rounds: number): number {
   if (logs.length < 2) return 0;
   return (student95(logs.length) * Math.sqrt(mean(logs.map((one) => one * one)))) / Math.sqrt(rounds);

@@ -8,7 +8,7 @@ import { type Cause, isClear } from "./causes.js";
 import { range } from "./statistics.js";
 import { ARM_NAMES, digits, percentText, valueText } from "./words.js";
 
-/** Smaller shares are only in the table. */
+/** Causes that explain a smaller fraction of the gap appear only in the table. */
 const LEAST_SHARE = 0.1;
 
 export function verdictOf(results: Results, summary: Summary): readonly string[] {
@@ -16,7 +16,7 @@ export function verdictOf(results: Results, summary: Summary): readonly string[]
   return [...compared, ...broken(results), ...kept(results), ...againstThemselves(summary)];
 }
 
-/** At the largest size. */
+/** Summarizes controller failover at the largest partition count. */
 function failover(summary: Summary): readonly string[] {
   const rows = rowsOf(summary, "controller-failover").filter(({ versus }) => versus.length > 0);
   const row = rows.reduce<Row | undefined>(
@@ -58,7 +58,10 @@ function mainPhase({ figures, base, versus }: Row): readonly string[] {
   return [`${part} of the extra time of ${ARM_NAMES[to.arm]} is ${PHASE_WORDS[most.phase]}.`];
 }
 
-/** Of the gap to the next arm only: Apache ZooKeeper, if it was measured. At the largest size with causes. */
+/**
+ * Describes the main cause of the gap to the first arm that is not tied (Apache ZooKeeper, if measured), at the largest
+ * partition count with a significant cause.
+ */
 function mainCause(causes: readonly Cause[], row: Row): readonly string[] {
   const gap = row.versus.find(({ verdict }) => verdict !== "tie");
   const [main] = causes
@@ -74,7 +77,7 @@ function mainCause(causes: readonly Cause[], row: Row): readonly string[] {
   ];
 }
 
-/** Without measurements of failovers. */
+/** Counts wins, losses and ties. Used if no controller failover was measured. */
 function tally({ arms, rows }: Summary): readonly string[] {
   const verdicts = rows.flatMap(({ versus }) => versus.map(({ verdict }) => verdict));
   const [first] = arms;
@@ -87,7 +90,7 @@ function tally({ arms, rows }: Summary): readonly string[] {
   ];
 }
 
-/** These differences are noise. */
+/** Summarizes the differences between two runs of the same arm, which are noise. */
 function againstThemselves({ arms, rows }: Summary): readonly string[] {
   return arms.flatMap((arm) => {
     const found = rows.flatMap(({ itself }) => itself.filter((one) => one.arm === arm));
@@ -101,7 +104,7 @@ function againstThemselves({ arms, rows }: Summary): readonly string[] {
   });
 }
 
-/** Bugs: one occurrence is enough. */
+/** Reports lost records and accepted stale commands. A single occurrence is a bug. */
 function broken({ faults, measurements }: Results): readonly string[] {
   const lost = faults
     .filter(({ lostAcknowledged }) => lostAcknowledged > 0)
@@ -116,7 +119,7 @@ function broken({ faults, measurements }: Results): readonly string[] {
   ];
 }
 
-/** Other problems are in the notes of the run. */
+/** States which safety guarantees held. Other problems appear in the run's notes. */
 function kept({ faults, measurements }: Results): readonly string[] {
   const records = faults.length > 0 && faults.every(({ lostAcknowledged }) => lostAcknowledged === 0);
   const commands = measurements.filter(({ metric }) => metric === "stale-commands");

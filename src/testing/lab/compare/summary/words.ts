@@ -16,7 +16,7 @@ export function valueText(value: number, unit: Metric["unit"]): string {
   return unit === "ms" ? measuredDurationText(value) : `${digits(value)}${suffix(unit)}`;
 }
 
-/** "2.9-3.3 s", in the unit of the median; empty where all rounds gave the same. */
+/** Formats a range such as "2.9-3.3 s" in the median's unit. Empty if all rounds had the same value. */
 export function rangeText(
   { least, median, most }: Pick<Figures, "least" | "median" | "most">,
   unit: Metric["unit"],
@@ -30,7 +30,7 @@ function suffix(unit: Metric["unit"]): string {
   return unit === "1/s" ? "/s" : unit === "" ? "" : ` ${unit}`;
 }
 
-/** Three significant digits: few rounds are not more precise. */
+/** Formats about three significant digits, because a few rounds give no more precision. */
 export function digits(n: number): string {
   if (n >= 100) return thousands(Math.round(n));
   return n.toFixed(n >= 10 ? 1 : n >= 1 ? 2 : 3).replace(/\.?0+$/, "");
@@ -40,7 +40,7 @@ export function percentText(part: number): string {
   return `${thousands(Math.round(part * 100))} %`;
 }
 
-/** "13x worse", "tie"; "1.3x, 2 rounds" where these are too few to decide. */
+/** Formats a comparison such as "13x worse" or "tie", or "1.3x, 2 rounds" if there are too few rounds to decide. */
 export function versusText({ ratio, rounds, verdict }: Versus): string {
   if (verdict === "tie") return "tie";
   if (verdict !== "open") return ratio === null ? verdict : `${factorText(ratio)} ${verdict}`;
@@ -48,7 +48,7 @@ export function versusText({ ratio, rounds, verdict }: Versus): string {
   return ratio === null ? few : `${digits(ratio)}x, ${few}`;
 }
 
-/** Always above 1. */
+/** Formats a ratio as a factor, inverted if it is below 1. */
 export function factorText(ratio: number): string {
   const factor = ratio < 1 ? 1 / ratio : ratio;
   return `${factor >= 10 ? thousands(Math.round(factor)) : factor.toFixed(factor < 1.1 ? 2 : 1)}x`;

@@ -28,7 +28,7 @@ export function worstOutcome(faults: readonly FaultOutcome[], fault: string, arm
   };
 }
 
-/** The arms that have met a fault. */
+/** Returns the arms that ran at least one fault experiment. */
 export function faultArms(faults: readonly FaultOutcome[]): readonly FaultArm[] {
   return FAULT_ARMS.filter((arm) => faults.some((one) => one.arm === arm));
 }
