@@ -1,13 +1,17 @@
-/** Work on many partitions or files, a few at a time. */
+/** Bounded concurrency, progress reporting and throttling for work on many partitions or files. */
 import { noteDuring, type ProgressLine } from "../common/operator.js";
 import { durationText } from "../../platform/format/durations.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { Clock } from "../../platform/world/clock.js";
 
-/** Each holds up to three data files in memory. */
+/** The number of workers. Each holds up to three data files in memory. */
 const AT_ONCE = 6;
 
-/** After an error nothing more begins, and it is thrown once the rest has ended. @param work gets a number that no other has meanwhile */
+/**
+ * Processes the items concurrently. After an error, no new item starts, and the error is thrown once the running items
+ * have finished.
+ * @param work receives its worker's index, which no concurrent call shares
+ */
 export async function eachAtOnce<T>(items: readonly T[], work: (item: T, lane: number) => Promise<void>) {
   const errors: unknown[] = [];
   const left = items.values();
@@ -24,7 +28,7 @@ export type Line = Pick<ProgressLine, "everyMs" | "note" | "warn">;
 export class Pace {
   bytes = 0;
   readonly #beganMs: number;
-  /** When the bytes so far are within the throttle. */
+  /** The time at which the bytes counted so far no longer exceed the throttle rate. */
   #paidMs = 0;
 
   /** @param throttle bytes per second */
@@ -48,7 +52,7 @@ export class Pace {
     await this.clock.sleep(this.#paidMs - nowMs);
   }
 
-  /** @param share that is done, from 0 to 1 */
+  /** Shows progress until `work` finishes. @param share returns the completed fraction, from 0 to 1 */
   during<T>(work: Promise<T>, doing: string, share: () => number = () => 0): Promise<T> {
     return noteDuring(work, this.clock, this.line, () => {
       const [done, { spentMs, bytes }] = [Math.min(1, share()), this];

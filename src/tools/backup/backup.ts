@@ -1,10 +1,11 @@
 /**
- * `kontiki backup`: reads a running cluster as a client, and adds what is new to a store. docs/operate/backup.md is the manual.
+ * `kontiki backup`: reads a running cluster as a client, and adds the new data to a store. See docs/operate/backup.md.
  *
- *   compacted logs, so far ──▶ point.ts ──▶ their rest ──▶ all other logs (log-backup.ts) ──▶ manifest.ts
+ *   compacted logs ──▶ point.ts ──▶ tails of compacted logs ──▶ all other logs (log-backup.ts) ──▶ manifest.ts
  *
- * Compaction removes a record for a later one, which may lie beyond the point. So compacted logs are read before it, and if the little that follows has a gap, a new point is
- * taken. So it is after a truncation. What was stored by then stays.
+ * Compaction may remove a record in favor of a newer one that lies beyond the backup's consistent point. Compacted logs
+ * are therefore read before the point is taken. If the short remaining tail has a gap, or a log was truncated, the
+ * backup takes a new point and keeps the data that it has already stored.
  */
 import { toHex } from "../../platform/base/bytes.js";
 import { counted } from "../../platform/base/counted.js";
@@ -54,17 +55,17 @@ import type { Store } from "./store/store.js";
 const CHUNK_BYTES = 16 * 1024 * 1024;
 const POINTS_MAX = 5;
 const PRUNE_POLL_MS = 2_000;
-/** A compacted log is read anew once its files have twice its size, and so many chunks more. */
+/** A compacted log is backed up from scratch once its data files exceed twice its size by this many chunks. */
 const SLACK_CHUNKS = 4;
 
 export interface BackupOptions {
-  /** Null: all. */
+  /** The topics to back up, or null for all. */
   readonly topics: readonly string[] | null;
   readonly without?: readonly Part[] | undefined;
-  /** Parts that are left out if the cluster refuses them. */
+  /** Parts to omit if the cluster denies access to them. */
   readonly ifAllowed?: readonly Part[] | undefined;
   readonly allowOtherClusters?: boolean | undefined;
-  /** Uses no stored file. */
+  /** Whether to upload everything again instead of reusing stored data files. */
   readonly full?: boolean | undefined;
   /** Bytes per second. */
   readonly throttle?: number | undefined;
@@ -109,7 +110,7 @@ async function leavesOutSchemas(side: ClusterClient, { topics }: BackupOptions):
   return (await side.lookUp(null)).some(({ name }) => name === SCHEMAS_TOPIC);
 }
 
-/** @returns the size of each, by key */
+/** @returns the size of each reusable data file, by key */
 async function reusableFiles(store: Store, { full }: BackupOptions, line: Line): Promise<Map<string, number>> {
   const all = full === true ? [] : await store.list(DATA);
   const readable = all.filter(isReadable);
@@ -120,7 +121,10 @@ async function reusableFiles(store: Store, { full }: BackupOptions, line: Line):
   return new Map(readable.map(({ key, bytes }) => [key, bytes]));
 }
 
-/** Without the topic of their commits no group can be backed up, and its refusal can come at any step. */
+/**
+ * Groups cannot be backed up without access to __consumer_offsets. Any step may be denied that access, so the error is
+ * handled here.
+ */
 async function readAll(job: Job, options: BackupOptions) {
   try {
     return await new Backup(job, options, []).run();
@@ -134,7 +138,7 @@ async function readAll(job: Job, options: BackupOptions) {
 
 const namesOf = (logs: readonly LogBackup[]) => someNames(logs.map((one) => partitionKey(one.place)));
 
-/** A prune that has taken this process for dead may remove files that the manifest names. */
+/** Writes the manifest, unless a prune may have considered this process dead and removed the backup's data files. */
 async function publish(store: Store, manifest: Manifest, running: Running): Promise<void> {
   const [key, bytes] = [manifestKey(manifest.header.id), encodeManifest(manifest)];
   running.check();
@@ -142,14 +146,14 @@ async function publish(store: Store, manifest: Manifest, running: Running): Prom
   try {
     running.check();
   } catch (error) {
-    await store.remove(key).catch(() => undefined); // a writer may lack the right to delete
+    await store.remove(key).catch(() => undefined); // the credentials may not permit deletion
     throw error;
   }
 }
 
 interface Shortfall {
   readonly warnings: readonly string[];
-  /** Parts that the cluster has refused. */
+  /** Parts to which the cluster denied all access. */
   readonly wholly: readonly Refused[];
   readonly partly: readonly Refused[];
 }
@@ -159,12 +163,12 @@ const refusedGroupsText = (groups: readonly string[]): readonly string[] =>
 
 class Backup {
   readonly #scope: Scope;
-  /** By topic id and partition, so that a topic that was made anew has nothing of its namesake. */
+  /** Keyed by topic id and partition, so that a recreated topic inherits no data from the deleted topic. */
   readonly #logs = new Map<string, LogBackup>();
   readonly #earlier = new Map<string, { log: StoredLog; pointMs: number; topic: StoredTopic }>();
   readonly #gone = new Set<string>();
 
-  /** @param refused parts that are not asked for again */
+  /** @param refused parts to which access was already denied, and which are not requested again */
   constructor(
     readonly job: Job,
     readonly options: BackupOptions,
@@ -263,7 +267,7 @@ class Backup {
     return { header, ...parts };
   }
 
-  /** From the newest backup of each series of this cluster. */
+  /** Loads the stored logs of the newest backup in each of this cluster's series, as the base for this backup. */
   async #inherit({ topics }: Survey): Promise<void> {
     const { store, side, pace } = this.job;
     const headers = predecessors((await readCatalog(store)).headers, {
@@ -309,7 +313,7 @@ class Backup {
     });
   }
 
-  /** Otherwise the files of a compacted log would grow for ever. */
+  /** Discards a compacted log's data files if they are much larger than the log, so that they cannot grow forever. */
   async #forgetBloated(topics: readonly StoredTopic[]): Promise<void> {
     const { side, chunkBytes } = this.job;
     const slack = SLACK_CHUNKS * chunkBytes;
@@ -323,13 +327,14 @@ class Backup {
     }
   }
 
-  /** @param atMs when `ends` were seen; 0: a moment ago */
+  /** Backs up the topics as far as `ends`. @param atMs when `ends` was read, or 0 for the current time */
   async #extend(topics: readonly StoredTopic[], { ends }: Survey, atMs: number, doing: string) {
     const { side, pace } = this.job;
     const seenMs = atMs || pace.clock.wallMs();
     const work = topics.flatMap((topic) => this.#logsOf(topic).map((log) => ({ topic, log })));
     const endOf = (where: TopicPartition) => positionOf(ends, where);
-    const starts = await positions(side, partitionsOf(topics), "start").catch(() => null); // then each asks for itself
+    // On failure, each log looks up its own start offset.
+    const starts = await positions(side, partitionsOf(topics), "start").catch(() => null);
     const startOf = (log: LogBackup) => starts?.get(partitionKey(log.place))?.offset ?? null;
     const from = new Map(work.map(({ log }) => [log, Math.max(log.end, startOf(log) ?? 0)]));
     const left = (at: (log: LogBackup) => number) =>

@@ -1,4 +1,4 @@
-/** The backups in a store. One counts once its manifest is there. */
+/** Lists the backups in a store. A backup exists once its manifest has been written. */
 import { rememberForeign } from "../../platform/host/foreign-text.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { quoted } from "../../platform/format/shell.js";
@@ -25,9 +25,9 @@ import type { Store, StoredObject } from "./store/store.js";
 export interface Catalog {
   /** The oldest first. */
   readonly headers: readonly Header[];
-  /** Ids of those whose header cannot be read. */
+  /** The ids of backups whose header cannot be parsed. */
   readonly damaged: readonly string[];
-  /** Ids of those whose manifest has to be retrieved from an archive first. */
+  /** The ids of backups whose manifest must first be retrieved from archive storage. */
   readonly archived: readonly string[];
 }
 
@@ -54,13 +54,13 @@ export async function readCatalog(store: Store): Promise<Catalog> {
   return { headers: ids.flatMap((id) => found.get(id) ?? []), damaged: ids.filter((id) => !found.has(id)), archived };
 }
 
-/** For a message, with its quotes. */
+/** Formats a `kontiki backup` command in double quotes, for use in a message. */
 export function commandFor(store: Store, verb: string, ...options: readonly string[]): string {
   const place = [verb === "create" ? "--to" : "--from", quoted(store.location), ...(store.optionWords ?? [])];
   return `"${["kontiki backup", verb, ...place, ...options].join(" ")}"`;
 }
 
-/** The same where there has to be a backup. */
+/** Like `readCatalog`, but throws if the store contains no backup. */
 export async function requireCatalog(store: Store): Promise<Catalog> {
   const catalog = await readCatalog(store);
   if (catalog.headers.length + catalog.damaged.length + catalog.archived.length === 0)
@@ -78,11 +78,11 @@ export async function readManifest(store: Store, id: string): Promise<Manifest> 
       `${store.location} contains no backup ${id}; list the backups with ${commandFor(store, "list")}`,
     );
   const manifest = decodeManifest(id, bytes);
-  rememberForeign({ ...manifest, logs: [] }); // clients chose the names; the logs have none, and are large
+  rememberForeign({ ...manifest, logs: [] }); // names are untrusted; `logs` is large and adds no names
   return manifest;
 }
 
-/** Reads only the first two lines of a manifest, and so cannot verify them. @returns null if they are damaged */
+/** Reads only a manifest's first two lines, so the checksum is not verified. @returns null if they are corrupt */
 export async function readClusterLine(store: Store, id: string): Promise<StoredCluster | null> {
   const parts: Uint8Array[] = [];
   let lines = 0;
@@ -99,7 +99,10 @@ export async function readClusterLine(store: Store, id: string): Promise<StoredC
   }
 }
 
-/** Reads the manifests of earlier builds, whose headers lack it. Of a damaged one all bytes count. */
+/**
+ * Adds `recordBytes` to headers from older versions, by reading their manifests. If a manifest is corrupt, the backup's
+ * total size is used.
+ */
 export async function withRecordBytes(store: Store, headers: readonly Header[]): Promise<readonly Measured[]> {
   const measure = async ({ id, bytes, recordBytes }: Header) => {
     try {
@@ -110,11 +113,12 @@ export async function withRecordBytes(store: Store, headers: readonly Header[]):
     }
   };
   const measured: Measured[] = [];
-  for (const one of headers) measured.push({ ...one, recordBytes: await measure(one) }); // one by one: they can be large
+  // Sequentially, because manifests can be large.
+  for (const one of headers) measured.push({ ...one, recordBytes: await measure(one) });
   return measured;
 }
 
-/** Downloads none. @returns a sentence for each file of these logs that is missing, cut or archived */
+/** Checks data files without downloading them. @returns a message for each missing, truncated or archived file */
 export async function unreadableFiles(store: Store, logs: readonly StoredLog[]): Promise<string[]> {
   const files = new Map((await store.list(DATA)).map((one) => [one.key, one]));
   return logs.flatMap((log) =>

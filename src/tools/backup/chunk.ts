@@ -1,4 +1,4 @@
-/** A data file of a backup: what the manifest says about its batches, and how it is read back. */
+/** Summarizes the batches of a backup's data file (chunk) for the manifest, and reads the file back. */
 import { isIntact, readBatchHeader, splitBatches, type BatchHeader } from "../../protocol/records/batch.js";
 import { readControlRecord } from "../../protocol/records/control.js";
 import { readRecords } from "../../protocol/records/record.js";
@@ -11,7 +11,7 @@ export interface Batch {
   readonly bytes: Uint8Array;
 }
 
-/** The whole ones. */
+/** Returns the complete batches, ignoring a partial batch at the end. */
 export function batchesIn(bytes: Uint8Array): readonly Batch[] {
   return splitBatches(bytes).spans.map(({ position, bytes: size }) => ({
     header: readBatchHeader(bytes, position),
@@ -21,7 +21,7 @@ export function batchesIn(bytes: Uint8Array): readonly Batch[] {
 
 export const isSound = ({ bytes }: Batch): boolean => isIntact(bytes, 0, bytes.length);
 
-/** How a marker ends its producer's transaction; null for any other batch. */
+/** Returns the type of a transaction marker, or null for any other batch. */
 export function endingOf({ header, bytes }: Batch): "commit" | "abort" | null {
   if (!header.control || header.producerId < 0n) return null;
   const [record] = readRecords(bytes);
@@ -29,11 +29,11 @@ export function endingOf({ header, bytes }: Batch): "commit" | "abort" | null {
   return type === "commit" || type === "abort" ? type : null;
 }
 
-/** Whether its timestamp says when it became visible: records of a transaction do so with their marker. */
+/** Whether the batch's timestamp is when it became visible. Transactional records appear only with their marker. */
 export const isDated = ({ control, transactional, recordCount }: BatchHeader): boolean =>
   recordCount > 0 && (control || !transactional);
 
-/** @param batches those of `bytes`, one at least */
+/** @param batches the batches in `bytes`; must not be empty */
 export function describeChunk(bytes: Uint8Array, batches: readonly Batch[], gapsSeenMs: number | null): Chunk {
   const firstMarkers = new Map<string, number | null>();
   let [records, largestBatchBytes, oldestMs, newestMs, firstCommitMs] = [0, 0, Infinity, -1, Infinity];
@@ -48,7 +48,7 @@ export function describeChunk(bytes: Uint8Array, batches: readonly Batch[], gaps
     if (!control) records += recordCount;
     largestBatchBytes = Math.max(largestBatchBytes, batch.bytes.length);
   }
-  const last = (batches.at(-1) as Batch).header; // there is one
+  const last = (batches.at(-1) as Batch).header; // `batches` is not empty
   return {
     base: readBatchHeader(bytes).baseOffset,
     end: last.lastOffset + 1,

@@ -1,4 +1,4 @@
-/** What a backup has beside records and offsets: settings of topics, groups and the cluster, users, ACLs and quotas. */
+/** Reads the metadata for a backup: topic, group and cluster settings, users, ACLs and quotas. */
 import { LOGGED_IN } from "../../platform/base/wire-phrases.js";
 import { observe } from "../apply/observe.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -14,7 +14,10 @@ import { type ClusterPart, isRefusal, LoginNeeded, type Part } from "./parts.js"
 
 const NO_PARTS = { users: false, acls: false, quotas: false, settings: false };
 
-/** Each topic's own settings, and those about records that it has from its brokers. A topic that was deleted meanwhile is left out. */
+/**
+ * Returns each topic's overrides, plus the inherited broker defaults that affect records. Topics that have been deleted
+ * in the meantime are omitted.
+ */
 export async function topicSettings(side: ClusterClient, topics: readonly { readonly name: string }[]) {
   const names = new Set(topics.map(({ name }) => name));
   const state = await side.anyBroker((client) =>
@@ -32,7 +35,11 @@ export async function topicSettings(side: ClusterClient, topics: readonly { read
   return found;
 }
 
-/** A backup does not fail for settings that its user may not read: it warns. @param groups that are in the backup. @param isAll also those of other groups */
+/**
+ * Reads group settings. Denied access causes a warning instead of failing the backup.
+ * @param groups the groups in the backup
+ * @param isAll whether to include the settings of other groups too
+ */
 export function groupSettings(side: ClusterClient, groups: readonly StoredGroup[], isAll: boolean) {
   return side.anyBroker(async (client) => {
     const stored = new Set(groups.map(({ group }) => group));
@@ -51,7 +58,7 @@ export function groupSettings(side: ClusterClient, groups: readonly StoredGroup[
   });
 }
 
-/** @param optional parts that are left out if the cluster refuses them */
+/** @param optional parts to omit if the cluster denies access to them */
 export async function readCluster(side: ClusterClient, parts: readonly ClusterPart[], optional: readonly Part[]) {
   const refused: Refused[] = [];
   const read = async <T>(part: ClusterPart, ask: (client: KafkaClient) => Promise<T>): Promise<T | null> => {

@@ -1,4 +1,4 @@
-/** Where partitions begin and end, from their leaders. */
+/** Looks up the start and end offsets of partitions at their leaders. */
 import { Retriable } from "../../client/cluster/errors.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
@@ -10,7 +10,11 @@ export interface Position {
   readonly epoch: number;
 }
 
-/** With one request to each leader; the end is the high watermark. @returns by `partitionKey`. @throws Retriable */
+/**
+ * Sends one request to each leader. The end offset is the high watermark.
+ * @returns offsets by `partitionKey`
+ * @throws Retriable
+ */
 export async function positions(
   side: ClusterClient,
   partitions: readonly TopicPartition[],

@@ -1,9 +1,11 @@
 /**
- * The backup of one partition: the data files of earlier backups that are still true, and new ones for the batches after them.
+ * Backs up one partition: reuses the data files of earlier backups that still match the log, and writes new files for
+ * later batches.
  *
- *   retention    files below the log's start are no longer named
- *   truncation   files are dropped from the end until the last batch of one is still in the log
- *   compaction   files stay, with records that the log has dropped. Where it may have removed a tombstone or a marker that was never stored, all is read anew
+ * - Retention: files below the log start offset are no longer referenced.
+ * - Truncation: files are dropped from the end until the last file's last batch is still in the log.
+ * - Compaction: files are kept, including records that the log has since dropped. If compaction may have removed a
+ *   tombstone or marker that was never backed up, the whole log is read again.
  */
 import { errorName } from "../../protocol/wire/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -21,16 +23,16 @@ import type { Store } from "./store/store.js";
 const FETCH_BYTES = 4 * 1024 * 1024;
 /** A parsed batch takes about 400 bytes of heap, however small it is, and a restore parses whole files. */
 export const CHUNK_BATCHES_MAX = 32_768;
-/** For clocks that differ. */
+/** The allowance for clock skew. */
 const MARGIN_MS = 60_000;
 
 export interface Job {
   readonly side: ClusterClient;
   readonly store: Store;
   readonly pace: Pace;
-  /** The size of each data file that need not be sent, by key. */
+  /** The sizes of the data files that are already stored and need no upload, by key. */
   readonly files: Map<string, number>;
-  /** A file has at most so many, or one batch. */
+  /** The maximum size of a data file, unless it holds a single larger batch. */
   readonly chunkBytes: number;
   readonly sent: { files: number; bytes: number };
 }
@@ -38,28 +40,28 @@ export interface Job {
 export interface Goal {
   readonly start: number;
   readonly end: Position;
-  /** When `end` was the log's end. */
+  /** The time at which `end` was the log end offset. */
   readonly atMs: number;
-  /** How long compaction keeps tombstones and markers; null: it does not run here. */
+  /** How long compaction keeps tombstones and markers, or null if the topic is not compacted. */
   readonly deleteRetentionMs: number | null;
 }
 
-/** changed: the log no longer has all that it had at the goal's time. */
+/** "changed" means that the log has lost records since the target end offset was read. */
 export type Outcome = "complete" | "changed";
 
 export class LogBackup {
   start = 0;
-  /** All below it is stored. */
+  /** All records below this offset are stored. */
   end = 0;
-  /** How far it is read. */
+  /** The next offset to read. */
   position = 0;
   #chunks: Chunk[] = [];
-  /** When `end` was the log's end. */
+  /** The time at which `end` was the log end offset, or 0 if unknown. */
   #completeMs = 0;
   /** Whether the last `extend` found offsets without a record. */
   hasGaps = false;
   isTruncated = false;
-  /** Whether retention has deleted records that no backup has. */
+  /** Whether retention deleted records before any backup had read them. */
   isOutrun = false;
 
   constructor(
@@ -106,7 +108,7 @@ export class LogBackup {
     return "complete";
   }
 
-  /** Keeps the first files. What followed them is of unknown age. */
+  /** Keeps only the first `count` files. The age of the records after them is unknown, so `#completeMs` is reset. */
   #keep(count: number): void {
     this.#chunks = this.#chunks.slice(0, count);
     this.end = this.#chunks.at(-1)?.end ?? 0;
@@ -130,7 +132,10 @@ export class LogBackup {
     this.#raiseStart(Math.min(goal.start, goal.end.offset));
   }
 
-  /** Whether the log has the file's last batch. Compaction may have changed or removed it: then its leader epoch has to reach as far. */
+  /**
+   * Whether the log still contains the file's last batch. If compaction may have changed or removed the batch, it is
+   * enough that the batch's leader epoch extends to the file's end offset.
+   */
   async #isTrue({ last, end }: Chunk, goal: Goal, lane: number): Promise<boolean> {
     if (end > goal.end.offset) return false;
     const [found] = (await this.#fetch({ offset: end - 1, maxBytes: 1 }, lane))?.batches ?? [];
@@ -151,7 +156,7 @@ export class LogBackup {
       await storing;
       if (batches.length === 0) return;
       storing = this.#store(batches, hasGaps);
-      storing.catch(() => undefined); // thrown where it is awaited
+      storing.catch(() => undefined); // the error is thrown when `storing` is awaited
     };
     [this.position, this.hasGaps] = [this.end, false];
     try {
@@ -201,7 +206,7 @@ export class LogBackup {
     return "complete";
   }
 
-  /** @returns the batches from `position` on, or the log's start if that is beyond it */
+  /** @returns the batches starting at `position`, or the log start offset if that is greater than `position` */
   #next(goal: Goal, lane: number): Promise<readonly Batch[] | number | "changed" | "empty-tail"> {
     const { side, pace } = this.job;
     const wanted = { offset: this.position, maxBytes: Math.min(FETCH_BYTES, pace.throttle ?? Infinity) };

@@ -1,8 +1,9 @@
 /**
- * The format of a backup, version 1; docs/operate/backup.md describes it. Pure.
+ * Version 1 of the backup format, which docs/operate/backup.md describes. Performs no I/O.
  *
- *   data/TOPIC/PARTITION/OFFSET.HASH.log   batches as the broker has them. Never changed, and shared by all backups that name it
- *   backups/ID.jsonl                       a manifest, written last: a header, a line for each part, and the checksum of those lines
+ * - data/TOPIC/PARTITION/OFFSET.HASH.log: batches as the broker stores them. The file is immutable, and shared by all
+ *   backups that reference it.
+ * - backups/ID.jsonl: a manifest, written last. It contains a header, a line for each part, and their checksum.
  */
 import { createHash } from "node:crypto";
 import type { Uuid } from "../../platform/base/ids.js";
@@ -19,7 +20,7 @@ import { GET_MAX_BYTES } from "./store/store.js";
 export const FORMAT = 1;
 export const MANIFESTS = "backups/";
 export const DATA = "data/";
-/** Stored like a topic, but only read for the offsets of groups at an earlier time. */
+/** Backed up like any topic, but a restore only reads it to find the groups' offsets at an earlier time. */
 export const OFFSETS_TOPIC = "__consumer_offsets";
 
 export const isInternal = (name: string | undefined): boolean =>
@@ -28,28 +29,28 @@ export const isInternal = (name: string | undefined): boolean =>
 export interface Header {
   readonly format: number;
   readonly id: string;
-  /** Wall time at which all is consistent. */
+  /** The wall-clock time of the backup's consistent point. */
   readonly pointMs: number;
   readonly clusterId: string | null;
   readonly version: string;
-  /** The topics that were asked for; null: all. */
+  /** The requested topics, or null for all. */
   readonly scope: readonly string[] | null;
-  /** The parts that are left out: by --without, or as refused. */
+  /** The parts that were omitted, because of --without or because access was denied. */
   readonly without: readonly Part[];
-  /** Absent in backups of earlier builds. Of a part that is not in `without`, only some is missing. */
+  /** Parts with denied access. Unless also in `without`, a part is only incomplete. Older versions omit this field. */
   readonly refused?: readonly Refused[];
   readonly topics: readonly { readonly name: string; readonly id: Uuid }[];
   readonly bytes: number;
-  /** Without the offsets topic, to which even an idle consumer writes. Absent in backups of earlier builds. */
+  /** The size excluding the offsets topic, to which even an idle consumer writes. Older versions omit this field. */
   readonly recordBytes?: number;
-  /** What falls short. */
+  /** The ways in which the backup is incomplete. */
   readonly warnings: readonly string[];
 }
 
-/** A header of which it is known whether its backup has records. */
+/** A header whose `recordBytes` is known. */
 export type Measured = Header & { readonly recordBytes: number };
 
-/** What the cluster would not give. Unlike a warning, it does not keep a backup from pruning. */
+/** A part to which the cluster denied access. Unlike a warning, this does not prevent pruning after the backup. */
 export interface Refused {
   readonly part: Part;
   /** A sentence that says what is missing, and why. */
@@ -64,16 +65,19 @@ export interface Chunk {
   readonly sha256: string;
   readonly records: number;
   readonly largestBatchBytes: number;
-  /** By its last batch the next backup sees whether the log is still the same. */
+  /** Identifies the file's last batch, so that the next backup can detect whether the log has diverged. */
   readonly last: { readonly base: number; readonly epoch: number; readonly crc: number };
-  /** Of its batches with records; null: none has a timestamp. */
+  /** The lowest `maxTimestamp` of the file's data batches, or null if none has a timestamp. */
   readonly oldestMs: number | null;
-  /** Of its markers, and of its records outside transactions. */
+  /** The highest timestamp of the file's markers and non-transactional records. */
   readonly newestMs: number;
   readonly firstCommitMs: number | null;
-  /** By producer id its first marker here, which may end a transaction of an earlier file: the time of a commit, null for an abort. */
+  /**
+   * Each producer's first marker in this file, which may end a transaction that began in an earlier file. The value is
+   * the timestamp of a commit, or null for an abort.
+   */
   readonly firstMarkers: { readonly [producerId: string]: number | null };
-  /** When it was read, if it lacked records by then. */
+  /** When the file's records were read, if some offsets were already missing. Otherwise null. */
   readonly gapsSeenMs: number | null;
 }
 
@@ -93,7 +97,7 @@ export interface StoredTopic {
 
 export interface StoredGroup {
   readonly group: string;
-  /** Then the offsets are its start offsets. */
+  /** Set for a share group, whose `offsets` are its start offsets. */
   readonly type?: "share";
   readonly offsets: readonly CommittedOffset[];
 }
@@ -103,7 +107,7 @@ export interface StoredGroupSettings {
   readonly settings: { readonly [name: string]: string };
 }
 
-/** Null: left out of the backup. */
+/** A null field means that the part was omitted from the backup. */
 export interface StoredCluster {
   readonly users: readonly { readonly user: string; readonly mechanism: string; readonly credential: string }[] | null;
   readonly acls: readonly Acl[] | null;
@@ -120,7 +124,10 @@ export interface Manifest {
   readonly groupSettings: readonly StoredGroupSettings[];
 }
 
-/** A build skips the lines that it does not know. So a share group has its own, which no older build takes for a consumer group. */
+/**
+ * Readers skip unknown line types. Share groups have their own type, so that older versions do not mistake them for
+ * consumer groups.
+ */
 type Line = Partial<{
   cluster: StoredCluster;
   topic: StoredTopic;
@@ -130,7 +137,7 @@ type Line = Partial<{
   groupSettings: StoredGroupSettings;
 }>;
 
-/** Part of a backup is missing, or not what was written. */
+/** Part of a backup is missing or corrupt. */
 export class Damaged extends UserError {}
 
 export const sha256 = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
@@ -146,7 +153,7 @@ export function chunkKey({ topic, partition }: TopicPartition, chunk: Pick<Chunk
   return `${DATA}${topic}/${partition}/${String(chunk.base).padStart(20, "0")}.${chunk.sha256.slice(0, 32)}.log`;
 }
 
-/** Whatever else is in the folder is not ours. */
+/** Other files in the data directory do not belong to Kontiki. */
 export const isDataFile = (key: string): boolean => /^data\/[^/]+\/\d+\/\d{20}\.[\da-f]{32}\.log$/.test(key);
 
 export const sum = <T>(ones: readonly T[], of: (one: T) => number) => ones.reduce((total, one) => total + of(one), 0);
@@ -161,7 +168,7 @@ export const isCompacted = (topic: StoredTopic): boolean => settingOf(topic, "cl
 export const NEWLINE = 10;
 const lineOf = (value: object) => Buffer.from(`${JSON.stringify(value)}\n`);
 
-/** @throws UserError if it is too large to be read back */
+/** @throws UserError if the manifest is too large to be read back */
 export function encodeManifest(
   { header, cluster, topics, logs, groups, groupSettings }: Manifest,
   maxBytes = GET_MAX_BYTES,
@@ -182,7 +189,7 @@ export function encodeManifest(
   return Buffer.concat([body, last]);
 }
 
-/** Only `decodeManifest` verifies it. @throws Damaged, and UserError for a newer format */
+/** Unlike `decodeManifest`, does not verify the checksum. @throws Damaged, or UserError for a newer format */
 export function decodeHeader(id: string, bytes: Uint8Array): Header {
   let header: Partial<Header> | null;
   try {

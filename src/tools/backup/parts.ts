@@ -1,4 +1,4 @@
-/** What a backup has, by the names of --with and --without. */
+/** The parts of a backup, as named in --with and --without. */
 import { isDenied, UserError } from "../../client/cluster/errors.js";
 export const CLUSTER_PARTS = ["users", "acls", "quotas", "settings"] as const;
 export const PARTS = ["topics", "groups", ...CLUSTER_PARTS] as const;
@@ -6,19 +6,19 @@ export type Part = (typeof PARTS)[number];
 export type ClusterPart = (typeof CLUSTER_PARTS)[number];
 
 export interface WantedParts {
-  /** Null: all. */
+  /** The topics to restore, or null for all. */
   readonly topics: readonly string[] | null;
-  /** The new name of the one topic. */
+  /** The new name when restoring a single topic. */
   readonly as?: string | undefined;
   readonly with?: readonly Part[] | undefined;
   readonly without?: readonly Part[] | undefined;
-  /** Deletes topics that are in the way. */
+  /** Whether to delete existing topics that have the same names. */
   readonly replace?: boolean | undefined;
-  /** The cluster only follows the backups: it also loses what they have lost. */
+  /** Whether the cluster is a standby that mirrors the backups, including their deletions. */
   readonly standby?: boolean | undefined;
 }
 
-/** Whether a restore brings a part, as far as its options say. */
+/** Whether the options select this part for the restore. */
 export function isWanted(part: Part, options: WantedParts): boolean {
   if (options.without?.includes(part) === true) return false;
   if (part === "topics" || options.with?.includes(part) === true) return true;
@@ -26,8 +26,8 @@ export function isWanted(part: Part, options: WantedParts): boolean {
   return options.topics === null && (options.replace !== true || options.standby === true);
 }
 
-/** No ACL helps, so it has no fault, to which the command line would add that advice. */
+/** Authentication is required. The error has no `fault`, so that the CLI does not suggest a useless ACL. */
 export class LoginNeeded extends UserError {}
 
-/** Whether the cluster refuses a part to the backup's user. */
+/** Whether the error means that the backup's user was denied access. */
 export const isRefusal = (error: unknown): error is UserError => error instanceof LoginNeeded || isDenied(error);

@@ -1,10 +1,12 @@
 /**
- * Takes the point of a backup: the offsets of groups, and where each partition ends.
+ * Takes a backup's consistent point: the offsets of groups and the end offset of each partition.
  *
- *   hold commits on every broker ──▶ offsets of groups ──▶ topics ──▶ ends ──▶ release, and see that the hold was unbroken
+ *   hold commits on all brokers ──▶ group offsets ──▶ topics ──▶ end offsets ──▶ release, verify the hold was unbroken
  *
- * While commits are held and none is under way, no commit marker is written. So each transaction has all its markers below the ends, with the offsets that it commits, or
- * none. Offsets are read before topics and ends, so whatever a group had read, or written before it committed, is below the ends too. No clock takes part.
+ * While transaction commits are held and none is in progress, no commit marker is written. Each transaction therefore
+ * has either all or none of its markers and offset commits below the end offsets. Group offsets are read before topics
+ * and end offsets, so everything that a group had read or written before its commit is also below the end offsets. The
+ * algorithm does not depend on clocks.
  */
 import type { Uuid } from "../../platform/base/ids.js";
 import { errorName } from "../../protocol/wire/errors.js";
@@ -31,16 +33,16 @@ import { OFFSETS_TOPIC, type StoredGroup } from "./manifest.js";
 import { isRefusal } from "./parts.js";
 
 const HOLD_MS = 5_000;
-/** Between attempts, for the commits that have waited. */
+/** The delay between attempts, which lets the held commits complete. */
 const RETRY_MS = 2_000;
-/** A hold belongs to its connection. */
+/** Selects a dedicated connection, because a commit hold is tied to its connection. */
 const HOLD_LANE = -1;
 
 export interface Scope {
-  /** Null: all. */
+  /** The topics to back up, or null for all. */
   readonly topics: readonly string[] | null;
   readonly groups: boolean;
-  /** Whether a group that the user may not describe is left out, or ends the backup. */
+  /** Whether to skip a group that the user may not describe, instead of failing the backup. */
   readonly skipsRefusedGroups: boolean;
 }
 
@@ -62,7 +64,7 @@ export const partitionsOf = (topics: readonly { name: string; partitions: number
     Array.from({ length: partitions }, (_, i) => ({ topic, partition: i })),
   );
 
-/** The same without a hold, and so not consistent. @throws Retriable */
+/** Reads topics and end offsets without holding commits, so the result is not consistent. @throws Retriable */
 export async function survey(side: ClusterClient, scope: Scope): Promise<Survey> {
   const topics = await topicsOf(side, scope);
   await compareMetadata(side, []);
@@ -77,12 +79,12 @@ export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
   return retryFor(clock, { ...LONG, everyMs: RETRY_MS }, async () => {
     const comparesDuringHold = hasComparisonFailed;
     hasComparisonFailed = false;
-    const before = await survey(side, scope); // commits are not held for a partition that does not answer
+    const before = await survey(side, scope); // avoids holding commits while a partition is unavailable
     const { brokers } = side;
     await Promise.all(brokers.map((broker) => checkBuild(side, broker)));
     const holders = await Promise.all(brokers.map((id) => side.connection(id, HOLD_LANE)));
     try {
-      await hold(holders, -HOLD_MS); // nor for a transaction that is stuck, at any broker
+      await hold(holders, -HOLD_MS); // avoids holding commits while any broker has a stuck transaction
       const beganMs = clock.nowMs();
       const held = await hold(holders, HOLD_MS);
       const pointMs = clock.wallMs();
@@ -93,7 +95,7 @@ export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
       const ends = await endsOf(side, partitionsOf(topics));
       if ((await hold(holders, 0)) !== held) throw new Retriable("a transaction coordinator has moved");
       const heldMs = clock.nowMs() - beganMs;
-      // After the point: a leader that had been replaced by then has returned an outdated end offset.
+      // This check must follow the point: a leader that had been replaced by then returned an outdated end offset.
       const names = topics.map(({ name }) => name);
       await requireCurrentMetadata(side, names);
       if (!comparesDuringHold && brokers.length > 1)
@@ -103,7 +105,7 @@ export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
         });
       for (const one of partitionsOf(topics.filter(({ name }) => name === OFFSETS_TOPIC)))
         if (positionOf(before.ends, one).epoch !== positionOf(ends, one).epoch)
-          throw new Retriable("a group coordinator has moved"); // its groups may be in no broker's list
+          throw new Retriable("a group coordinator has moved"); // its groups may be missing from all listings
       const groups = within(
         found.flatMap((one) => one.groups),
         ends,
@@ -141,14 +143,17 @@ async function requireAllPartitions(side: ClusterClient, scope: Scope, listed: S
   if (added !== undefined) throw new Retriable(`topic ${added.name} has new partitions`);
 }
 
-/** The end of the schemas is read last. So the backup has the schema of each of its records, and a restored registry does not give that id to another. */
+/**
+ * Reads the schemas topic's end offset last, so that the backup contains the schema of each of its records and a
+ * restored registry does not reuse that schema's id.
+ */
 async function endsOf(side: ClusterClient, partitions: readonly TopicPartition[]): Promise<Survey["ends"]> {
   const schemas = partitions.filter(({ topic }) => topic === SCHEMAS_TOPIC);
   const ends = await positions(side, partitions, "end");
   return schemas.length === 0 ? ends : new Map([...ends, ...(await positions(side, schemas, "end"))]);
 }
 
-/** A broker that closes the connection at our request, twice in a row, does not know it. */
+/** A broker that closes the connection on the hold request twice in a row does not support that request. */
 async function checkBuild(side: ClusterClient, broker: number): Promise<void> {
   const ask = () => side.atBroker(broker, (client) => holdCommits(client, 0));
   if ((await ask()) === null && (await ask()) === null)
@@ -157,7 +162,11 @@ async function checkBuild(side: ClusterClient, broker: number): Promise<void> {
     );
 }
 
-/** @param forMs 0 releases; negative: only waits for markers. @returns who coordinates what, to be compared */
+/**
+ * Holds transaction commits on all brokers.
+ * @param forMs 0 releases the hold, and a negative value only waits for pending markers
+ * @returns the coordinator assignment, serialized for comparison
+ */
 async function hold(brokers: readonly KafkaClient[], forMs: number): Promise<string> {
   const answers = await Promise.all(
     brokers.map(async (broker) => {
@@ -195,7 +204,10 @@ async function topicsOf(side: ClusterClient, scope: Scope): Promise<Survey["topi
   return found.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Without the offsets of open transactions. A user with rights on the cluster is told the names of all groups, also of those that it may not describe. */
+/**
+ * Reads the offsets of a coordinator's groups, excluding those in open transactions. For a user with cluster
+ * permissions, ListGroups also returns groups that the user may not describe.
+ */
 async function groupsAt(coordinator: KafkaClient, { skipsRefusedGroups }: Scope) {
   const refused: string[] = [];
   const skip = (group: string, error: unknown): [] => {
@@ -220,7 +232,7 @@ async function groupsAt(coordinator: KafkaClient, { skipsRefusedGroups }: Scope)
   return { groups: found, refused };
 }
 
-/** Only the offsets in these partitions, and none beyond its end: anybody may commit any number. */
+/** Keeps only offsets of the given partitions, capped at the end offset, because a client can commit any number. */
 export function within(groups: readonly StoredGroup[], ends: ReadonlyMap<string, { readonly offset: number }>) {
   return groups
     .map(({ offsets, ...group }) => ({

@@ -1,10 +1,10 @@
-/** Decides which backups in a store the next one follows, and whether it may be added there. Pure. */
+/** Finds the stored backups that a new backup builds on, and checks that it may be added. Performs no I/O. */
 import { counted } from "../../platform/base/counted.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { timeText } from "../../platform/format/times.js";
 import { type Header, manifestKey } from "./manifest.js";
 
-/** Backups are ordered by their times. A backup waits so long at most for that of the newest, from a clock that is ahead. */
+/** Backups are ordered by time. If clock skew puts the newest one in the future, the next waits at most this long. */
 const AHEAD_MAX_MS = 60_000;
 
 interface Next {
@@ -15,7 +15,7 @@ interface Next {
   readonly allowOtherClusters: boolean;
 }
 
-/** @param headers the oldest first. @returns those of the same cluster. @throws UserError */
+/** @param headers oldest first @returns the backups of the same cluster @throws UserError */
 export function predecessors(headers: readonly Header[], next: Next): readonly Header[] {
   const { location, clusterId } = next;
   const last = headers.at(-1);

@@ -1,4 +1,4 @@
-/** `kontiki backup prune`: removes old manifests, and then the data files that no manifest names. */
+/** `kontiki backup prune`: removes old manifests, and then the data files that no manifest references. */
 import { counted } from "../../platform/base/counted.js";
 import type { World } from "../../platform/world/world.js";
 import { answered, UserError } from "../../client/cluster/errors.js";
@@ -20,11 +20,11 @@ const VERSIONED =
 
 export interface PruneOptions extends Keep {
   readonly dryRun?: boolean | undefined;
-  /** The id of a backup that stays in any case. Only backups of its cluster are removed. */
+  /** The id of a backup that must be kept. Only backups of the same cluster are removed. */
   readonly spare?: string;
   /** All backups of this cluster are removed, and no other. */
   readonly removeCluster?: string | undefined;
-  /** Also if that cluster has the newest records. */
+  /** Allows `removeCluster` even if that cluster has the newest backup with records. */
   readonly yes?: boolean | undefined;
 }
 
@@ -65,7 +65,8 @@ export async function prune(store: Store, world: Pick<World, "clock" | "random">
       ...(lost.length === 0
         ? []
         : [`no remaining backup ${dryRun ? "would contain" : "contains"} topic ${lostText(lost, left)}`]),
-      ...((await answered(clearing)) === null ? ["unfinished uploads could not be cleared"] : []), // many policies forbid it
+      // Many bucket policies forbid this cleanup.
+      ...((await answered(clearing)) === null ? ["unfinished uploads could not be cleared"] : []),
       ...(versioned && old.length + files.length > 0 ? [VERSIONED] : []),
     ];
     return {
@@ -90,7 +91,7 @@ function lostText(lost: readonly { readonly topic: string }[], left: readonly He
   return someNames([...new Set(names)], NAMED_TOPICS);
 }
 
-/** Asks before the prune begins, since backups wait for one that runs. @throws UserError unless the answer is yes */
+/** Prompts before the prune starts, because a running prune blocks backups. @throws UserError if not confirmed */
 export async function confirmRemoval(
   store: Store,
   cluster: string,
@@ -98,7 +99,7 @@ export async function confirmRemoval(
   { yes }: Pick<PruneOptions, "yes"> = {},
 ): Promise<void> {
   const all = allOfCluster(await withRecordBytes(store, (await requireCatalog(store)).headers), cluster, { yes });
-  const { pointMs, topics, bytes } = all.at(-1) as Header; // there is one
+  const { pointMs, topics, bytes } = all.at(-1) as Header; // `all` is not empty
   const newest = `${timeText(pointMs)}, with ${counted(topics.length, "topic")} and ${sizeText(bytes)}`;
   if (
     !(await ask(
@@ -115,7 +116,10 @@ function removable(headers: readonly Measured[], options: PruneOptions, nowMs: n
   return expired(own, options, nowMs).filter((one) => one !== spared);
 }
 
-/** @throws UserError if there is none, if the others would be no backup at all, or if it seems to be the living cluster */
+/**
+ * Returns all backups of a cluster for removal.
+ * @throws UserError if it has none, if no useful backup would remain, or if the cluster appears to be in use
+ */
 function allOfCluster(headers: readonly Measured[], cluster: string, { yes }: Pick<PruneOptions, "yes">) {
   const all = ofCluster(headers, cluster);
   const others = headers.filter((one) => clusterOf(one) !== cluster);
@@ -131,7 +135,9 @@ function allOfCluster(headers: readonly Measured[], cluster: string, { yes }: Pi
   return all;
 }
 
-/** The ids of the backups that replace the removed ones: the newest of their series, or else the newest with records. */
+/**
+ * The ids of the backups that replace the removed ones: the newest of their series, or else the newest with records.
+ */
 function successors(headers: readonly Measured[], removed: readonly Header[]): readonly string[] {
   const stays = (header: Header) => !removed.includes(header);
   return seriesIn(headers)
@@ -140,7 +146,7 @@ function successors(headers: readonly Measured[], removed: readonly Header[]): r
 }
 
 /**
- * @param ids of the backups that stay
+ * @param ids the backups that are kept
  * @param required the ids among them that must have all their files, or the last restorable backup could be removed
  */
 async function unusedFiles(store: Store, ids: readonly string[], required: readonly string[]) {

@@ -1,4 +1,4 @@
-/** What a backup says at its end. */
+/** Formats the summary that a backup prints when it finishes. */
 import { counted, thousands } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";

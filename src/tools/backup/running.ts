@@ -1,10 +1,11 @@
 /**
- * Keeps backups and pruning apart; any number of backups may run at once. A store has no locks, so each writes a file of its own, and then looks for those of the others: of
- * two that begin at once, one at least sees the other.
+ * Mutual exclusion between backups and pruning. Any number of backups may run concurrently. A store has no locks, so
+ * each process writes its own file and then lists the files of the others. If two processes start at the same time, at
+ * least one sees the other.
  *
- *   running/KIND-ID         written again and again while it runs
- *   running/KIND-ID.N       in its place, in a bucket that lets nothing be replaced
- *   running/ended-KIND-ID   where its files cannot be removed
+ *   running/KIND-ID         rewritten periodically while the process runs
+ *   running/KIND-ID.N       written instead if the bucket forbids overwriting
+ *   running/ended-KIND-ID   marks the process as finished if its files cannot be deleted
  */
 import { toHex } from "../../platform/base/bytes.js";
 import { errorMessage } from "../../platform/base/realm.js";
@@ -15,18 +16,18 @@ import { isRefused, type Store } from "./store/store.js";
 
 const RUNNING = "running/";
 const ENDED = `${RUNNING}ended-`;
-/** Whatever else is in the folder is not ours. The groups: whether it has ended, and the name of the process. */
+/** Matches Kontiki's own files in the directory. Captures the "ended-" prefix and the process name. */
 const FILE = /^running\/(ended-)?((?:backup|prune)-[\da-f]{16})(?:\.\d+)?$/;
 const REFRESH_MS = 30_000;
-/** A file that was not refreshed for so long is of a process that has died. */
+/** A file that has not been refreshed for this long belongs to a dead process. */
 const STALE_MS = 5 * 60_000;
 
 type Kind = "backup" | "prune";
 
 export interface Running {
-  /** Whether one of that kind runs elsewhere, by the store's clock. */
+  /** Whether another process of this kind is running, according to the store's clock. */
   sees(kind: Kind): Promise<boolean>;
-  /** @throws UserError if the others may have taken this process for dead */
+  /** @throws UserError if other processes may have considered this process dead */
   check(): void;
 }
 
@@ -74,7 +75,7 @@ export async function whileRunning<T>(
         const ownTimes = all.filter(({ process }) => process === name).map(({ modifiedMs }) => modifiedMs);
         const nowMs = ownTimes.length === 0 ? clock.wallMs() : Math.max(...ownTimes);
         const isStale = ({ modifiedMs }: { readonly modifiedMs: number }) => nowMs - modifiedMs > STALE_MS;
-        // The oldest first: after one that is locked, the others are too.
+        // Delete the oldest file first: if one is still locked, all newer files are too.
         for (const { key } of own === "prune" ? all.filter(isStale).sort((a, b) => a.modifiedMs - b.modifiedMs) : [])
           if ((await answered(store.remove(key))) === null) break;
         const over = new Set([name, ...all.filter(({ isEnd }) => isEnd).map(({ process }) => process)]);
@@ -93,7 +94,7 @@ export async function whileRunning<T>(
     try {
       for (const key of written) await store.remove(key);
     } catch (error) {
-      // If this fails too, its files go stale.
+      // If this fails too, the process's files expire after `STALE_MS`.
       if (isRefused(error)) await answered(store.put(ENDED + name, Buffer.from(`${clock.wallMs()}\n`)));
     }
   }

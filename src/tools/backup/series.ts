@@ -1,24 +1,24 @@
-/** Which backups follow one another, and which of them may go. Pure. All lists have the oldest first. */
+/** Groups backups into series, and decides which may be pruned. Performs no I/O. All lists are oldest first. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { someNames } from "../../platform/format/lists.js";
 import type { Header, Measured } from "./manifest.js";
 import { type Part, PARTS } from "./parts.js";
 
-/** A backup stays if either says so. */
+/** A backup is kept if either limit retains it. */
 export interface Keep {
   readonly keep?: number | undefined;
   readonly keepWithin?: number | undefined;
 }
 
-/** Whether the cluster has refused that part, or some of it. */
+/** Whether the cluster denied access to all or some of the part. */
 const wasRefused = ({ refused = [] }: Header, part: Part): boolean => refused.some((one) => one.part === part);
 
-/** The parts that --without has named. */
+/** The parts that were excluded with --without. */
 export const unwantedIn = (header: Header): readonly Part[] =>
   header.without.filter((part) => !wasRefused(header, part));
 
-/** Backups of another cluster, or of other topics or parts, are another series. */
+/** Groups backups into series that have the same cluster, topic selection and parts. */
 export const seriesIn = <H extends Header>(headers: readonly H[]): readonly (readonly H[])[] => [
   ...groupBy(headers, (one) => JSON.stringify([one.clusterId, one.scope, unwantedIn(one)])).values(),
 ];
@@ -26,7 +26,7 @@ export const seriesIn = <H extends Header>(headers: readonly H[]): readonly (rea
 export const clusterOf = ({ clusterId }: Pick<Header, "clusterId">): string => clusterId ?? "unknown";
 export const byCluster = <H extends Header>(headers: readonly H[]) => groupBy(headers, clusterOf);
 
-/** @throws UserError if there is none */
+/** @throws UserError if the cluster has no backups */
 export function ofCluster<H extends Header>(headers: readonly H[], cluster: string): readonly H[] {
   const clusters = byCluster(headers);
   const own = clusters.get(cluster);
@@ -39,14 +39,17 @@ export function ofCluster<H extends Header>(headers: readonly H[], cluster: stri
 
 export const hasRecords = ({ recordBytes }: Measured): boolean => recordBytes > 0;
 
-/** The last backup with records, if the newest has none, and none of its topics: so it is when a cluster is set up again under its old id. */
+/**
+ * Returns the last backup with records, if the newest backup has no records and none of that backup's topics. This
+ * happens when a cluster is recreated with its old id.
+ */
 export function lastBeforeLoss(series: readonly Measured[]): Measured | undefined {
   const [newest, full] = [series.at(-1), series.findLast(hasRecords)];
   const ids = new Set(newest?.topics.map(({ id }) => id));
   return full === newest || full?.topics.some(({ id }) => ids.has(id)) === true ? undefined : full;
 }
 
-/** The newest of a series always stays, and so does the last that has what all later ones lack. */
+/** The backups to keep in addition to the newest: each is the last to contain something that later backups lack. */
 function indispensable(series: readonly Measured[]): readonly (Header | undefined)[] {
   return [
     series.findLast(({ warnings }) => warnings.length === 0),
@@ -55,7 +58,7 @@ function indispensable(series: readonly Measured[]): readonly (Header | undefine
   ];
 }
 
-/** The topics that only the removed backups have, each with the last of them. A topic that was made anew is another. */
+/** The topics that only the removed backups contain, each with its last backup. Topics are compared by id. */
 export function lostTopics(removed: readonly Header[], left: readonly Header[]) {
   const kept = new Set(left.flatMap(({ topics }) => topics.map(({ id }) => id)));
   const lost = removed.flatMap(({ id: backup, clusterId, topics }) =>

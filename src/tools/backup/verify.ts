@@ -1,4 +1,4 @@
-/** `kontiki backup verify`: reads all that a restore would, without a cluster. */
+/** `kontiki backup verify`: reads every file that a restore would read, without needing a cluster. */
 import { counted } from "../../platform/base/counted.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
@@ -11,7 +11,7 @@ import { isArchived, type Store } from "./store/store.js";
 
 const SHOWN_MAX = 20;
 
-/** Reads each file once. @returns what is wrong, by key */
+/** Reads each data file once. @returns an error message for each unreadable file, by key */
 export async function damageIn(store: Store, logs: readonly StoredLog[], pace: Pace) {
   const files = new Map<string, { readonly of: TopicPartition; readonly chunk: Chunk }>();
   for (const log of logs) for (const chunk of log.chunks) files.set(chunkKey(log, chunk), { of: log, chunk });
@@ -29,7 +29,7 @@ export async function damageIn(store: Store, logs: readonly StoredLog[], pace: P
   return { faults, files: files.size, bytes };
 }
 
-/** By default the newest of each cluster: that of a new cluster says nothing about the records of the lost one. */
+/** Defaults to each cluster's newest backup, because a new cluster's backup proves nothing about a lost cluster's. */
 export async function backupsToVerify(store: Store, wanted: { readonly backup?: string; readonly all?: boolean }) {
   const { headers, damaged, archived } = await requireCatalog(store);
   if (wanted.backup !== undefined) return [wanted.backup];

@@ -1,4 +1,7 @@
-/** A cluster with too few brokers cannot create its offsets topic. Brokers that have yet to register look the same, so the cause is named at once, and waited out all the same. */
+/**
+ * Waits for a group coordinator. A cluster with too few brokers cannot create its offsets topic. Brokers may still be
+ * starting, so the cause is reported immediately but the lookup is retried.
+ */
 import { refusalIn } from "../../client/cluster/errors.js";
 import { coordinatorOf } from "../../client/cluster/lookups.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
@@ -6,11 +9,14 @@ import { OFFSETS_TOPIC_NOT_CREATED } from "../../platform/base/wire-phrases.js";
 
 interface Advice {
   readonly warn: (text: string) => void;
-  /** How to do without groups, as a clause. */
+  /** A clause that explains how to run the command without groups. */
   readonly wayOut: string;
 }
 
-/** @returns null once the group has a coordinator, or why the cluster can have none, if that has lasted for two minutes. @throws UserError for other causes */
+/**
+ * @returns null once the group has a coordinator, or the cause if the offsets topic cannot be created for two minutes
+ * @throws UserError for other failures
+ */
 export async function awaitCoordinator(
   side: ClusterClient,
   group: string,

@@ -1,12 +1,14 @@
 /**
- * Turns the batches that a read_committed fetch returned into those that the target appends. Pure.
+ * Converts the batches from a read_committed fetch into batches for the target to append. Performs no I/O.
  *
  *   source   | data, producer 7 | aborted data | abort |  gap  | data, producer 9 | commit |
  *   target   | data             | a batch without records      | data             | marker |
  *
- * Records keep their bytes and their compression. Headers lose their producer, whose id the target gives to somebody else, and with it their transaction. Where the sequence
- * was they get the origin: a number for the source topic, by which a later run knows them. Offsets without a committed record are taken by a batch without records. The last
- * of all is taken by a commit marker of no producer, since some clients never get past an empty batch at the end.
+ * Records keep their bytes and compression. The producer id and the transactional flag are cleared, because the target
+ * assigns the same id to another producer. The base sequence field holds the origin mark, a hash of the source topic's
+ * identity that lets a later run recognize copied batches. Offsets without a committed record are filled with an empty
+ * batch. If the last offset has no record, it is filled with a commit marker without a producer id, because some
+ * clients never advance past an empty batch at the end of a log.
  */
 import { AbortedRecords, type AbortedTransaction } from "../../protocol/records/aborted.js";
 import { crc32c } from "../../platform/base/crc32c.js";
@@ -27,29 +29,33 @@ import { UserError } from "../../client/cluster/errors.js";
 
 const TRANSACTIONAL = 16;
 const DELETE_HORIZON = 64;
-/** A batch's last offset is an int32 from its first. */
+/** The maximum number of offsets in a batch, because lastOffsetDelta is an int32. */
 export const SPAN_MAX = 2 ** 31;
 const UP_TO_MAGIC_BYTES = 17;
 
 /** Batches without a gap, for one append. */
 export interface Piece {
   readonly batches: Uint8Array;
-  /** The offset after them. */
+  /** The offset after the last batch. */
   readonly end: number;
   readonly records: number;
 }
 
-/** @param identity of the source topic. @returns never -1, which is the sequence of other batches without a producer */
+/**
+ * Hashes the source topic's identity into an origin mark.
+ * @returns never -1, the sequence of ordinary batches without a producer id
+ */
 export const originOf = (identity: string): number => (crc32c(Buffer.from(identity)) >>> 2) | (1 << 30);
 
 export const isCopied = (header: BatchHeader, origin: number): boolean =>
   header.producerId === -1n && header.baseSequence === origin;
 
 /**
- * @param at.from the fetch offset, where the target's log ends
- * @param at.renewsTombstones their time begins anew: the target may get older values that the source had compacted away
- * @returns null if no whole batch reaches it
- * @throws UserError for a batch that is corrupt, or of an old format
+ * @param at.from the fetch offset, which is the target's log end offset
+ * @param at.renewsTombstones clears the delete horizon, because the target may receive older values that the source had
+ *   already compacted away
+ * @returns null if no complete batch reaches `at.from`
+ * @throws UserError if a batch is corrupt or uses an old message format
  */
 export function pieceOf(
   fetched: Uint8Array,
@@ -91,7 +97,7 @@ export function pieceOf(
   return { batches: Buffer.concat(batches), end, records };
 }
 
-/** Takes the offsets [from, to) without a record. */
+/** Builds batches that fill the offsets [from, to) without any records. */
 export function skip({ from, to }: { readonly from: number; readonly to: number }, origin: number): Piece {
   const marker = buildMarker({ producerId: -1n, producerEpoch: -1, commit: true, coordinatorEpoch: 0 }, -1);
   const fields = { ...readBatchHeader(marker), ...unowned(origin), baseOffset: to - 1 };
@@ -111,19 +117,22 @@ function* empty(from: number, to: number, origin: number): Generator<Uint8Array>
 
 interface Kept {
   readonly header: BatchHeader;
-  /** Compressed as the header says. */
+  /** The records, compressed with the header's codec. */
   readonly section: Uint8Array;
 }
 
 const whole = (batch: Uint8Array, header: BatchHeader): Kept => ({ header, section: batch.subarray(HEADER_BYTES) });
 
-/** Without the records from `to` on. */
+/** Returns the batch without the records at or after offset `to`. */
 export function batchBelow(to: number, batch: Uint8Array, header: BatchHeader): Uint8Array {
   const kept = cut(batch, header, { from: header.baseOffset, to });
   return assembleBatch(kept.section, kept.header);
 }
 
-/** Only the offsets [from, to), as where DeleteRecords has put the source's start within a batch: it is compressed again. */
+/**
+ * Trims a batch to the offsets [from, to) and recompresses it, for example if DeleteRecords moved the source's log
+ * start offset into the batch.
+ */
 function cut(
   batch: Uint8Array,
   header: BatchHeader,

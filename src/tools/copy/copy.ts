@@ -1,7 +1,10 @@
 /**
- * `kontiki copy`: brings topics from another cluster with the same offsets, then the offsets of their groups. The source is only read, and nothing is stored but the target's logs.
+ * `kontiki copy`: copies topics from another cluster, preserving offsets, and then copies their groups' offsets. The
+ * source is only read, and the target's logs are the only progress state.
  *
- *   selection.ts ──▶ topics.ts ──▶ sizes.ts ──▶ create.ts ──▶ records.ts (scope.ts, partition.ts, resume.ts, batches.ts, room-gate.ts) ──▶ groups.ts ──▶ report.ts
+ *   selection.ts ──▶ topics.ts ──▶ sizes.ts ──▶ create.ts ──▶ records.ts ──▶ groups.ts ──▶ report.ts
+ *
+ * records.ts uses scope.ts, partition.ts, resume.ts, batches.ts and room-gate.ts.
  */
 import { initCodecs } from "../../protocol/records/codecs.js";
 import { addressText } from "../../platform/world/address.js";
@@ -34,31 +37,31 @@ const LOOK_EVERY_MS = 10_000;
 const VERIFY_LEADERS: RetryPolicy = { forMs: 30_000, everyMs: 500 };
 
 export interface CopyOptions {
-  /** Names and patterns; null: all but the internal ones. */
+  /** Topic names and patterns, or null for all non-internal topics. */
   readonly topics: readonly string[] | null;
   /** Names and patterns of topics that are left out. */
   readonly exclude?: readonly string[] | undefined;
-  /** Null: all that have offsets in those topics. */
+  /** The groups to copy, or null for all groups with offsets in the copied topics. */
   readonly groups: readonly string[] | null;
-  /** From the source's metadata. With an empty list of topics they are all that is copied. */
+  /** Users read from the source's metadata. If `topics` is empty, only the users are copied. */
   readonly users?: StoredUsers | null;
-  /** Of the topics that are created. */
+  /** The replication factor of created topics. */
   readonly replicas?: number | undefined;
-  /** Goes on until it is stopped. */
+  /** Keeps copying new records until stopped. */
   readonly follow?: boolean | undefined;
   /** The exit code is 1 unless the copy is complete. */
   readonly final?: boolean | undefined;
   readonly skipMissing?: boolean | undefined;
   /** Copies `_schemas` even if the target's registry cannot serve all of it. */
   readonly acceptUnservedSchemas?: boolean | undefined;
-  /** Groups that are further in the target are set back. */
+  /** Rewinds groups whose offsets are ahead in the target. */
   readonly rewind?: boolean | undefined;
   readonly dryRun?: boolean | undefined;
-  /** False: it begins although the source's sizes do not fit. */
+  /** False starts the copy even if the source's logs exceed the target's free disk space. */
   readonly sizeCheck?: boolean | undefined;
   /** Bytes per second. */
   readonly throttle?: number | undefined;
-  /** Between two looks for leaders, and for new partitions and topics; 10 seconds if left out. */
+  /** The interval for refreshing leaders and discovering new partitions and topics. Defaults to 10 seconds. */
   readonly lookEveryMs?: number | undefined;
   readonly isStopped: () => boolean;
 }
@@ -188,7 +191,7 @@ function withWayOut(room: RoomVerdict): RoomVerdict {
   return room.is === "short" ? { ...room, text: `${room.text}. ${wayOut}` } : room;
 }
 
-/** With two clusters, errors say which one they are about, and a command that is given as advice names its own. */
+/** Labels the client, so that errors and suggested commands identify which of the two clusters they refer to. */
 function clusterOf(client: KafkaClient, name: "source" | "target"): ClusterClient {
   const aim = (command: string) => aimedAt(addressText(client.address), command);
   return new ClusterClient(client.aiming(aim), { name, requestMs: LEADER_REQUEST_MS });

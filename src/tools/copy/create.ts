@@ -18,10 +18,11 @@ export interface NewTopic {
 }
 
 /**
- * Changes nothing.
+ * Validates a topic in the target without creating it.
  *
- * @param topic as the source has it. @param given null: as many replicas as in the source, and no fewer than the target's default
- * @returns the topic as the target takes it, with all settings that will be in force; null if it exists
+ * @param topic the topic as it is in the source
+ * @param given the replication factor; null uses the source's, but at least the target's default
+ * @returns the topic as the target accepts it, with all effective settings, or null if it already exists
  */
 export async function shapeTopic(
   { target, warn }: { readonly target: ClusterClient; readonly warn: (text: string) => void },
@@ -53,12 +54,12 @@ export async function shapeTopic(
 
 const demandsSchemas = ({ name, value }: SourceSetting) => name.endsWith(".schema.validation") && value === "true";
 
-/** @returns false if it exists */
+/** @returns false if the topic already exists */
 export async function createTopic(target: ClusterClient, topic: NewTopic): Promise<boolean> {
   return (await ask(target, topic, "create")) !== null;
 }
 
-/** One attempt. @throws Retriable also if it has so many already, by an attempt whose response was lost */
+/** Makes one attempt. @throws Retriable even if the partitions already exist because an earlier response was lost */
 export function addPartitions(target: ClusterClient, name: string, partitions: number): Promise<void> {
   return target.anyBroker(async (client) => {
     const [added] = await createPartitions(client, [{ name, partitions }]);
@@ -68,7 +69,10 @@ export function addPartitions(target: ClusterClient, name: string, partitions: n
   }, 0);
 }
 
-/** @throws UserError for a refused setting that decides which records are kept, since the default might delete some */
+/**
+ * Finds the settings that the target accepts.
+ * @throws UserError if a setting in `ABOUT_RECORDS` is rejected, because the default might delete records
+ */
 async function accepted(target: ClusterClient, topic: NewTopic) {
   const tryWith = (settings: readonly SourceSetting[]) =>
     ask(target, { ...topic, settings }, "validate").then(
@@ -90,7 +94,7 @@ async function accepted(target: ClusterClient, topic: NewTopic) {
   return { settings, refused };
 }
 
-/** @returns null if it exists, perhaps by an attempt whose response was lost */
+/** Sends CreateTopics. @returns null if the topic exists, possibly from an attempt whose response was lost */
 function ask(target: ClusterClient, { name, partitions, replicas, settings }: NewTopic, mode: "validate" | "create") {
   return target.anyBroker(async (client) => {
     const configs = settings.map(({ name, value }) => [name, value] as const);

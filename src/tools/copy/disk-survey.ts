@@ -1,4 +1,4 @@
-/** Looks at the disks of the cluster that a copy or a restore writes to, for disks/room.ts. */
+/** Reads the disk usage of the target cluster of a copy or restore, as input for disks/room.ts. */
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { answered, Retriable } from "../../client/cluster/errors.js";
 import { UNDER_PRESSURE } from "../cluster/settings.js";
@@ -18,14 +18,14 @@ import { describeLogDirs, isStray, mayDescribeLogDirs } from "../../client/admin
 import { configValues } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
 
-/** A connection of its own, since a broker answers in order and appends wait for their replicas. */
+/** Selects a dedicated connection, because responses are ordered and appends wait for replication. */
 const LANE = -1;
 const ABOUT_PRESSURE: readonly string[] = [UNDER_PRESSURE, "cleanup.policy", "retention.ms", "retention.bytes"];
 
 export const isOfCoordinator = (topic: string) =>
   /^__(consumer_offsets|transaction_state|share_group_state)$/.test(topic);
 
-/** Before anything is changed. @param replaced topics that are deleted first */
+/** Checks the disk space before anything is changed. @param replaced topics that will be deleted first */
 export async function checkRoom(
   side: ClusterClient,
   incoming: readonly Incoming[],
@@ -43,8 +43,8 @@ export async function checkRoom(
 }
 
 /**
- * @param bytes the most that one disk is going to get: where they fit either way, the settings of its topics are not read
- * @returns silent: brokers that are listed and do not answer
+ * @param bytes the maximum that any disk will receive; if that leaves ample space, topic settings are not read
+ * @returns `silent` lists the brokers that are in the metadata but do not respond
  */
 export async function surveyDisks(
   side: ClusterClient,
@@ -64,7 +64,7 @@ export async function surveyDisks(
   return { survey, silent: brokers.filter((_, i) => found[i] === null) };
 }
 
-/** Those of these topics that are on a disk which deletes them under pressure now. */
+/** Returns the given topics whose records are currently subject to deletion under disk pressure. */
 export async function pressedTopics(side: ClusterClient, names: readonly string[]): Promise<readonly string[]> {
   const { survey } = await surveyDisks(side, 0);
   const pressed = new Set("disks" in survey ? survey.disks.flatMap(({ atRisk }) => atRisk ?? []) : []);
@@ -82,7 +82,7 @@ async function disksAt(client: KafkaClient, broker: number, bytes: number): Prom
   if (hasFailed(described)) return { unknown: errorOf(`the disks of broker ${broker}`, described).message };
   const disks: TargetDisk[] = [];
   for (const { error, path: folder, freeBytes, reserveBytes, isCordoned, replicas: logs } of described.dirs) {
-    if (error !== "NONE") continue; // a failed disk takes nothing
+    if (error !== "NONE") continue; // a failed disk receives no records
     if (freeBytes < 0 || reserveBytes < 0) return unreported;
     const own = logs.filter((log) => !isStray(log));
     const replicas = own.map((log) => [partitionKey(log), { topic: log.topic, bytes: log.bytes }] as const);
@@ -93,7 +93,10 @@ async function disksAt(client: KafkaClient, broker: number, bytes: number): Prom
   return { disks };
 }
 
-/** Asked at the disk's own broker, whose default may differ from the cluster's. A topic whose settings are hidden counts as at risk. */
+/**
+ * Returns the topics that disk pressure can delete records from, including topics whose settings are unreadable.
+ * Queries the disk's own broker, whose defaults may differ from the cluster's.
+ */
 async function atRiskOf(client: KafkaClient, names: readonly string[]): Promise<readonly string[]> {
   const settings = await configValues(client, "topic", names, ABOUT_PRESSURE);
   return names.filter((name) => {

@@ -1,10 +1,13 @@
 /**
- * Tells a log whose last offsets have no batch from a source that is slow. Both answer a fetch with no bytes and no error.
+ * Distinguishes a log whose last offsets have no batches from a slow source. In both cases, a fetch returns no records
+ * and no error.
  *
- *   empty tail   Kafka's cleaner could remove the last batches before an empty active segment (KAFKA-17076). The broker knows that at once.
- *   slow         a read from tiered or remote storage is given up, when the fetch's wait ends (KAFKA-15776) or the broker's own `remote.fetch.max.wait.ms`.
+ * - Empty tail: Kafka's cleaner could remove the last batches before an empty active segment (KAFKA-17076). The broker
+ *   responds immediately.
+ * - Slow source: a read from tiered storage times out after the fetch's max wait (KAFKA-15776) or the broker's
+ *   `remote.fetch.max.wait.ms`.
  *
- * Taking the second for the first would drop records, so every doubt counts as slow.
+ * Mistaking a slow source for an empty tail would lose records, so any doubtful case is treated as slow.
  */
 import { errorName } from "../../protocol/wire/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -12,11 +15,14 @@ import { partitionKey, type TopicPartition } from "../../client/cluster/topic-pa
 import { describeConfigs } from "../../client/admin/configs.js";
 import { fetchStored, type Place, SLOW_READ_MS } from "./requests.js";
 
-/** Of Apache Kafka, Confluent and Redpanda. Apache Kafka does not compact such topics. */
+/** The tiered storage settings of Apache Kafka, Confluent and Redpanda. Apache Kafka does not compact such topics. */
 const TIERED: readonly string[] = ["remote.storage.enable", "confluent.tier.enable", "redpanda.remote.read"];
 const AT_ONCE_MS = SLOW_READ_MS / 5;
 
-/** @returns the high watermark, if no batch lies between the offset and it; else null. @throws UserError, Retriable */
+/**
+ * @returns the high watermark if there is no batch between `offset` and it, or else null
+ * @throws UserError, Retriable
+ */
 export async function emptyTailEnd(leader: KafkaClient, place: Place, offset: number): Promise<number | null> {
   const [{ configs: settings }] = await describeConfigs(leader, "topic", [place.topic]);
   if (settings.length === 0 || settings.some(({ name, value }) => TIERED.includes(name) && value === "true"))
@@ -30,12 +36,12 @@ export async function emptyTailEnd(leader: KafkaClient, place: Place, offset: nu
   };
   const first = await probe(offset);
   if (!first.isNothing || first.error !== "NONE" || first.end <= offset) return null;
-  const last = await probe(first.end - 1); // the newest records are the last to leave the broker's own disk
+  const last = await probe(first.end - 1); // the newest records are the most likely to be on local disk
   if (!last.isNothing || (last.error !== "NONE" && last.error !== "OFFSET_OUT_OF_RANGE")) return null;
-  const again = await probe(offset); // with the same end: the log was not cut meanwhile
+  const again = await probe(offset); // an unchanged high watermark shows that the log was not truncated
   return again.isNothing && again.error === "NONE" && again.end === first.end ? first.end : null;
 }
 
-/** For a log that is not known to end there. */
+/** The error for an empty fetch response that `emptyTailEnd` could not explain. */
 export const noRecordsText = (where: TopicPartition, offset: number): string =>
   `the leader of ${partitionKey(where)} returns no records at offset ${offset}, although the log end offset is higher; if that cluster uses tiered storage, raise its remote.fetch.max.wait.ms`;

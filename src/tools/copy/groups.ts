@@ -1,4 +1,7 @@
-/** Copies the offsets that groups have committed in the copied partitions, and the start offsets of share groups. They need no translation. */
+/**
+ * Copies the offsets that groups have committed in the copied partitions, and the start offsets of share groups. They
+ * need no translation.
+ */
 import { Semaphore } from "../../platform/base/semaphore.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { isRefusedWith, Retriable, UserError } from "../../client/cluster/errors.js";
@@ -16,29 +19,35 @@ const GROUPS_AT_ONCE = 8;
 
 export interface GroupOffset extends TopicPartition {
   readonly source: number;
-  /** After the copy; null: none. */
+  /** The offset in the target after the copy, or null if there is none. */
   readonly target: number | null;
 }
 
 export interface CopiedGroup {
   readonly group: string;
-  /** Left out for the types that commit offsets. */
+  /** Omitted for all other group types. */
   readonly type?: "share";
   /**
-   * moved: it has members in the target, or is further there after it may have read there. ahead: it is further there, and nothing shows that it has.
-   * behind: the source has a later offset. active: it has members in the source.
+   * - moved: the group has members in the target, or is ahead there and may have consumed from it
+   * - ahead: the group is ahead in the target, with no sign that it has consumed from it
+   * - behind: the source has a later offset
+   * - active: the group has members in the source
    */
   readonly state: "copied" | "moved" | "ahead" | "behind" | "active";
   readonly offsets: readonly GroupOffset[];
 }
 
-/** Never beyond the copied records, where a consumer would be reset, and never back, which would repeat records. @returns null: nothing to commit */
+/**
+ * Chooses the offset to commit in the target. It never exceeds the copied records, which would reset the consumer, and
+ * never moves backwards, which would redeliver records.
+ * @returns null if there is nothing to commit
+ */
 export function offsetFor(source: number, { target, end }: { readonly target: number | null; readonly end: number }) {
   const wanted = Math.min(source, end);
   return target !== null && target >= wanted ? null : wanted;
 }
 
-/** A group's offset in the target, before and after --rewind; null: none. */
+/** A group's offset in the target before and after --rewind. Null means no committed offset. */
 export interface OffsetChange extends TopicPartition {
   readonly group: string;
   readonly old: number | null;
@@ -51,16 +60,16 @@ export interface CopiedGroups {
   readonly groups: readonly CopiedGroup[];
   /** Empty without --rewind. */
   readonly rewind: readonly OffsetChange[];
-  /** Listed by the source, whose user may not describe them: they may or may not read the copied topics. */
+  /** Groups that the source lists but the user may not describe. It is unknown whether they read the copied topics. */
   readonly hidden: readonly string[];
 }
 
 interface Wanted {
-  /** Null: all that have offsets there. */
+  /** The groups to copy, or null for all groups with offsets in the copied partitions. */
   readonly names: readonly string[] | null;
-  /** Of the copied partitions, by `partitionKey`. */
+  /** The end offsets of the copied partitions, by `partitionKey`. */
   readonly ends: ReadonlyMap<string, number>;
-  /** Offsets also go back. */
+  /** Whether offsets may move backwards. */
   readonly rewind: boolean;
   /** Nothing is committed. */
   readonly dryRun?: boolean;
@@ -68,12 +77,12 @@ interface Wanted {
 
 type Both = Pick<Sides, "source" | "target" | "warn">;
 
-/** With DESCRIBE on the cluster, ListGroups also names the groups of others. */
+/** With DESCRIBE on the cluster, ListGroups also returns groups that the user may not describe. */
 const isHidden = (error: unknown) => isRefusedWith(error, "GROUP_AUTHORIZATION_FAILED") && error.cluster === "source";
 
 export async function copyGroups(sides: Both, wanted: Wanted): Promise<CopiedGroups> {
   const { names, rewind, dryRun = false } = wanted;
-  if (rewind && !dryRun) await copyGroups(sides, { ...wanted, dryRun: true }); // a refusal comes before any group is set back
+  if (rewind && !dryRun) await copyGroups(sides, { ...wanted, dryRun: true }); // fail before any group is rewound
   const turns = new Semaphore(GROUPS_AT_ONCE);
   const all = [...new Set(names ?? (await allGroups(sides.source)))].sort();
   const orHidden = (error: unknown) => (names === null && isHidden(error) ? null : Promise.reject(error as Error));
@@ -121,14 +130,14 @@ async function copyGroup(
   whenReady: (group: string) => Promise<void>,
 ): Promise<{ readonly copied: CopiedGroup; readonly changes: readonly OffsetChange[] }> {
   const { membership, committed } = await source.atCoordinator(group, async (coordinator) => {
-    const membership = await describeGroup(coordinator, group); // first: a member commits as it leaves
+    const membership = await describeGroup(coordinator, group); // before the offsets: a leaving member commits
     const all = await offsetsOf(membership).read(coordinator, group);
     return { membership, committed: all.filter((one) => ends.has(partitionKey(one))) };
   });
   if (committed.length === 0) return { copied: { group, state: "copied", offsets: [] }, changes: [] };
   await whenReady(group);
   const { read, write } = offsetsOf(membership);
-  let before: ReadonlyMap<string, number> | undefined; // of the first attempt, whose commit a retry may find
+  let before: ReadonlyMap<string, number> | undefined; // from the first attempt, because a retry may see its own commit
   return target.atCoordinator(group, async (coordinator) => {
     const there = await describeGroup(coordinator, group);
     if (isOtherType(membership, there))
@@ -154,7 +163,7 @@ async function copyGroup(
       return { group, topic, partition, old: old.get(key) ?? null, new: own.get(key) ?? null };
     });
     const back = changes.filter(isSetBack).map((one) => `${partitionKey(one)} from ${one.old} to ${one.new}`);
-    // This comes before the commit, since a copy that fails has no report.
+    // Warn before committing, because a failed copy prints no report.
     if (back.length > 0 && !dryRun && !isRetry) warn(`rewinding group ${group}: ${back.join(", ")}`);
     if (commits.length > 0 && !dryRun) await write(coordinator, group, commits);
     const offsets = committed.map(({ topic, partition, offset }): GroupOffset => {
@@ -177,7 +186,10 @@ async function copyGroup(
   });
 }
 
-/** A commit from outside makes a classic group without a protocol. A share group does not show it, so its own consumers are assumed. */
+/**
+ * An admin commit creates a classic group without a protocol type. A share group has no such sign, so it is assumed to
+ * have had members.
+ */
 const hadMembers = ({ type, protocolType }: GroupDescription): boolean => type !== "classic" || Boolean(protocolType);
 
 /** How a group of this type has its offsets read and written. */
@@ -187,17 +199,17 @@ export function offsetsOf({ type }: { readonly type?: string }) {
     : { read: committedOf, write: commit };
 }
 
-/** Whether the group that is there cannot take the offsets of this one. */
+/** Whether the target's group has an incompatible type: exactly one of the two is a share group. */
 export function isOtherType({ type }: { readonly type?: string }, there: GroupDescription): boolean {
   return !isAbsent(there) && (type === "share") !== (there.type === "share");
 }
 
-/** Waits for transactions that are about to change them. */
+/** Fetches the committed offsets, waiting for pending transactional commits. */
 async function committedOf(coordinator: KafkaClient, group: string): Promise<readonly CommittedOffset[]> {
   return (await fetchOffsets(coordinator, group, { requireStable: true })).filter(({ offset }) => offset >= 0);
 }
 
-/** It sends none of the source's leader epochs, by which a consumer would take the target's log for truncated. */
+/** Omits the source's leader epochs, which would make a consumer conclude that the target's log was truncated. */
 export function commit(coordinator: KafkaClient, group: string, changes: readonly CommittedOffset[]): Promise<void> {
   return commitOffsets(coordinator, group, changes).catch((error: unknown) => {
     throw isRefusedWith(error, "UNKNOWN_MEMBER_ID")

@@ -1,4 +1,4 @@
-/** The copy of one partition: how far it is, and how that is found out at the start and after any error. */
+/** Tracks one partition's copy progress, and recovers the position at startup and after any error. */
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
@@ -21,11 +21,11 @@ export interface Sides {
 export class PartitionCopy {
   readonly topic: string;
   readonly key: string;
-  /** The target has all below it. */
+  /** The target has all records below this offset. */
   end = 0;
-  /** False: the target has to be asked for its end, since an append may or may not have happened. */
+  /** False if the target's end offset must be looked up, because an append may or may not have succeeded. */
   isLocated = false;
-  /** Where this run began; null until that is known. */
+  /** The offset at which this run started, or null until it is known. */
   from: number | null = null;
   /** The source's last stable offset when this run began. */
   goal = Infinity;
@@ -33,16 +33,21 @@ export class PartitionCopy {
   sourceEnd = 0;
   records = 0;
   bytes = 0;
-  /** Where the two logs begin. */
+  /** The log start offsets in the target and the source. */
   start = 0;
   sourceStart = 0;
-  /** Offsets that the source had deleted, and --skip-missing has passed over. */
+  /** The number of offsets that the source had deleted and --skip-missing skipped. */
   missing = 0;
-  /** Records that the source has and the target does not keep. expired: they are beyond the source's retention too. expiring: the target's is about to delete some. */
+  /**
+   * Whether the target has deleted records that the source still has. "expired" means that they are also beyond the
+   * source's retention, and "expiring" that the target's retention is about to delete some.
+   */
   loss: "none" | "expired" | "deleted" | "expiring" = "none";
-  /** The bytes of an append that a disk had no room for. */
+  /** The size in bytes of an append that is waiting for disk space, or 0. */
   waitsFor = 0;
-  /** Records and bytes of an append whose outcome is unknown, if it reaches this end. */
+  /**
+   * An append whose outcome is unknown. Its records and bytes are counted once the log is confirmed to end at `end`.
+   */
   unconfirmed: { readonly end: number; readonly records: number; readonly bytes: number } | null = null;
 
   constructor(
@@ -61,7 +66,7 @@ export class PartitionCopy {
     return { topic: this.topic, partition: this.partition, topicId: this.of.targetId };
   }
 
-  /** The target has committed all below `end`. */
+  /** Records that the target has committed all offsets below `end`. */
   confirm(end: number): void {
     if (this.unconfirmed?.end === end) {
       this.records += this.unconfirmed.records;
@@ -71,10 +76,13 @@ export class PartitionCopy {
     this.end = end;
   }
 
-  /** Finds the next offset to copy, and makes the target end there. @throws UserError if the copy cannot go on, Retriable */
+  /**
+   * Finds the next offset to copy, and advances the target's log to it.
+   * @throws UserError if the copy cannot continue, Retriable
+   */
   async locate(sides: Sides): Promise<void> {
     const log = new TargetLog(sides.target, this.inTarget, this.of.origin);
-    const target = await log.append(null); // first: whatever the target has, the source had before
+    const target = await log.append(null); // read the target first, so that it cannot appear ahead of the source
     const { stable, ...source } = await this.#sourceOffsets(sides);
     const isCopiedAt = (offset: number) => log.isCopiedAt(offset, target);
     const step = resumeAt({
@@ -92,7 +100,8 @@ export class PartitionCopy {
       await log.raiseStart(step.from, this.from === null ? sides.warn : () => undefined);
     if (step.do === "skip" && (this.from === null || this.end < step.from)) {
       sides.warn(`${this.key}: ${step.why}`);
-      if (step.lostFrom < source.start) this.missing += step.from - step.lostFrom; // else the starts show it
+      // Otherwise, the loss is counted from the log start offsets.
+      if (step.lostFrom < source.start) this.missing += step.from - step.lostFrom;
     }
     this.confirm(step.from);
     [this.start, this.sourceStart] = [target.start, source.start];
@@ -110,7 +119,10 @@ export class PartitionCopy {
     return oldestMs >= 0 && log.side.clock.wallMs() - oldestMs > shorterRetention.ms ? "expiring" : "none";
   }
 
-  /** Retention deletes whole segments, and the two logs have different ones: with the same limits, either may be first. */
+  /**
+   * Whether the records that the target deleted are also beyond the source's retention. The two logs have different
+   * segment boundaries, so with equal limits either may delete a record first.
+   */
   async #hasExpired({ source, target }: Sides, { start }: Extent): Promise<boolean> {
     const { sourceRetention, shorterRetention } = this.of;
     if (shorterRetention.ms < Infinity || shorterRetention.bytes < Infinity) return false;
@@ -126,7 +138,8 @@ export class PartitionCopy {
         await firstSince(0),
         await firstSince(leader.reach.clock.wallMs() - sourceRetention.ms),
       ];
-      return dated >= 0 && dated < start && (kept < 0 || kept >= start); // records without a time are never found
+      // ListOffsets never finds records without a timestamp.
+      return dated >= 0 && dated < start && (kept < 0 || kept >= start);
     });
   }
 

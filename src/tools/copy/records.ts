@@ -1,9 +1,11 @@
 /**
- * Copies the records of all partitions, in rounds. A round looks up leaders, takes in what the source has gained (scope.ts), locates the partitions that need it, and runs a lane for each broker of the source:
+ * Copies the records of all partitions, in rounds. A round refreshes the leaders, adds the source's new topics and
+ * partitions (scope.ts), looks up unknown positions, and runs one pipeline per source broker:
  *
- *   fetch ──▶ pieces (batches.ts) ──▶ append at the target's leaders, while the next fetch is under way
+ *   fetch ──▶ convert (batches.ts) ──▶ append at the target's leaders, while the next fetch is in flight
  *
- * An error that may pass takes its partitions out of the round, and ends that soon. Each lane holds two responses at most.
+ * A retriable error removes the affected partitions from the round, and ends the round early. Each pipeline holds at
+ * most two responses in memory.
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import { Semaphore } from "../../platform/base/semaphore.js";
@@ -24,7 +26,7 @@ const RETRY_MS = 200;
 const FETCH_WAIT_MS = 250;
 const NOTE_MS = 5_000;
 const LOCATING_MAX = 32;
-/** Without --follow: longer than a node takes to restart. */
+/** Without --follow, the copy fails after this long without progress. A node restart takes less time. */
 const PATIENCE_MS = 120_000;
 
 export interface RecordsOptions {
@@ -45,12 +47,12 @@ export class RecordsCopy {
   readonly #gate: RoomGate;
   readonly #limits: SizeLimits;
   #untilMs = 0;
-  /** A disk has held back an append in this round. */
+  /** Whether an append was blocked by a lack of disk space in this round. */
   #isWaiting = false;
   #fault: string | null = null;
   readonly #retryNotes = new RetryNotes();
   #failure: { readonly error: unknown } | null = null;
-  /** When the bytes sent so far are within the throttle. */
+  /** The time at which the bytes sent so far no longer exceed the throttle rate. */
   #paidMs = 0;
 
   constructor(
@@ -67,7 +69,11 @@ export class RecordsCopy {
     return this.scope.partitions;
   }
 
-  /** Until each partition has reached its goal, or it is stopped. Then looks at both sides once more. @throws UserError */
+  /**
+   * Copies until every partition reaches its `goal` or the copy is stopped, and then compares both clusters' offsets
+   * once more.
+   * @throws UserError
+   */
   run(): Promise<void> {
     return this.#run().finally(() => this.#limits.setBack());
   }
@@ -76,7 +82,7 @@ export class RecordsCopy {
     const { follow, isStopped } = this.options;
     const isOpen = (one: PartitionCopy) => follow || !one.isLocated || one.end < one.goal;
     await this.#rounds(() => !isStopped() && (follow || this.partitions.some(isOpen)), isOpen);
-    // A full disk may not take the offsets of groups either, and they would be retried for minutes.
+    // A full disk may also reject the groups' offset commits, which would be retried for minutes.
     if (isStopped() && this.partitions.some((one) => one.waitsFor > 0))
       throw new Stopped(
         "stopped while waiting for disk space, before group offsets were copied; run the same command again to resume",
@@ -120,7 +126,7 @@ export class RecordsCopy {
     await this.#locate(this.partitions);
     await this.#locate((await this.#attempt([], () => this.scope.grow())) ?? []);
     this.#untilMs = Math.min(this.#untilMs, this.#clock.nowMs() + this.options.roundMs);
-    const waiting = new Set<PartitionCopy>(); // these are not fetched again until there is room
+    const waiting = new Set<PartitionCopy>(); // these partitions are not fetched until there is disk space
     for (const one of this.partitions.filter((some) => some.waitsFor > 0 && isOpen(some))) {
       const refusal = await this.#attempt([], () => this.#gate.check(one, one.waitsFor));
       if (refusal === null) continue;
@@ -141,7 +147,9 @@ export class RecordsCopy {
     await Promise.all(lost.map((one) => locating.run(() => this.#attempt([one], () => one.locate(this.sides)))));
   }
 
-  /** Fetches once at least, so that a partition with a lasting error does not stop the others. */
+  /**
+   * Copies from one source broker. Fetches at least once, so that one partition's persistent error blocks no others.
+   */
   async #lane(leader: number, all: readonly PartitionCopy[], isOpen: (one: PartitionCopy) => boolean): Promise<void> {
     const { follow, isStopped } = this.options;
     const next = new Map(all.filter((one) => one.isLocated && isOpen(one)).map((one) => [one, one.end]));
@@ -154,7 +162,7 @@ export class RecordsCopy {
       if (fetched === "nothing") break;
       const sent = fetched.filter(({ one }) => one.isLocated);
       for (const { one, piece } of sent) {
-        next.delete(one); // to the end of the next fetch: a full response leaves out the last ones
+        next.delete(one); // move to the end of the next fetch, because a full response omits the last partitions
         next.set(one, piece.end);
       }
       const byLeader = groupBy(sent, ({ one }) => this.sides.target.leaderOf(one));
@@ -164,7 +172,7 @@ export class RecordsCopy {
     await appending;
   }
 
-  /** @returns nothing: the source has records and does not send them */
+  /** @returns "nothing" if the source has records but does not return them */
   async #fetch(leader: number, next: ReadonlyMap<PartitionCopy, number>): Promise<readonly Sent[] | "nothing"> {
     const { throttle } = this.options;
     const wanted = [...next].map(([one, offset]) => ({ ...one.inSource, offset }));
@@ -257,7 +265,7 @@ export class RecordsCopy {
       await this.#clock.sleep(Math.min(RETRY_MS, untilMs - this.#clock.nowMs()));
   }
 
-  /** Never rejects, so that no work is left running. @returns null if it failed */
+  /** Never rejects, so that no concurrent work is left running. @returns null if `work` failed */
   async #attempt<T>(ones: readonly PartitionCopy[], work: () => Promise<T>): Promise<T | null> {
     try {
       return this.#failure === null ? await work() : null;

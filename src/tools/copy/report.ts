@@ -1,4 +1,4 @@
-/** What a copy shows while it runs, and at its end. */
+/** Formats a copy's progress line and final summary. */
 import { counted, thousands } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
@@ -31,7 +31,7 @@ export function progressText(all: readonly PartitionCopy[], spentMs: number, fol
   return `${Math.floor((100 * done) / (done + left))} %: ${copied}; ${durationText((spentMs * left) / done)} left`;
 }
 
-/** For a copy that fails at the offsets of groups, and so has no result. */
+/** Summarizes the copied records if copying the group offsets fails, in which case there is no report. */
 export function arrivedText(all: readonly PartitionCopy[]): string {
   const behind = sum(all, behindOf);
   const records = thousands(sum(all, (one) => one.records));
@@ -45,13 +45,13 @@ export interface Outcome {
   readonly groups: readonly CopiedGroup[];
   readonly rewind: readonly OffsetChange[];
   readonly hiddenGroups: readonly string[];
-  /** What the copied `_schemas` has and Kontiki's registry does not serve. */
+  /** Features in the copied `_schemas` topic that Kontiki's registry does not support. */
   readonly unservedSchemas?: readonly string[];
-  /** Of --all-topics or a pattern: the source has them, and the copy does not. */
+  /** Source topics that match --all-topics or a pattern, but have not been copied. */
   readonly newTopics: readonly string[];
   /** Topics that have more partitions in the source. */
   readonly outgrown: readonly string[];
-  /** Copied topics on a disk that is so full that it deletes them under pressure. */
+  /** Copied topics whose records are being deleted because their disk is almost full. */
   readonly pressed: readonly string[];
   /** Why the source's end offsets may be outdated. */
   readonly unverifiedLeaders?: string | null;
@@ -59,7 +59,7 @@ export interface Outcome {
   readonly spentMs: number;
 }
 
-/** @param mustBeComplete otherwise the exit code is 1 */
+/** @param mustBeComplete whether an incomplete copy exits with code 1 */
 export function resultOf(outcome: Outcome, mustBeComplete: boolean): CommandResult {
   const { groups, rewind, hiddenGroups, newTopics, skipMissing, spentMs, unservedSchemas = [] } = outcome;
   const topics = outcome.topics.map((topic) => {
@@ -172,7 +172,7 @@ function leftToDo(outcome: Outcome): readonly string[] {
   return lines.filter(([, names]) => names.length > 0).map(([what, names]) => `${what} ${someNames(names)}`);
 }
 
-/** What --dry-run shows. */
+/** Formats the output of --dry-run. */
 export function planResult(
   plans: readonly TopicPlan[],
   { incoming, behind }: Needs,

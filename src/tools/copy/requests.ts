@@ -12,11 +12,14 @@ import { partitionKey, type TopicPartition } from "../../client/cluster/topic-pa
 import { type ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
 import { errorOf, refusalOf, permissionOn, permissionFor } from "../../client/cluster/refusals.js";
 
-/** A response may be larger by one batch. */
+/** A response may exceed this limit by one batch. */
 const RESPONSE_MAX_BYTES = 8 * 1024 * 1024;
 const PARTITION_LEAST_BYTES = 1024 * 1024;
 const REPLICATION_MS = LEADER_REQUEST_MS - 5_000;
-/** Before Kafka 3.8 a fetch's wait also limits a read from tiered storage. A fetch that asks for no bytes at least waits for nothing else. */
+/**
+ * The max wait for fetches with minBytes=0, which wait only for slow reads. Before Kafka 3.8, a fetch's max wait also
+ * limits reads from tiered storage.
+ */
 export const SLOW_READ_MS = LEADER_REQUEST_MS - 5_000;
 
 export interface Place extends TopicPartition {
@@ -25,7 +28,11 @@ export interface Place extends TopicPartition {
 
 export type Fetched = FetchResponse["responses"][number]["partitions"][number];
 
-/** Up to the last stable offset. @param limits.maxWaitMs for new records; with 0 it waits for a slow read instead. @returns by `partitionKey`; a broker that throttles leaves partitions out */
+/**
+ * Fetches up to the last stable offset.
+ * @param limits.maxWaitMs how long to wait for new records; 0 waits only for a slow read
+ * @returns responses by `partitionKey`; a throttling broker omits partitions
+ */
 export async function fetchCommitted(
   client: KafkaClient,
   wanted: readonly (Place & { readonly offset: number })[],
@@ -34,7 +41,7 @@ export async function fetchCommitted(
   const partitionMaxBytes = Math.min(maxBytes, Math.max(PARTITION_LEAST_BYTES, Math.floor(maxBytes / wanted.length)));
   const topics = [...groupBy(wanted, (one) => one.topic)].map(([topic, ones]) => ({
     topic,
-    topicId: (ones[0] as Place).topicId, // no group is empty
+    topicId: (ones[0] as Place).topicId, // `groupBy` returns no empty lists
     partitions: ones.map(({ partition, offset }) => ({ partition, fetchOffset: BigInt(offset), partitionMaxBytes })),
   }));
   const answer = await client.ask(FetchRequest, FetchResponse, {
@@ -58,7 +65,7 @@ export async function fetchCommitted(
   );
 }
 
-/** Of one partition, up to the high watermark: with aborted and open transactions. */
+/** Fetches one partition up to the high watermark, including aborted and open transactions. */
 export async function fetchStored(
   client: KafkaClient,
   { topic, topicId, partition }: Place,
@@ -79,7 +86,7 @@ export async function fetchStored(
 const waitOf = (maxWaitMs: number) =>
   maxWaitMs > 0 ? { maxWaitMs, minBytes: 1 } : { maxWaitMs: SLOW_READ_MS, minBytes: 0 };
 
-/** Null without an error. Retention may have moved the log's start, so an offset out of range is worth another look. */
+/** Returns the error, if any. OFFSET_OUT_OF_RANGE is retriable, because retention may have moved the log start. */
 export function fetchError(
   client: KafkaClient | ClusterClient,
   where: TopicPartition,
@@ -95,12 +102,12 @@ export interface Extent {
   readonly end: number;
 }
 
-/** The broker has closed the connection: it is going down, or does not know the API. */
+/** The broker closed the connection, because it is shutting down or does not support the API. */
 export class AppendUnanswered extends Retriable {}
 
-/** A disk has no room for an append, which was not carried out. */
+/** An append was not performed because of insufficient disk space. */
 export class NoRoom extends Retriable {
-  /** @param disk names it, in words that do not change while it fills */
+  /** @param disk identifies the disk, and does not change as the disk fills */
   constructor(
     readonly disk: string,
     message: string,
@@ -109,7 +116,10 @@ export class NoRoom extends Retriable {
   }
 }
 
-/** @param sent `records` null: only asks. @returns for each the committed extent of its log afterwards, or why that is unknown */
+/**
+ * @param sent an entry with null `records` only queries the log's offsets
+ * @returns for each entry, the log's committed offset range after the append, or an error
+ */
 export async function appendCopied(
   client: KafkaClient,
   sent: readonly Sent[],
@@ -123,7 +133,10 @@ export async function appendCopied(
 
 type Sent = Place & { readonly records: Uint8Array | null };
 
-/** A leader takes only the first batches where they begin many segments. @returns null if none is left, or none was taken */
+/**
+ * A leader appends only a prefix of the batches if they would roll many segments.
+ * @returns the remaining batches, or null if all or none were appended
+ */
 function restOf(records: Uint8Array | null, outcome: Extent | UserError | undefined): Uint8Array | null {
   if (records === null || outcome === undefined || outcome instanceof UserError) return null;
   const next = splitBatches(records).spans.find(({ position }) => baseOffsetAt(records, position) === outcome.end);
@@ -146,7 +159,7 @@ async function appendOnce(client: KafkaClient, sent: readonly Sent[]): Promise<r
     const error = errorOf(partitionKey(where), one, permissionOn(client, where, "write", "alter")).append(
       sizeAdvice(client, name, where),
     );
-    // A failed disk has no message.
+    // A full disk returns this error with a message, and a failed disk without one.
     if (name === "KAFKA_STORAGE_ERROR" && one.errorMessage)
       return new NoRoom(one.errorMessage, error.message).inCluster("target");
     return (name === "OFFSET_OUT_OF_RANGE" ? new Retriable(error.message, error.fault) : error).inCluster("target");

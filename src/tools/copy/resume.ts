@@ -1,24 +1,25 @@
 /**
- * Decides where the copy of a partition goes on. Pure. Nothing is kept but the target's log: it ends at the next offset to copy, provided that its last batch is a copied one.
- * Then all before it are too, since a batch is only appended directly after one that was checked.
+ * Decides where a partition's copy resumes. The target's log is the only progress state: its end is the next offset to
+ * copy, provided that its last batch was copied. All earlier batches were then copied too, because a batch is appended
+ * only directly after a verified batch.
  */
 import type { Extent } from "./requests.js";
 
 export interface Found {
-  /** Its end is the high watermark. */
+  /** The source's offset range, up to the high watermark. */
   readonly source: Extent;
   readonly target: Extent;
   /** Whether the target's last batch is known to be copied from this source. */
   readonly endsCopied: boolean;
-  /** The same for the batch before the source's end; only looked up if the target goes on beyond that. */
+  /** Whether the target's batch just below the source's end offset was copied. Checked only if the target is longer. */
   readonly meetsCopied: boolean;
-  /** Whether the target has any record; only looked up if it does not reach the source's start. */
+  /** Whether the target has any records. Checked only if it ends at or before the source's log start offset. */
   readonly hasRecords: boolean;
 }
 
 export type Resume =
   | { readonly do: "continue"; readonly from: number }
-  /** The target has no records: it is made to begin where the source does. */
+  /** The target has no records, so its log start offset is advanced to the source's. */
   | { readonly do: "begin"; readonly from: number }
   /** The target can never have the source's offsets [lostFrom, from). */
   | { readonly do: "skip"; readonly lostFrom: number; readonly from: number; readonly why: string }

@@ -1,6 +1,7 @@
 /**
- * Lets the appends of a copy or a restore pass while every disk with a replica has room for them (disks/room.ts), so that they neither reach a reserve nor push out records.
- * Between two looks at the disks it counts the bytes that it let pass. What other producers write meanwhile is only seen at the next look.
+ * Admits the appends of a copy or restore only while every replica's disk has enough space (disks/room.ts), so that
+ * they neither reach the disk reserve nor cause records to be deleted. Between two polls of the disks, the gate counts
+ * the admitted bytes. Writes by other producers are noticed only at the next poll.
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Clock } from "../../platform/world/clock.js";
@@ -13,11 +14,11 @@ import { NoRoom } from "./requests.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 
 const LOOK_EVERY_MS = 5_000;
-/** While room is short. */
+/** The poll interval while disk space is insufficient. */
 const LOOK_AGAIN_MS = 500;
-/** More than all appends that are under way at one time. */
+/** Exceeds the total size of all in-flight appends. */
 const TIGHT_BYTES = 256 * 1024 * 1024;
-/** As long as for any other error that may pass. */
+/** The same timeout as for other retriable errors. */
 const PATIENCE_MS = 120_000;
 
 /** The command was asked to stop. */
@@ -25,7 +26,7 @@ export class Stopped extends UserError {}
 
 interface Watched {
   readonly disk: TargetDisk;
-  /** Less what has passed since the look, or was under way then. */
+  /** The usable space at the last poll, minus the appends that were in flight then or admitted since. */
   roomBytes: number;
 }
 
@@ -34,7 +35,7 @@ export class RoomGate {
   #byPartition: ReadonlyMap<string, readonly Watched[]> = new Map();
   #lookedMs = -Infinity;
   #looking: Promise<void> | null = null;
-  /** Appends that the last look may not have seen. */
+  /** Admitted appends that the last poll may not reflect. */
   readonly #passed = new Set<{ readonly key: string; readonly bytes: number; isDone: boolean }>();
   readonly #announced = new Set<string>();
 
@@ -46,7 +47,10 @@ export class RoomGate {
     this.#clock = side.clock;
   }
 
-  /** Waits for room, and says so. @throws Stopped, UserError after two minutes without room, and what `append` throws */
+  /**
+   * Waits for disk space, with a warning, and then runs `append`.
+   * @throws Stopped, UserError after two minutes without space, or the error from `append`
+   */
   async pass<T>(where: TopicPartition, bytes: number, append: () => Promise<T>): Promise<T> {
     const untilMs = this.#clock.nowMs() + PATIENCE_MS;
     for (;;) {
@@ -60,7 +64,7 @@ export class RoomGate {
     }
   }
 
-  /** Does not wait for room. @returns what has to be called once the append has ended, or why it must not begin */
+  /** Reserves disk space without waiting. @returns a callback to run when the append finishes, or an error */
   async admit(where: TopicPartition, bytes: number): Promise<(() => void) | NoRoom> {
     const key = partitionKey(where);
     await this.#refresh(key, bytes);
@@ -72,13 +76,13 @@ export class RoomGate {
     return () => void (passed.isDone = true);
   }
 
-  /** Only asks. @returns null if there is room */
+  /** Checks without reserving. @returns null if there is enough disk space */
   async check(where: TopicPartition, bytes: number): Promise<NoRoom | null> {
     await this.#refresh(partitionKey(where), bytes);
     return this.#refusal(partitionKey(where), bytes);
   }
 
-  /** Says that the command waits, once for each disk. */
+  /** Warns once per disk that the command is waiting for space. */
   announce({ disk, message }: NoRoom): void {
     if (!this.#announced.has(disk)) this.user.warn(`waiting for disk space: ${message}`);
     this.#announced.add(disk);
@@ -109,7 +113,7 @@ export class RoomGate {
 
   async #look(): Promise<void> {
     for (const one of this.#passed) if (one.isDone) this.#passed.delete(one);
-    await answered(this.side.lookUp([], 0), Retriable); // a broker that hangs is no longer asked once it is fenced
+    await answered(this.side.lookUp([], 0), Retriable); // refresh, to stop polling a hung broker once it is fenced
     const { survey, silent } = await surveyDisks(this.side, TIGHT_BYTES);
     const known = new Set([...this.#byPartition.values()].flat().filter(({ disk }) => silent.includes(disk.broker)));
     const seen = ("disks" in survey ? survey.disks : []).map((disk): Watched => {

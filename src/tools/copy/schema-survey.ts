@@ -1,4 +1,4 @@
-/** Summarizes the records of a `_schemas` topic for the checks before a copy. It keeps no schema text. Pure. */
+/** Summarizes a `_schemas` topic for the checks before a copy, without keeping schema text. Performs no I/O. */
 import { createHash } from "node:crypto";
 import { counted } from "../../platform/base/counted.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -49,7 +49,7 @@ export class SchemaSurvey {
       .map(([names, noun, effect]) => `${counted(names.length, noun)} ${effect}: ${someNames(names)}`);
   }
 
-  /** The subjects of these topics with an id that means another schema in the other registry. */
+  /** The subjects of these topics with an id that refers to a different schema in the other registry. */
   conflicts(other: SchemaSurvey, topics: ReadonlySet<string>): readonly string[] {
     const served = [...other.#versions.values()].filter(({ subject }) => !isInContext(subject));
     const ids = new Set(served.map(({ id }) => id));

@@ -1,4 +1,4 @@
-/** Checks, before anything is written, that the target's registry would give the copied records their meaning. */
+/** Checks, before anything is written, that the copied records' schema ids match the target's registry. */
 import { listTopicOffsets } from "../../client/admin/offsets.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { isDenied, Retriable, UserError } from "../../client/cluster/errors.js";
@@ -15,7 +15,7 @@ import type { TopicSelection } from "./selection.js";
 /**
  * Both clusters' topics must have been looked up.
  *
- * @returns what the target's registry will not serve
+ * @returns the schema features that the target's registry does not support
  * @throws UserError
  */
 export async function checkSchemas(

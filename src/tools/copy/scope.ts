@@ -1,6 +1,7 @@
 /**
- * The topics and partitions of a running copy. With --follow it grows with the source: by added partitions, and by new topics that the selection includes.
- * A new topic that cannot be copied does not end the others: it is named once, tried again at each look, and keeps the copy from being complete.
+ * The topics and partitions of a running copy. With --follow, the source's new partitions and new matching topics are
+ * added. A new topic that cannot be copied does not stop the others: it is reported once, is retried at each poll, and
+ * keeps the copy incomplete.
  */
 import { counted } from "../../platform/base/counted.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
@@ -11,24 +12,24 @@ import { PartitionCopy, type Sides } from "./partition.js";
 import type { TopicSelection } from "./selection.js";
 import { type Chosen, type CopiedTopic, listChosen, otherCount, planTopic, prepareTopics } from "./topics.js";
 
-/** A broker that is behind may not know a topic yet, so it counts as deleted after so many looks. */
+/** A broker with stale metadata may not know a topic yet, so a topic counts as deleted only after this many polls. */
 const GONE_AFTER_LOOKS = 3;
 
 export interface ScopeOptions {
   readonly selection: TopicSelection;
   readonly follow: boolean;
   readonly replicas: number | null;
-  /** The least time between two lists of all the source's topics. */
+  /** The minimum interval between listings of the source's topics. */
   readonly lookEveryMs: number;
   readonly isStopped: () => boolean;
 }
 
 export class CopyScope {
   readonly #byTopic = new Map<CopiedTopic, readonly PartitionCopy[]>();
-  /** Of topics that are left out: all that was said about them. */
+  /** The warnings already printed for each skipped topic. */
   readonly #said = new Map<string, Set<string>>();
   #lookedMs: number;
-  /** When a side first lacked one of the topics, if it still does. */
+  /** When each cluster first reported a topic as missing, if the topic is still missing. */
   readonly #absentMs = new Map<ClusterClient, number>();
 
   constructor(
@@ -53,7 +54,7 @@ export class CopyScope {
     return this.topics.filter((topic) => this.sides.source.partitionCount(topic.name) > this.#of(topic).length);
   }
 
-  /** Those that the selection would choose now, and has not. */
+  /** The source's topics that match the selection but are not being copied yet. */
   async newTopics(forMs?: number): Promise<readonly Chosen[]> {
     const { selection } = this.options;
     const known = new Set(this.topics.map(({ name }) => name));
@@ -61,7 +62,7 @@ export class CopyScope {
     return all.filter(({ name }) => !known.has(name));
   }
 
-  /** Looks up the leaders on both sides. @throws UserError if a topic is no longer the same, Retriable */
+  /** Looks up the leaders in both clusters. @throws UserError if a topic was deleted or changed, Retriable */
   async refresh(): Promise<void> {
     const { source, target } = this.sides;
     if (this.options.follow && this.options.selection.isOpen) await this.#dropDeleted();
@@ -77,13 +78,17 @@ export class CopyScope {
     if (more !== undefined) throw otherCount(target, more.name, source.partitionCount(more.name), more.partitions);
   }
 
-  /** After a refresh. @returns the partitions that have joined. @throws UserError, Retriable */
+  /**
+   * Adds new partitions and topics. Call after `refresh`.
+   * @returns the added partitions
+   * @throws UserError, Retriable
+   */
   async grow(): Promise<readonly PartitionCopy[]> {
     const { follow, lookEveryMs, isStopped } = this.options;
     if (!follow) return [];
     const before = new Set(this.partitions);
     const { clock } = this.sides.source;
-    // Partitions cannot be removed again, so the target's must first have proved to be copies.
+    // Adding partitions is irreversible, so the target's existing partitions must first be verified as copies.
     for (const topic of this.outgrown) if (this.#of(topic).every(({ from }) => from !== null)) await this.#widen(topic);
     if (!isStopped() && clock.nowMs() - this.#lookedMs >= lookEveryMs) {
       for (const topic of await this.newTopics(0)) if (!isStopped()) await this.#adopt(topic);
@@ -115,7 +120,7 @@ export class CopyScope {
     return this.#byTopic.get(topic) ?? [];
   }
 
-  /** A broker that is behind may not know a topic yet. Then the next look finds it again, and its copy goes on. */
+  /** Stops copying deleted topics. If a broker's metadata was only stale, the next poll adds the topic again. */
   async #dropDeleted(): Promise<void> {
     const { source, warn } = this.sides;
     const matched = this.topics.filter(({ name }) => !this.options.selection.names.includes(name));
@@ -154,7 +159,7 @@ export class CopyScope {
       const plan = await planTopic(sides, chosen, { exists: there?.errorCode === 0, replicas, mayGrow: true });
       for (const topic of await prepareTopics(sides, [plan])) {
         const partitions = partitionsOf(topic, 0, topic.partitions);
-        // The target's topic may hold other records, which is found out here.
+        // Detects whether the existing target topic contains unrelated records.
         if (!topic.isCreated) for (const one of partitions) await answered(one.locate(sides), Retriable);
         this.#byTopic.set(topic, partitions);
       }

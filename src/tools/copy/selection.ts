@@ -1,7 +1,8 @@
 /**
- * Decides which topics --topic and --exclude mean. Pure.
+ * Matches topics against --topic and --exclude. Performs no I/O.
  *
- * A word that a topic could be called is that name, dots included. Any other is a regular expression of Java that must match the whole name, as with MirrorMaker.
+ * A valid topic name is matched literally, including its dots. Any other value is a Java regular expression that must
+ * match the whole name, as in MirrorMaker.
  */
 import { UsageError } from "../../client/cluster/errors.js";
 import { isError } from "../../platform/base/realm.js";
@@ -16,7 +17,7 @@ export function topicWords(text: string): readonly string[] {
   return text.split(/,(?!\d*\})/).flatMap((word) => word.trim() || []);
 }
 
-/** Those of coordinators, and of other distributions' own services. */
+/** Matches the topics of coordinators, and the internal topics of other Kafka distributions. */
 const isInternal = (name: string) => /^(__|_confluent)/.test(name);
 
 interface Matcher {
@@ -32,7 +33,7 @@ export class TopicSelection {
   readonly #patterns: readonly Matcher[];
   readonly #excluded: readonly Matcher[];
 
-  /** @param topics null: all but the internal ones. @throws UsageError for a pattern that cannot be read */
+  /** @param topics null selects all non-internal topics @throws UsageError for an invalid pattern */
   constructor(topics: readonly string[] | null, excluded: readonly string[] = []) {
     const words = [...new Set(topics)];
     this.#isAll = topics === null;
@@ -41,24 +42,24 @@ export class TopicSelection {
     this.names = words.filter((word) => !isPattern(word) && !this.#isExcluded(word));
   }
 
-  /** Whether a topic that is created later can belong to it. */
+  /** Whether the selection can match topics that are created later. */
   get isOpen(): boolean {
     return this.#isAll || this.#patterns.length > 0;
   }
 
-  /** An internal topic is only taken by its name. */
+  /** An internal topic is selected only by its exact name. */
   includes(name: string): boolean {
     if (this.names.includes(name)) return true;
     if (isInternal(name) || this.#isExcluded(name)) return false;
     return this.#isAll || this.#patterns.some(({ matches }) => matches(name));
   }
 
-  /** Whether it is left out without being named by --exclude. */
+  /** Whether the topic is neither selected nor explicitly excluded. */
   omits(name: string): boolean {
     return !this.includes(name) && !this.#isExcluded(name);
   }
 
-  /** A sentence for each pattern of --topic that matches none of these. */
+  /** Returns a message for each --topic pattern that matches no existing topic. */
   unmatched(existing: readonly string[]): readonly string[] {
     const usual = existing.filter((name) => !isInternal(name));
     return this.#patterns
@@ -70,7 +71,7 @@ export class TopicSelection {
       });
   }
 
-  /** A sentence for each word that is probably a mistake: an exclusion without effect, or a `*` as the shell means it. */
+  /** Warns about likely mistakes: an exclusion that matches nothing, or a `*` that is used as a shell glob. */
   doubts(existing: readonly string[]): readonly string[] {
     const usual = existing.filter((name) => !isInternal(name));
     const idle = this.#excluded.filter(({ matches }) => !existing.some(matches));
@@ -111,7 +112,7 @@ function noMatch(one: Matcher, existing: readonly string[]): string {
   return `${typed(one)} matches no topic that this user is authorized to describe${advice}`;
 }
 
-/** The pattern for a name with the shell's `*` in it; null for any other word. */
+/** Converts a name with shell-style `*` wildcards to a regular expression. Returns null for any other value. */
 function fromGlob(word: string): string | null {
   const pattern = word.replace(/\.?\*+/g, ".*");
   return /^[\w.*-]+$/.test(word) && pattern !== word ? pattern : null;

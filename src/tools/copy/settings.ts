@@ -3,11 +3,11 @@
 export interface SourceSetting {
   readonly name: string;
   readonly value: string | null;
-  /** Set on the topic, not by a broker. */
+  /** Whether the value is a topic override instead of a broker default. */
   readonly isOwn: boolean;
 }
 
-/** These decide which records are kept or accepted, so they are also brought where the source has them from its brokers. */
+/** These settings determine which records are kept or accepted, so they are copied even if they are broker defaults. */
 export const ABOUT_RECORDS: readonly string[] = [
   "cleanup.policy",
   "compression.type",
@@ -19,11 +19,11 @@ export const ABOUT_RECORDS: readonly string[] = [
   "retention.bytes",
   "retention.ms",
 ];
-/** They name brokers of the source, or its tiered storage. */
+/** Settings that refer to the source's brokers or tiered storage. */
 const OF_THE_SOURCE = /\.throttled\.replicas$|^remote\.|^local\.retention\./;
 const SUBJECT_STRATEGY = /^(confluent\.(?:key|value)\.)subject\.name\.strategy$/;
 
-/** Kafka before 4.0, or another implementation, takes less than this; it means much the same as the least value. */
+/** Minimum values. Kafka before 4.0 and other implementations accept lower values, with nearly the same effect. */
 export const LEAST: ReadonlyMap<string, number> = new Map([
   ["flush.messages", 1],
   ["max.compaction.lag.ms", 1],
@@ -38,7 +38,7 @@ type Values = ReadonlyMap<string, string | null>;
 /** @param defaults all settings of a new topic in the target */
 export function settingsFor(source: readonly SourceSetting[], defaults: Values) {
   const wanted = new Set([...source.filter((one) => one.isOwn), ...differences(source, defaults)]);
-  // A demand for schemas under subjects that the target does not know would refuse every record there.
+  // Schema validation with a subject name strategy that the target does not support would reject every record.
   const otherSubjects = source
     .filter(({ name, value }) => SUBJECT_STRATEGY.test(name) && value !== null && value !== defaults.get(name))
     .flatMap(({ name }) => [name, name.replace(SUBJECT_STRATEGY, "$1schema.validation")]);
@@ -54,12 +54,12 @@ export function settingsFor(source: readonly SourceSetting[], defaults: Values) 
   return { kept, raised, leftOut: [...wanted].filter((one) => !isKept(one)) };
 }
 
-/** Settings about records that have another value in the target. */
+/** The settings in `ABOUT_RECORDS` that have a different value in the target. */
 export function differences(source: readonly SourceSetting[], target: Values): readonly SourceSetting[] {
   return source.filter(({ name, value }) => ABOUT_RECORDS.includes(name) && value !== target.get(name));
 }
 
-/** Infinity: no limit. */
+/** Retention limits, where Infinity means unlimited. */
 export interface Retention {
   readonly ms: number;
   readonly bytes: number;

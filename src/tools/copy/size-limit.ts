@@ -1,6 +1,6 @@
 /**
- * A topic's max.message.bytes may have been lowered after a larger batch was written. The copy then raises the target's for as long as it runs, as a restore does.
- * A target whose limit is below the source's was given that on purpose, and keeps it.
+ * A topic's max.message.bytes may have been lowered after a larger batch was written. The copy then temporarily raises
+ * the target's limit, as a restore does. A target limit below the source's is assumed to be intentional, and is kept.
  */
 import { commandOn } from "../common/advice.js";
 import { answered, isDenied, Retriable, type UserError } from "../../client/cluster/errors.js";
@@ -12,30 +12,33 @@ import type { Sides } from "./partition.js";
 import { settingsOf } from "./topics.js";
 
 const LIMIT = "max.message.bytes";
-/** The copy has ended, and a person waits. */
+/** The timeout for reverting a limit. It is short because the copy has finished and the user is waiting. */
 const SET_BACK_MS = 10_000;
 
 interface Raised {
-  /** The topic's own value before; null: it had the brokers' default. */
+  /** The topic's previous override, or null if it used the broker default. */
   readonly was: string | null;
   readonly bytes: number;
 }
 
 export class SizeLimits {
   readonly #raised = new Map<string, Raised>();
-  /** One change at a time: the next must not take a raised limit for the topic's own. */
+  /** Serializes changes, so that a raised limit is not mistaken for the topic's original limit. */
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(readonly sides: Sides) {}
 
-  /** @param refusal MESSAGE_TOO_LARGE for a batch of so many bytes. @returns Retriable if the limit is raised, or else the refusal */
+  /**
+   * @param refusal the MESSAGE_TOO_LARGE error for a batch of size `bytes`
+   * @returns a Retriable if the limit was raised, or else the original error
+   */
   raise(topic: string, bytes: number, refusal: UserError): Promise<UserError> {
     const raising = this.#turn.then(() => this.#raise(topic, bytes, refusal));
     this.#turn = raising.catch(() => undefined);
     return raising;
   }
 
-  /** Never fails: where it cannot, it names the command. */
+  /** Reverts the raised limits. On failure, prints the command that does so instead of throwing. */
   async setBack(): Promise<void> {
     const { target, warn } = this.sides;
     for (const [topic, { was }] of this.#raised) {
@@ -55,7 +58,7 @@ export class SizeLimits {
     if (own.bytes >= bytes && before === undefined) return refusal;
     if (before === undefined && own.bytes < theirs.bytes) return refusal;
     const wanted = Math.max(bytes, before?.bytes ?? 0);
-    // This comes first, since a change whose response is lost may have been made.
+    // Record the change before sending it, because it may take effect even if its response is lost.
     this.#raised.set(topic, { was: before === undefined ? own.was : before.was, bytes: wanted });
     try {
       if (own.bytes < wanted) await this.#set(topic, String(wanted), 0);

@@ -1,4 +1,4 @@
-/** How many bytes a copy has yet to bring, and whether they fit into the target. */
+/** Estimates how many bytes remain to be copied, and whether they fit on the target's disks. */
 import { positionOf, positions } from "../backup/leaders.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { Retriable } from "../../client/cluster/errors.js";
@@ -16,24 +16,24 @@ interface Both {
   readonly target: ClusterClient;
 }
 
-/** A partition without a leader does not hold up the others for longer. */
+/** Limits how long a leaderless partition can delay the estimate. */
 const PATIENCE_MS = 10_000;
 
 export interface Needs {
-  /** Null: the sizes are unknown. */
+  /** The bytes to copy for each partition, or null if the sizes are unknown. */
   readonly incoming: readonly Incoming[] | null;
-  /** Offsets that the target lacks, by topic; empty after a fault. */
+  /** The number of offsets that the target lacks, by topic. Empty if the lookup failed. */
   readonly behind: ReadonlyMap<string, number>;
   readonly fault?: string;
 }
 
-/** An estimate: it takes all offsets for equally large, and aborted records count. What lies in tiered storage does not. */
+/** Assumes that all offsets have the same size. Includes aborted records, but not data in tiered storage. */
 export function bytesLeft(source: Extent & { readonly bytes: number }, targetEnd: number): number {
   const left = source.end - Math.max(source.start, targetEnd);
   return left <= 0 ? 0 : Math.ceil((source.bytes * left) / (source.end - source.start));
 }
 
-/** Changes nothing. */
+/** Estimates the remaining work without changing either cluster. */
 export function needsOf(both: Both, topics: readonly TopicPlan[]): Promise<Needs> {
   return lookUp(both, topics).catch((error: unknown) => {
     if (!(error instanceof Retriable)) throw error;
@@ -83,7 +83,7 @@ export async function roomForCopy({ source, target }: Both, { incoming, behind, 
   };
 }
 
-/** @param only null: all. @returns by `partitionKey`; null if the broker does not show them to this user */
+/** @param only null for all partitions @returns sizes by `partitionKey`, or null if this user cannot read them */
 export async function sizesAt(
   broker: KafkaClient,
   only: TopicPartition | null,

@@ -1,4 +1,4 @@
-/** A partition that copied or restored batches are appended to. Each request is sent once. */
+/** A partition that copied or restored batches are appended to. Requests are not retried. */
 import { readBatchHeader, splitBatches, type BatchHeader } from "../../protocol/records/batch.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
@@ -10,7 +10,7 @@ import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { errorOf, grantAdvice, permissionOn } from "../../client/cluster/refusals.js";
 import { deleteRecords } from "../../client/admin/topics.js";
 
-/** Each batch of so many offsets costs the target a segment. */
+/** Limits the offsets that one append skips, because every `SPAN_MAX` offsets roll a segment in the target. */
 const SKIP_MAX = 16 * SPAN_MAX;
 const LOOK_BYTES = 64 * 1024;
 const DELETE_MS = 10_000;
@@ -18,7 +18,10 @@ const DELETE_MS = 10_000;
 export class TargetLog {
   readonly key: string;
 
-  /** @param origin what its batches are marked with. @param gate appends wait at it for room, and end with Stopped */
+  /**
+   * @param origin the origin mark for appended batches
+   * @param gate makes appends wait for disk space, and throw Stopped after a stop signal
+   */
   constructor(
     readonly side: ClusterClient,
     readonly place: Place,
@@ -33,19 +36,19 @@ export class TargetLog {
     return this.side.atLeader(this.place, command, this.lane);
   }
 
-  /** Whether a batch of this origin ends with that offset. */
+  /** Whether a batch with this log's origin mark ends at `offset`. */
   async isCopiedAt(offset: number, { start }: Extent): Promise<boolean> {
     const [header] = offset < start ? [] : await this.#headers(offset);
     return header !== undefined && header.lastOffset === offset && isCopied(header, this.origin);
   }
 
-  /** Takes the offsets [from, to) without a record. */
+  /** Advances the log over the offsets [from, to) without adding records. */
   async skip({ from, to }: { readonly from: number; readonly to: number }): Promise<void> {
     for (let end = from; end < to; end += SKIP_MAX)
       await this.append(skip({ from: end, to: Math.min(to, end + SKIP_MAX) }, this.origin).batches);
   }
 
-  /** @param records null: only asks */
+  /** @param records null only queries the log's offsets */
   async append(records: Uint8Array | null): Promise<Extent> {
     const { gate, place } = this;
     const send = () =>
@@ -59,7 +62,7 @@ export class TargetLog {
     return gate === null || records === null ? send() : gate.pass(place, records.length, send);
   }
 
-  /** Of the target's first batches from this offset on; none within an open transaction, which is never ours. */
+  /** Fetches batch headers from `offset`. Returns none inside an open transaction, which a copy never writes. */
   #headers(offset: number): Promise<readonly BatchHeader[]> {
     return this.#atLeader(async (leader) => {
       const limits = { maxWaitMs: 0, maxBytes: LOOK_BYTES };
@@ -77,7 +80,7 @@ export class TargetLog {
     return (await this.firstRecords(extent)) !== null;
   }
 
-  /** The first batch with records; null: there is none; undefined: it is in an open transaction. */
+  /** Returns the first batch with records, null if there is none, or undefined if it is in an open transaction. */
   async firstRecords({ start, end }: Extent): Promise<BatchHeader | null | undefined> {
     for (let at = start; at < end;) {
       const headers = await this.#headers(at);
@@ -89,11 +92,14 @@ export class TargetLog {
     return null;
   }
 
-  /** Deletes no record, since there is none. Where it is refused the log begins with offsets that have none, which readers pass. */
+  /**
+   * Raises the log start offset with DeleteRecords. If that is rejected, the log keeps its leading offsets, which
+   * consumers skip if they have no records.
+   */
   raiseStart(to: number, warn: (text: string) => void): Promise<void> {
     return this.#atLeader(async (leader) => {
       const [{ error }] = await deleteRecords(leader, [{ ...this.place, offset: to }], { timeoutMs: DELETE_MS });
-      if (error === "NONE" || error === "POLICY_VIOLATION") return; // a topic that is only compacted
+      if (error === "NONE" || error === "POLICY_VIOLATION") return; // POLICY_VIOLATION means cleanup.policy=compact
       if (error !== "TOPIC_AUTHORIZATION_FAILED") throw errorOf(`the log start offset of ${this.key}`, { error });
       const advice = grantAdvice(permissionOn(leader, { topic: this.place.topic }, "delete"));
       warn(`${this.key}: the target's earliest offset cannot be raised to ${to}${advice}`);

@@ -1,4 +1,4 @@
-/** Before any record: checks that the target can take a copy, chooses the topics, and creates those that the target lacks. */
+/** Prepares a copy: checks that the target supports it, selects the topics, and creates the missing ones. */
 import { counted } from "../../platform/base/counted.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
@@ -24,21 +24,21 @@ export interface TopicPlan {
   readonly name: string;
   readonly partitions: number;
   readonly replicas: number;
-  /** What it is created with; null: the target has it. */
+  /** The settings to create the topic with, or null if it already exists in the target. */
   readonly settings: readonly SourceSetting[] | null;
-  /** The target deletes its records under pressure. */
+  /** Whether the target deletes the topic's records under disk pressure. */
   readonly isAtRisk: boolean;
   readonly sourceRetention: Retention;
   /** The target's limits, where they are below the source's; else Infinity. */
   readonly shorterRetention: Retention;
-  /** The target compacts it, and the source does not. */
+  /** Whether the topic is compacted in the target but not in the source. */
   readonly isCompactedOnlyThere: boolean;
 }
 
 export interface CopiedTopic extends TopicPlan {
   readonly sourceId: Uuid;
   readonly targetId: Uuid;
-  /** What its batches are marked with. */
+  /** The origin mark that identifies the topic's copied batches. */
   readonly origin: number;
   readonly isCreated: boolean;
 }
@@ -56,13 +56,13 @@ export interface Chosen {
 }
 
 interface PlanOptions {
-  /** Null: as in the source, and no fewer than the target's default. */
+  /** The replication factor. Null uses the source's, but at least the target's default. */
   readonly replicas: number | null;
-  /** The copy follows the source: the target may have fewer partitions as yet, and a pattern no topic. */
+  /** Set with --follow, where the target may still have fewer partitions and a pattern may not match any topic yet. */
   readonly mayGrow: boolean;
 }
 
-/** Changes nothing. */
+/** Plans all selected topics without changing either cluster. */
 export async function planTopics(
   both: Both,
   selection: TopicSelection,
@@ -85,7 +85,7 @@ export async function planTopics(
   return plans;
 }
 
-/** Changes nothing. @param options.exists by the target's last lookup */
+/** Plans one topic without changing it. @param options.exists whether the target had the topic at the last lookup */
 export async function planTopic(
   both: Both,
   topic: Chosen,
@@ -101,7 +101,7 @@ export async function planTopic(
   return planExisting(both, { ...topic, partitions }, settings);
 }
 
-/** Creates those that the target lacks. */
+/** Creates the topics that the target lacks. */
 export async function prepareTopics(both: Both, plans: readonly TopicPlan[]): Promise<readonly CopiedTopic[]> {
   const { source, target } = both;
   const ready: TopicPlan[] = [];
@@ -127,7 +127,7 @@ export function otherCount({ aim }: ClusterClient, name: string, source: number,
   return new UserError(`${name} has ${counted(source, "partition")} in the source, ${target} in the target: ${advice}`);
 }
 
-/** Those of the source's present topics that the selection includes. @param forMs 0: one attempt */
+/** Lists the source's current topics that match the selection. @param forMs 0 disables retries */
 export async function listChosen(
   source: ClusterClient,
   selection: TopicSelection,
@@ -176,7 +176,10 @@ async function chooseTopics(
   return [];
 }
 
-/** A broker that answers the handshake and closes the connection at our request, twice in a row, does not know it. */
+/**
+ * Checks that all brokers support AppendCopied. A broker without support completes the handshake and then closes the
+ * connection, which must happen twice in a row to count.
+ */
 export async function checkTarget(target: ClusterClient): Promise<void> {
   await target.anyBroker(async (client) => {
     if (client.broker.greeting.state === null)
@@ -222,7 +225,7 @@ async function planExisting(
   return { name, partitions, replicas, settings: null, ...keeping(source, own) };
 }
 
-/** How the two sides keep its records. */
+/** Compares a topic's retention and compaction settings in the two clusters. */
 function keeping(settings: readonly SourceSetting[], target: Settings) {
   const source = new Map(settings.map((one) => [one.name, one.value]));
   const compacts = (values: Settings) => values.get("cleanup.policy")?.includes("compact") === true;

@@ -20,7 +20,7 @@ const DENIED = { error: "CLUSTER_AUTHORIZATION_FAILED", message: null } as const
 
 export interface UsersPlan {
   readonly lacking: readonly StoredCredential[];
-  /** The target has them already. */
+  /** Users that already exist in the target. */
   readonly kept: readonly string[];
 }
 
@@ -30,7 +30,7 @@ interface Sides {
   readonly warn: (text: string) => void;
 }
 
-/** Changes nothing. @throws UserError */
+/** Finds the users to add, without changing the target. @throws UserError */
 export async function planUsers({ source, target, warn }: Sides, stored: StoredUsers): Promise<UsersPlan> {
   const credentials = await source.anyBroker((client) => checkedCredentials(client, stored, warn));
   return target.anyBroker(async (client) => {
@@ -59,7 +59,7 @@ export function addUsers({ target }: Pick<Sides, "target">, { lacking }: UsersPl
   });
 }
 
-/** Puts the users before the rest of a result. It has their names alone. */
+/** Prepends a summary of the users to a result. It contains only names, never credentials. */
 export function withUsers(result: CommandResult, plan: UsersPlan | null, verb: "added" | "would add"): CommandResult {
   if (plan === null) return result;
   const { kept } = plan;

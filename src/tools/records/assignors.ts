@@ -4,14 +4,14 @@ import { assignSticky } from "./sticky-assignor.js";
 
 export interface Subscriber {
   readonly memberId: string;
-  /** Static members come first, in the order of these names, so that a restart moves no partition. */
+  /** Static members sort first, by instance id, so that a restart moves no partitions. */
   readonly instanceId: string | null;
   readonly topics: readonly string[];
   /** The partitions that a cooperative member keeps reading during the rebalance. */
   readonly owned?: readonly TopicPartition[];
 }
 
-/** In order of preference. The third is kafkajs's name for the second. */
+/** In order of preference. "RoundRobinAssigner" is the kafkajs name for "roundrobin". */
 export const STRATEGIES = ["range", "roundrobin", "RoundRobinAssigner", "cooperative-sticky"] as const;
 
 /**

@@ -1,5 +1,5 @@
 /**
- * `kontiki consume --group`. The member commits what is printed and nothing more, so a record may be printed twice, and none is skipped.
+ * `kontiki consume --group`. Only printed records are committed, so a record may be printed twice but is never skipped.
  *
  *   join ─▶ read, with a heartbeat and a commit each second ─▶ stop reading ─▶ commit ─▶ leave
  *     ▲                                                                          │
@@ -17,9 +17,9 @@ import type { ReadTopics } from "./read-topics.js";
 import { GIVE_UP_MS, Reader, type ReadPlan } from "./reader.js";
 
 const HEARTBEAT_MS = 1_000;
-/** How often the leader looks for added partitions. */
+/** How often the group leader checks for added partitions. */
 const WATCH_MS = 10_000;
-/** A join that takes longer is noted. The first one of a group takes 3 s by default. */
+/** A slower join is reported to the user. A group's first join takes 3 s by default. */
 const SLOW_JOIN_MS = 6_000;
 /** How long records that are being written may delay a commit. An output that stalls must not hold up the group. */
 const SETTLE_MS = 2_000;
@@ -27,7 +27,7 @@ const LEAVE_MS = 3_000;
 
 export interface GroupPlan extends Omit<ReadPlan, "resume" | "assigned"> {
   readonly group: string;
-  /** Whether the user has named a start, and would miss it where committed offsets take its place. */
+  /** Whether the user specified a start position, and must be warned if committed offsets override it. */
   readonly isStartNamed: boolean;
 }
 
@@ -35,12 +35,12 @@ export class GroupConsumer {
   readonly #member: GroupMember;
   readonly #clock: Clock;
   #reader: Reader | null = null;
-  /** By `partitionKey`, as the coordinator has them. */
+  /** The offsets that the coordinator has stored, by `partitionKey`. */
   #committed = new Map<string, number>();
   #isEnding = false;
-  /** Set when the reader has all that it should read, or has failed. */
+  /** Called when the reader has finished or failed. */
   #end: (reading: Promise<void>) => void = () => undefined;
-  /** Commits go one after another, so that an older one cannot overtake a newer. */
+  /** Serializes commits, so that an older commit cannot overwrite a newer one. */
   #committing: Promise<unknown> = Promise.resolve();
   #isFirstGeneration = true;
 
@@ -53,7 +53,7 @@ export class GroupConsumer {
     this.#clock = topics.cluster.clock;
   }
 
-  /** Commits and leaves however it ends. @throws UserError also if what is printed cannot be committed */
+  /** Always commits and leaves the group at the end. @throws UserError, including when the final commit fails */
   async run(stop: Promise<void>): Promise<void> {
     const read = new Promise<void>((resolve) => (this.#end = resolve));
     try {
@@ -121,7 +121,7 @@ export class GroupConsumer {
     }
   }
 
-  /** Also ends when the coordinator has not answered for a session, because others may have the partitions by then. */
+  /** Also returns after a session timeout without a response, because the partitions may have been reassigned. */
   async #beatUntilRebalance(reader: Reader): Promise<void> {
     let [answeredMs, watchedMs] = [this.#clock.nowMs(), this.#clock.nowMs()];
     for (;;) {
@@ -142,7 +142,7 @@ export class GroupConsumer {
     }
   }
 
-  /** Stops reading, and commits what is printed. */
+  /** Stops reading, and commits the offsets of the printed records. */
   async #release(): Promise<void> {
     const reader = this.#reader;
     if (reader === null) return;

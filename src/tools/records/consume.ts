@@ -1,5 +1,5 @@
 /**
- * `kontiki consume`: the records of topics from any place on, then new ones.
+ * `kontiki consume`: prints the records of topics from a given position, and then follows new records.
  *
  *   ReadTopics ─▶ Reader ─▶ Printer ─▶ Output       with a group, a GroupConsumer makes a Reader for each assignment
  */
@@ -26,31 +26,31 @@ import { GIVE_UP_MS, Reader, type ReadPlan } from "./reader.js";
 export type { Consumed, Output };
 
 export interface ConsumeOptions {
-  /** An offset applies to every partition; where it does not exist, the nearest one does. */
+  /** An offset applies to every partition. If it is out of range, the nearest valid offset is used. */
   readonly from: From;
-  /** Whether the user has typed `from`. */
+  /** Whether the user specified `from` explicitly. */
   readonly isStartNamed?: boolean;
-  /** Starts with so many of the newest records of each topic, in place of `from`. Not with `group`. */
+  /** Starts with this many of each topic's newest records, instead of at `from`. Incompatible with `group`. */
   readonly last?: number;
   /** Reads as a member of this group. `from` applies to partitions without a committed offset. Not with `partition`. */
   readonly group?: string;
-  /** Left out: all. */
+  /** Defaults to all partitions. */
   readonly partition?: number | readonly number[];
   /** Ends each partition before this offset, or before its first record from this time on. It overrides `follow`. */
   readonly until?: number | Moment;
-  /** `max` and `last` count the selected records. Not with `group`, which would commit the others. */
+  /** A record filter. `max` and `last` count matches. Incompatible with `group`, which would commit skipped records. */
   readonly select?: Select | undefined;
   readonly skipMissing?: boolean;
   readonly max?: number;
-  /** False: stops at the offsets where the partitions ended at the start. */
+  /** If false, stops at the end offsets that the partitions had when the command started. */
   readonly follow: boolean;
-  /** True: records of transactions only once they are committed. */
+  /** Whether to use the read_committed isolation level. */
   readonly committed?: boolean;
-  /** Ends it without an error. */
+  /** Stops consuming, without an error, when it resolves. */
   readonly stop?: Promise<void> | undefined;
 }
 
-/** The records of `last` are held in memory, to be put in order. */
+/** The memory limit for the records of `last`, which are buffered for sorting. */
 const LAST_MAX_BYTES = 512 << 20;
 const SUGGESTED_MAX = 20;
 
@@ -123,7 +123,7 @@ async function readLast(topics: ReadTopics, count: number, plan: ReadPlan, print
     all = [...all, ...newest];
   }
   await printer.print(inTimeOrder(all));
-  // Without `follow` the reader has nothing to read, and only notes open transactions.
+  // Without `follow`, the reader has nothing to read, and only reports open transactions.
   await new Reader(topics, { ...plan, start: "beginning", resume, isAtEnd: !plan.follow }, printer).run();
 }
 
@@ -158,14 +158,17 @@ function tailOf(
   });
 }
 
-/** A view would keep its whole response in memory. */
+/** Copies the record, because a view would keep the whole fetch response in memory. */
 function copyOf({ key, value, headers, ...rest }: Consumed): Consumed {
   const copy = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes);
   const copies = headers.map((one) => ({ key: one.key, value: copy(one.value) }));
   return { ...rest, key: copy(key), value: copy(value), headers: copies };
 }
 
-/** A line as it was produced: the value, after its key where a separator is given. @param nullText printed for null; left out: nothing, as for an empty value */
+/**
+ * Formats a record as a line: the value, preceded by the key if there is a separator.
+ * @param nullText printed for null; by default, null prints like an empty value
+ */
 export function textOf(
   { key, value }: Pick<Consumed, "key" | "value">,
   keySeparator: string | null,
@@ -177,7 +180,10 @@ export function textOf(
   return Buffer.concat([...front, value ?? absent, Buffer.from("\n")]);
 }
 
-/** All fields of a record, on one line. Bytes that are not UTF-8 become `{ "base64": … }`; what a schema makes of them comes in further fields. */
+/**
+ * Formats a record as one line of JSON. Bytes that are not UTF-8 become `{ "base64": … }`. Schema-decoded data is added
+ * in separate fields.
+ */
 export function jsonOf(
   topic: string,
   { partition, offset, timestamp, key, value, headers, transaction, decoded }: Omit<Printed, "topic">,

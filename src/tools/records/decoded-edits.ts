@@ -1,4 +1,4 @@
-/** Compares `decoded` of a saved record with what its bytes decode to now. Pure. */
+/** Detects edits to a saved record's `decoded` field, by comparing it with the decoded bytes. Performs no I/O. */
 import { printLogicalBytes } from "../../protocol/schemas/avro/logical-bytes.js";
 import { isJsonArray, isJsonObject, type Json, JsonNumber, printJson } from "../../protocol/schemas/json-text.js";
 import { misleadingDecimal } from "../../protocol/schemas/protobuf/well-known-values.js";

@@ -16,9 +16,9 @@ const RESPONSE_MAX_BYTES = 4 << 20;
 const PARTITION_MAX_BYTES = 1 << 20;
 
 export interface Consumed extends RecordView, TopicPartition {
-  /** Set where read_committed hides a transaction's record. A pending one lies beyond the last stable offset. */
+  /** Set if read_committed would hide the record. A pending record is at or beyond the last stable offset. */
   readonly transaction?: "aborted" | "pending";
-  /** Set where the broker has chosen the timestamp. */
+  /** Set if the broker assigned the timestamp. */
   readonly isLogAppendTime?: true;
 }
 
@@ -37,23 +37,23 @@ export interface Fetched {
   readonly range: FetchRange;
   /** Why the partition could not be read. */
   readonly error: UserError | "out-of-range" | null;
-  /** Where the log ends for this reader. */
+  /** The last stable offset with read_committed, or else the high watermark. */
   readonly logEnd: number;
   readonly stable: number;
-  /** They are decoded as they are asked for. */
+  /** The batches are decoded lazily during iteration. */
   readonly batches: Iterable<FetchedBatch>;
 }
 
 export interface FetchedBatch {
-  /** Those within the range; none of a marker, nor with read_committed of an aborted transaction. */
+  /** The records within the range. Empty for a marker, and for an aborted batch with read_committed. */
   readonly records: readonly Consumed[];
-  /** The offset at which to go on, at most the end of the range. */
+  /** The next offset to read, at most the end of the range. */
   readonly next: number;
 }
 
 type Response = FetchResponse["responses"][number]["partitions"][number];
 
-/** @param committed as read_committed. @throws UserError, Retriable for an error of the whole request */
+/** @param committed whether to use read_committed @throws UserError or Retriable for a top-level error */
 export async function fetchRecords(
   leader: KafkaClient,
   ranges: readonly FetchRange[],
@@ -88,7 +88,7 @@ async function request(
   const byTopic = groupBy(ranges, ({ topic }) => topic);
   const topics = Array.from(byTopic, ([topic, ofTopic]) => ({
     topic,
-    topicId: (ofTopic[0] as FetchRange).topicId, // no group is empty
+    topicId: (ofTopic[0] as FetchRange).topicId, // `groupBy` returns no empty lists
     partitions: ofTopic.map(({ partition, from }) => ({
       partition,
       fetchOffset: BigInt(from),
@@ -106,7 +106,8 @@ async function request(
   });
   if (response.errorCode !== 0) throw errorOf([...byTopic.keys()].join(", "), response);
   return response.responses.flatMap(({ topic: name, topicId, partitions }) => {
-    const topic = name || (topics.find((asked) => asked.topicId === topicId)?.topic ?? ""); // by version, one is sent
+    // A response has either the topic name or the id, depending on its version.
+    const topic = name || (topics.find((asked) => asked.topicId === topicId)?.topic ?? "");
     const asked = new Map(byTopic.get(topic)?.map((range) => [range.partition, range]));
     return partitions.flatMap((one) => {
       const range = asked.get(one.partitionIndex);

@@ -1,4 +1,4 @@
-/** The requests of a consumer in a group. It speaks the classic protocol, which every client and every broker knows. */
+/** A consumer group member. It uses the classic protocol, which all clients and brokers support. */
 import { commitOffsets, fetchOffsets } from "../../client/admin/committed-offsets.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { answered, isRefusedWith, Retriable, UserError } from "../../client/cluster/errors.js";
@@ -21,12 +21,12 @@ import { SyncGroupRequest, SyncGroupResponse } from "../../protocol/wire/message
 import { ProtocolError, Reader } from "../../protocol/wire/schema.js";
 import { assign, STRATEGIES } from "./assignors.js";
 
-/** After a `kill -9`, the group waits so long for the member. */
+/** How long the group waits for this member after a `kill -9`. */
 export const SESSION_MS = 30_000;
 const REBALANCE_MS = 60_000;
-/** A join that other members delay for longer is sent again. */
+/** The JoinGroup timeout. If other members delay the join for longer, the request is retried. */
 const JOIN_REQUEST_MS = REBALANCE_MS + 5_000;
-/** Heartbeats do not wait behind fetches. */
+/** Selects a dedicated connection, so that heartbeats do not queue behind fetches. */
 const COORDINATOR_LANE = 1;
 /** The first version of LeaveGroup with a list of members. */
 const MEMBERS_SINCE = 3;
@@ -41,7 +41,7 @@ export class GroupMember {
   #generation = -1;
   #hasLeft = false;
   #coordinator: KafkaClient | null = null;
-  /** As the leader: how many partitions it has assigned of each topic. */
+  /** If this member is the group leader, the number of partitions that it assigned for each topic. */
   #assignedCounts: ReadonlyMap<string, number> = new Map();
 
   constructor(
@@ -50,38 +50,41 @@ export class GroupMember {
     private readonly topics: readonly string[],
   ) {}
 
-  /** Takes part in a rebalance. @returns its partitions. @throws also an error for which `mustRejoin` holds */
+  /** Joins a rebalance. @returns the assigned partitions @throws errors that may satisfy `mustRejoin` */
   async join(): Promise<readonly TopicPartition[]> {
-    // A broker answers in order, and holds a join back: on a connection of its own, it does not delay `leave`.
+    // Responses are ordered and JoinGroup blocks, so it uses a separate connection to avoid delaying `leave`.
     return this.cluster.atAddress(await this.#findCoordinator(), (to) => this.#joinAt(to), JOIN_REQUEST_MS);
   }
 
-  /** @throws also an error for which `mustRejoin` holds */
+  /** @throws errors that may satisfy `mustRejoin` */
   heartbeat(): Promise<void> {
     return this.#atCoordinator(async (coordinator) =>
       this.#check(await coordinator.ask(HeartbeatRequest, HeartbeatResponse, this.#identity)),
     );
   }
 
-  /** @returns by `partitionKey` */
+  /** @returns the committed offsets by `partitionKey` */
   async committed(): Promise<ReadonlyMap<string, number>> {
     const offsets = await this.#atCoordinator((to) => fetchOffsets(to, this.group, { requireStable: true }));
     return new Map(offsets.flatMap((one) => (one.offset < 0 ? [] : [[partitionKey(one), one.offset]])));
   }
 
-  /** @throws also an error for which `mustRejoin` holds */
+  /** @throws errors that may satisfy `mustRejoin` */
   commit(offsets: readonly (TopicPartition & { readonly offset: number })[]): Promise<void> {
     return this.#atCoordinator((to) => commitOffsets(to, this.group, offsets, undefined, this.#identity));
   }
 
-  /** Whether it is the leader, and a topic has other partitions than it has assigned. Coordinators do not watch that. */
+  /**
+   * Whether this member is the group leader and a topic's partition count has changed since the assignment.
+   * Coordinators do not detect that.
+   */
   async isAssignmentStale(): Promise<boolean> {
     if (this.#assignedCounts.size === 0) return false;
     const counts = await this.#countPartitions([...this.#assignedCounts.keys()]);
     return [...counts].some(([topic, count]) => count !== this.#assignedCounts.get(topic));
   }
 
-  /** If that fails, the group goes on without it when its session has ended. */
+  /** Errors are ignored, because the coordinator removes the member when its session expires. */
   async leave(): Promise<void> {
     this.#hasLeft = true;
     const [groupId, memberId] = [this.group, this.#memberId];
@@ -123,11 +126,11 @@ export class GroupMember {
       assignments: await this.#assign(joined),
     });
     this.#check(synced);
-    // A leader of kafkajs hands out its own topics, whatever the others have subscribed to.
+    // A kafkajs group leader assigns its own topics, regardless of the other members' subscriptions.
     return partitionsIn(synced.assignment).filter(({ topic }) => this.topics.includes(topic));
   }
 
-  /** Only the leader is told the members. */
+  /** `members` is empty unless this member is the group leader. */
   async #assign({ members, protocolName }: JoinGroupResponse) {
     const subscribers = members.map(({ memberId, groupInstanceId, metadata }) => {
       const owned = protocolName === "cooperative-sticky" ? ownedIn(metadata) : [];
@@ -168,7 +171,7 @@ export class GroupMember {
 
   async #connect(): Promise<KafkaClient> {
     const { nodeId } = await this.#findCoordinator();
-    await this.cluster.lookUp([], 0); // it may have started since the last lookup
+    await this.cluster.lookUp([], 0); // the coordinator may have started since the last metadata lookup
     return this.cluster.connection(nodeId, COORDINATOR_LANE);
   }
 
@@ -196,7 +199,7 @@ export function subscriptionOf(strategy: string, topics: readonly string[]): Uin
   });
 }
 
-/** Each version begins as the first does, and some clients write a later number without its fields. */
+/** Reads only the version 0 prefix, because some clients declare a later version without writing its fields. */
 function topicsIn(subscription: Uint8Array): readonly string[] {
   try {
     return decodeKey(ConsumerProtocolSubscription, subscription).topics;
@@ -206,7 +209,7 @@ function topicsIn(subscription: Uint8Array): readonly string[] {
   }
 }
 
-/** Version 1 adds the owned partitions, and later versions begin as it does. */
+/** Version 1 adds the owned partitions, and is a prefix of all later versions. */
 function ownedIn(subscription: Uint8Array): readonly TopicPartition[] {
   try {
     const reader = new Reader(subscription);

@@ -12,7 +12,7 @@ const SHOWN_CHARACTERS = 40;
 
 export type Fields = { readonly [name: string]: unknown };
 
-/** Its message follows "line 7 ". */
+/** An invalid input line. The message is appended to a prefix such as "line 7 ". */
 export class BadLine extends UserError {}
 
 /** @returns null for a blank line. @throws BadLine */
@@ -85,7 +85,7 @@ function bytesOf(what: string, given: unknown): Uint8Array | null {
   if (typeof base64 !== "string")
     throw new BadLine(`has ${what} that is not a string, null or {"base64": "…"}: encode nested JSON as a string`);
   const bytes = Buffer.from(base64, "base64");
-  // Node skips what is not base64, and would store other bytes than were meant.
+  // Node.js ignores invalid base64 characters, which would silently change the stored bytes.
   if (bytes.toString("base64") !== base64.padEnd(Math.ceil(base64.length / 4) * 4, "="))
     throw new BadLine(`has ${what} that is not valid base64`);
   return bytes;

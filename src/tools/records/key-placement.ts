@@ -43,8 +43,8 @@ export class KeyPlacement {
   }
 
   /**
-   * The number of records outside their key's partition, by the partitioner that fits best. The same keys in the same
-   * number of partitions count as placed correctly, because the application may have a custom partitioner.
+   * The number of records that are not in their key's partition, according to the best-matching partitioner. Returns 0
+   * if the keys and the partition count are unchanged, because the application may have a custom partitioner.
    */
   get misplaced(): number {
     if (this.#highestSaved + 1 === this.partitionCount && !this.#hasChangedKeys) return 0;

@@ -1,4 +1,7 @@
-/** The last records of partitions. Offsets do not count them: compaction leaves gaps, and markers and aborted records have offsets, too. */
+/**
+ * Reads the last records of a partition. Offset arithmetic cannot find them, because compaction leaves gaps, and
+ * markers and aborted records also have offsets.
+ */
 import { Retriable } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { byPartition, partitionKey } from "../../client/cluster/topic-partition.js";
@@ -6,11 +9,11 @@ import { groupBy } from "../../platform/base/group-by.js";
 import { type Consumed, type FetchRange, fetchRecords, type Select } from "./fetch-records.js";
 
 /**
- * Reads backwards, in windows that double, until it has enough.
+ * Reads backwards in windows of doubling size until enough records are found.
  *
- * @param keep takes what is needed of a record
- * @returns that of the last `count` records in the range, oldest first
- * @throws UserError; Retriable if the leader or the log has changed meanwhile
+ * @param keep extracts the data to keep from a record
+ * @returns that data for the last `count` records in the range, oldest first
+ * @throws UserError, or Retriable if the leader or the log changed during the read
  */
 export async function lastOfPartition<T>(
   leader: KafkaClient,
@@ -54,9 +57,10 @@ async function* readRange(leader: KafkaClient, range: FetchRange, committed: boo
 }
 
 /**
- * Orders records by time, and keeps the order within each partition: a record counts as no later than those behind it.
+ * Sorts records by time, preserving the order within each partition. A record's sort key is the minimum timestamp of
+ * that record and all later records in its partition.
  *
- * @param records those of each partition in the order of their offsets
+ * @param records must be in offset order within each partition
  */
 export function inTimeOrder<R extends Pick<Consumed, "topic" | "partition" | "offset" | "timestamp">>(
   records: readonly R[],

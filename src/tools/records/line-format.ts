@@ -4,15 +4,15 @@ import type { Decoded, DecodedRecord } from "../schemas/record-decoder.js";
 import type { Consumed } from "./fetch-records.js";
 
 export interface Printed extends Consumed {
-  /** Left out where records are not read through their schemas. */
+  /** Omitted if schema decoding is not used. */
   readonly decoded?: DecodedRecord | undefined;
 }
 
-/** The JSON of a key or a value that was decoded, and else its bytes. */
+/** Returns the JSON of a decoded key or value, or else its raw bytes. */
 export const jsonOrBytes = (read: Decoded | undefined, bytes: Uint8Array | null): Uint8Array | null =>
   read?.kind === "decoded" ? Buffer.from(read.json) : bytes;
 
-/** Bytes are the record's, and text is ours. */
+/** Renders one token. Byte arrays are the record's data, and strings are text that the command generates. */
 type Field = (record: Printed, absent: string | undefined) => readonly (Uint8Array | string)[];
 
 const FIELDS: { readonly [letter: string]: Field } = {
@@ -36,7 +36,7 @@ export const TOKENS =
 const PART = /%(.?)|\\x([0-9a-fA-F]{2})|\\([nrt0\\])|[^%\\]+|\\/gsu;
 const ESCAPES: { readonly [letter: string]: string } = { n: "\n", r: "\r", t: "\t", 0: "\0", "\\": "\\" };
 
-/** Bytes stand for themselves. */
+/** A sequence of tokens and literal bytes. */
 export type LineFormat = readonly (Field | Uint8Array)[];
 
 /** @throws UsageError */
@@ -55,14 +55,14 @@ export function lineFormat(text: string): LineFormat {
   );
 }
 
-/** Whether it has the token that prints the key, and the value, through its schema. */
+/** Whether the format prints the schema-decoded key (%J) and value (%j). */
 export function decodedIn(format: LineFormat): { readonly key: boolean; readonly value: boolean } {
   return { key: format.some((part) => part === FIELDS["J"]), value: format.some((part) => part === FIELDS["j"]) };
 }
 
 /**
- * @param absent printed for null. Left out: nothing, and NULL in headers
- * @param shown  changes the record's bytes, and not those of the format
+ * @param absent printed for null; defaults to NULL in headers, and to nothing elsewhere
+ * @param shown transforms the record's bytes, but not the format's literal text
  */
 export function formatLine(
   format: LineFormat,

@@ -1,4 +1,4 @@
-/** What becomes of each line of `kontiki produce`: its record, its partition, and the notes that its user needs. */
+/** Converts each input line of `kontiki produce` into a record and a partition, and reports warnings. */
 import { counted } from "../../platform/base/counted.js";
 import type { CodecName } from "../../protocol/records/batch.js";
 import type { NewRecord } from "../../protocol/records/builder.js";
@@ -18,47 +18,47 @@ import { fromKcat } from "./kcat-json.js";
 import type { Line, Saved } from "./produce-rounds.js";
 import { isLegacyEncoding } from "./record-input.js";
 
-/** What is given here for every record replaces what a line of JSON says. */
+/** These options apply to every record, and override the fields of JSON input. */
 export interface RecordOptions {
-  /** Text between key and value; a line without it has no key. Null: no line has one. */
+  /** The text between key and value. A line without it has no key. If null, lines contain only values. */
   readonly keySeparator: string | null;
-  /** The key of every record; left out: as `keySeparator` says. */
+  /** A fixed key for every record. If omitted, `keySeparator` applies. */
   readonly key?: Uint8Array | undefined;
-  /** Texts for null, which deletes a key from a compacted topic; left out: none. */
+  /** How the input represents null, for example for tombstones. By default, no text means null. */
   readonly nulls?: NullText | undefined;
-  /** True: each chunk of the input is a record, unchanged. Left out: each line is. */
+  /** If true, each input chunk becomes one record, unchanged. By default, each line is a record. */
   readonly whole?: boolean;
-  /** `json`: each line is a record as `consume --json` writes it. Left out: `lines`. */
+  /** With `json`, each line is a record in the format of `consume --json`. Defaults to `lines`. */
   readonly format?: "lines" | "json" | undefined;
-  /** They follow the headers of a line. */
+  /** Appended after the headers that a line specifies. */
   readonly headers?: NewRecord["headers"] | undefined;
-  /** `auto`: by the key. `keep`: as saved, even if that splits keys. */
+  /** `auto` partitions by key. `keep` uses the saved partition, even if that spreads a key over partitions. */
   readonly partition?: number | "auto" | "keep" | undefined;
-  /** Milliseconds since 1970; `now`: when the line is read; `keep`: as saved, even if retention deletes the record. */
+  /** Epoch milliseconds, `now` for when the line is read, or `keep` for the saved time even if it is past retention. */
   readonly timestamp?: number | "now" | "keep" | undefined;
-  /** What to do with saved records of aborted and pending transactions. Left out: they are an error. */
+  /** How to handle saved records of aborted and pending transactions. By default, they cause an error. */
   readonly uncommitted?: "skip" | "write" | undefined;
   /** Skips the records that were saved from other topics. */
   readonly onlyTopic?: string | undefined;
   readonly mergeTopics?: boolean | undefined;
-  /** True: a line without the key separator is an error. */
+  /** Whether a line without the key separator is an error. */
   readonly requireKey?: boolean | undefined;
   readonly codec?: CodecName | undefined;
-  /** Left out: keys and values are written as they are. */
+  /** If omitted, keys and values are written unchanged. */
   readonly encoder?: RecordEncoder | undefined;
 }
 
-/** Writes keys or values through their schemas. Its methods throw BadLine. */
+/** Encodes keys or values with their schemas. Its methods throw BadLine. */
 export interface RecordEncoder {
   readonly hasValueSchema: boolean;
-  /** The same line of `consume --json`, with strings of JSON for what is to be encoded. */
+  /** Rewrites a `consume --json` line so that each key or value to be encoded is a string that contains JSON. */
   withJsonTexts(line: Uint8Array): Uint8Array;
   encode(record: RecordToWrite): RecordToWrite;
 }
 
-/** Texts for null, which a line cannot express otherwise. */
+/** The input texts that represent null, which a line cannot express otherwise. */
 export interface NullText {
-  /** An empty value is null: the text before it is the key to delete. */
+  /** Whether an empty value is treated as null, making the record a tombstone. */
   readonly emptyValue: boolean;
   /** A key or a value that is this text is null. */
   readonly marker: string | null;
@@ -80,7 +80,7 @@ export class LineRecords {
     private readonly note: (text: string) => void,
   ) {}
 
-  /** @throws BadLine for a line that cannot be read, or that the topic would refuse */
+  /** @throws BadLine if the line is invalid, or the topic would reject its record */
   read(bytes: Uint8Array, number: number, nowMs: number): Line {
     if (this.options.format === "json") return this.#json(fromKcat(bytes), number, nowMs);
     const read = this.#plain(bytes, number);
@@ -163,7 +163,10 @@ export class LineRecords {
       : ": specify keys with --key-separator or --key";
   }
 
-  /** The records of one key, or of one partition without keys, stay together and in order. @returns undefined: by the key */
+  /**
+   * Keeps records with the same key, or keyless records from the same saved partition, together and in order.
+   * @returns undefined to partition by key
+   */
   #partitionOf({ key }: NewRecord, wanted: number | "auto" | undefined): number | undefined {
     const { topic, partitionCount } = this.target;
     if (wanted === undefined || wanted === "auto") return undefined;
@@ -199,7 +202,7 @@ const unlessKeep = <T>(option: T | "keep"): T | undefined => (option === "keep" 
 
 const isSame = (a: Uint8Array | null, b: Uint8Array | null) => (a && b ? Buffer.compare(a, b) === 0 : a === b);
 
-/** Whether it ends as the first line of indented JSON does. */
+/** Whether the value ends like the first line of multi-line JSON. */
 function isContinued(value: Uint8Array | null): boolean {
   return "{[,".includes(String.fromCharCode(value?.findLast((byte) => byte > SPACE) ?? SPACE));
 }

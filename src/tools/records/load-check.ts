@@ -1,4 +1,4 @@
-/** Finds records that `kontiki produce` would lose or give another meaning, before they are sent. */
+/** Detects records that `kontiki produce` would lose or misinterpret, before they are sent. */
 import { UserError } from "../../client/cluster/errors.js";
 import type { TopicLimits } from "../../client/producer/limits.js";
 import { counted } from "../../platform/base/counted.js";
@@ -15,7 +15,7 @@ const UNCOMMITTED =
   "transaction, but would be loaded as committed. Save with --isolation-level read_committed, or use --uncommitted skip or --uncommitted write";
 
 export class LoadCheck {
-  /** Keyed by the problem's text, of which there is a fixed number. */
+  /** Keyed by the problem's text. There is a fixed number of texts, so the map is bounded. */
   readonly #problems = new Map<string, { count: number; readonly first: number }>();
   readonly #placement: KeyPlacement;
   readonly #topics = new Set<string>();
@@ -37,9 +37,9 @@ export class LoadCheck {
   }
 
   /**
-   * @param noun what the input's numbers count
-   * @param advice ends the error's text
-   * @throws UserError with all problems of the lines so far
+   * @param noun the unit in which the input is numbered, such as "line"
+   * @param advice returns text to append to the error
+   * @throws UserError listing all problems found so far
    */
   verify(noun: string, advice?: () => string): void {
     const problems = Array.from(
@@ -51,7 +51,7 @@ export class LoadCheck {
     if (problems.length > 0) throw new UserError(problems.concat(advice?.() ?? []).join("\n  "));
   }
 
-  /** Without compaction, other partitions and merged topics lose nothing, and are usual for an archive. */
+  /** Without compaction, repartitioning and merging topics lose no data and are common for archives, so only warn. */
   warnings(): readonly string[] {
     if (this.#isStrict) return [];
     // LineRecords has already warned about a smaller target.
@@ -63,7 +63,7 @@ export class LoadCheck {
     return this.target.needsKeys && this.#topics.size > 0;
   }
 
-  /** Writing needs no more than the Write permission, so this is a warning. */
+  /** Unreadable topic settings cause only a warning, because producing requires just the Write permission. */
   #noteUnknownSettings({ fields, topic }: Saved): void {
     const { options, target } = this;
     const skipped = [

@@ -8,7 +8,7 @@ const LF = 0x0a;
 export interface OutputForm {
   /** Whether the user has chosen the isolation level, and so expects uncommitted records. */
   readonly isLevelNamed: boolean;
-  /** The parts that are printed through their schemas. */
+  /** The parts that are printed after schema decoding. */
   readonly decoded: readonly RecordPart[];
   /** Set if plain lines go to a file or a pipe, from where they may be loaded again. */
   readonly lines: { readonly keySeparator?: string; readonly nullMarker?: string } | null;
@@ -18,7 +18,7 @@ const placeOf = (record: Printed) => `${partitionKey(record)} at offset ${record
 
 export class OutputNotes {
   readonly #noted = new Set<string>();
-  /** By topic: the place of the first key and value with a schema, and of the first without one. */
+  /** For each topic, the positions of the first key and value with a schema, and of the first without one. */
   readonly #firsts = new Map<string, Record<RecordPart, { plain?: string; decoded?: string }>>();
 
   constructor(

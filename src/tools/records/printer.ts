@@ -1,21 +1,21 @@
-/** Hands records to the output, up to a limit, and knows which of them the output has taken. */
+/** Writes records to the output, up to a limit, and tracks which records have been written. */
 import { bytesOf, type Consumed } from "./fetch-records.js";
 
 export interface Output {
-  /** Resolves when the records are written, and rejects if they may not be. */
+  /** Resolves when the records are written, and rejects if the write may have failed. */
   show(records: readonly Consumed[]): Promise<void>;
   /** A note for the user. */
   note(text: string): void;
 }
 
-/** Records are written in slices of about this size. Of a slice that is interrupted, none counts as printed. */
+/** Records are written in slices of about this size. No record of an interrupted slice counts as printed. */
 const SLICE_BYTES = 32 << 10;
-/** What a record is taken to need beside its bytes. */
+/** The estimated overhead per record. */
 const RECORD_BYTES = 16;
 
 export class Printer {
   #left: number;
-  /** The output takes slices in order, so the last one is written last. */
+  /** Settles when all slices so far have been written. The output writes slices in order. */
   #writing: Promise<unknown> = Promise.resolve();
 
   constructor(
@@ -25,15 +25,15 @@ export class Printer {
     this.#left = max;
   }
 
-  /** Whether it has been given as many records as it may print. */
+  /** Whether the record limit has been reached. */
   get isFull(): boolean {
     return this.#left <= 0;
   }
 
   /**
-   * @param onPrinted is called with each slice that is written
-   * @param isStopped is asked before each slice
-   * @returns whether all were printed
+   * @param onPrinted is called after each slice is written
+   * @param isStopped is checked before each slice
+   * @returns whether all records were printed
    */
   async print(
     records: readonly Consumed[],
@@ -52,12 +52,12 @@ export class Printer {
     return true;
   }
 
-  /** The output gets no further record. */
+  /** Stops passing records to the output. */
   close(): void {
     this.#left = 0;
   }
 
-  /** Resolves when the slices that the output has got so far are written, or have failed. */
+  /** Resolves when all slices passed to the output so far have been written or have failed. */
   async settled(): Promise<void> {
     await this.#writing;
   }

@@ -1,4 +1,4 @@
-/** `kontiki produce` sends its input in rounds, and waits for each: so an error can say which lines are in the log. */
+/** `kontiki produce` sends its input in rounds and awaits each, so that an error can list the lines it wrote. */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { CodecName } from "../../protocol/records/batch.js";
 import type { NewRecord } from "../../protocol/records/builder.js";
@@ -18,17 +18,17 @@ const NOTE_MS = 2_500;
 const STOP_MS = 1_000;
 
 export interface Line {
-  /** From 1 on. */
+  /** The 1-based line number. */
   readonly number: number;
-  /** Null for a line that has none, such as an empty one between objects of JSON. */
+  /** Null if the line has no record, such as a blank line between JSON objects. */
   readonly record: NewRecord | null;
-  /** Left out: by the key. */
+  /** If omitted, the record is partitioned by key. */
   readonly partition?: number | undefined;
   /** Set for a record from JSON input. */
   readonly saved?: Saved | undefined;
 }
 
-/** What a line of JSON says about the origin of its record. */
+/** Information from a JSON line about where its record was saved from. */
 export interface Saved {
   readonly line: Uint8Array;
   readonly fields: Fields;
@@ -65,7 +65,7 @@ export class Rounds {
     this.#stopping = new Stopping(stop?.then(() => route.cluster.clock.sleep(STOP_MS)));
   }
 
-  /** @throws UserError for lines that are refused or have failed, once all others are acknowledged; or when stopped */
+  /** @throws UserError for rejected or failed lines, once all others are acknowledged, or if the command is stopped */
   async send(lines: readonly Line[]): Promise<void> {
     const { tally } = this.context;
     this.#retryNotes.reset();
@@ -106,7 +106,7 @@ export class Rounds {
     throw failure ?? new UserError(reasons.join("\n  "));
   }
 
-  /** Notes an error that lasts, since the user may be waiting. */
+  /** Reports a persistent error while retrying, because the user may be waiting. */
   #noteFault({ message: whole, fault }: UserError, lastedMs: number): void {
     const lastAttempt = fault?.code === "no-broker" ? fault.attempts.at(-1) : undefined;
     const { reach, aim } = this.#producer.route.cluster;
@@ -116,7 +116,7 @@ export class Rounds {
   }
 }
 
-/** The broker's reason is for any client, so it does not name this command's options. */
+/** Appends the relevant command-line option, which the broker's generic error message does not mention. */
 export function withAdvice(reason: string): string {
   const part = new RegExp(`\\bthe (key|value) ${NO_SCHEMA_ID}`).exec(reason)?.[1];
   if (part === undefined) return reason;

@@ -1,18 +1,18 @@
-/** Which lines are in the log, so that a second attempt can leave them out. */
+/** Tracks which input lines were written, so that the user can skip them in a second attempt. */
 
 type Span = readonly [first: number, last: number];
 
-/** All lines up to one, and some of those that were sent after it. */
+/** The written lines consist of a contiguous prefix and some later individual lines. */
 export class Tally {
-  /** All lines up to here are in the log. */
+  /** All lines up to and including this number have been written. */
   through = 0;
   readonly acknowledged = new Set<number>();
   readonly unknown = new Set<number>();
 
-  /** @param noun of what becomes a record: a line, a file, or an object in a JSON document */
+  /** @param noun the input unit that becomes a record: a line, a file, or an object in a JSON document */
   constructor(public noun: "line" | "file" | "object" = "line") {}
 
-  /** All lines of a round are acknowledged. */
+  /** Records that all lines of a round were acknowledged. */
   passed(lines: number): void {
     this.through += lines;
     this.acknowledged.clear();
@@ -34,7 +34,7 @@ export class Tally {
       : `${there}, no other ${this.noun} was`;
   }
 
-  /** `line 3`, `lines 1-10, 12`. */
+  /** Formats line ranges, such as `line 3` or `lines 1-10, 12`. */
   names(all: readonly Span[]): string {
     return `${this.noun}${isOne(all) ? "" : "s"} ${all.map(([first, last]) => (first === last ? first : `${first}-${last}`)).join(", ")}`;
   }

@@ -1,4 +1,7 @@
-/** `kontiki produce`: writes each line, or each file, as a record, exactly once and acknowledged by all in-sync replicas. */
+/**
+ * `kontiki produce`: writes each line, or each file, as a record, exactly once and acknowledged by all in-sync
+ * replicas.
+ */
 import { counted } from "../../platform/base/counted.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
 import { UserError } from "../../client/cluster/errors.js";
@@ -19,18 +22,24 @@ import { ResumePoint } from "./resume-point.js";
 
 export { keyAndValue, type NullText } from "./line-records.js";
 
-/** Of a line that may be larger than its record: one of JSON, or one that is compressed. */
+/** The limit for a line that may be larger than its record, because it is JSON or will be compressed. */
 const LINE_MAX_BYTES = 256 * 1024 * 1024;
 
 export interface ProduceOptions extends RecordOptions {
   readonly schemas?: SchemaCheck | undefined;
-  /** Reads the input a second time. With it, all JSON input is checked before any is written; without it, each round is. */
+  /**
+   * Reopens the input. If set, all JSON input is validated before any is written. Otherwise, each round is validated
+   * separately.
+   */
   readonly reread?: (() => AsyncIterable<Uint8Array>) | undefined;
   /** A note for the user. */
   readonly note?: (text: string) => void;
   /** Called after each round with the acknowledged records and the bytes of input so far. */
   readonly onProgress?: (records: number, bytes: number) => void;
-  /** Resolves when the user stops the command: no more input is read, and batches in flight get a moment to be acknowledged. */
+  /**
+   * Resolves when the user stops the command: no more input is read, and batches in flight get a moment to be
+   * acknowledged.
+   */
   readonly stop?: Promise<void>;
 }
 
@@ -136,12 +145,12 @@ function readUntilFault(reader: LineRecords, chunk: readonly Uint8Array[], first
   }
 }
 
-/** Each file in a round of its own, because it may be large. */
+/** Sends each file in a separate round, because files may be large. */
 async function* eachAlone(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<readonly Uint8Array[], void, void> {
   for await (const chunk of chunks) yield [chunk];
 }
 
-/** Throws when stopped, so that an incomplete line is not taken for the last one. */
+/** Throws when stopped, so that a partial line is not mistaken for the last line. */
 async function* untilStopped(
   input: AsyncIterable<Uint8Array>,
   stopping: Stopping,

@@ -1,9 +1,9 @@
-/** The waits of `kontiki produce`: for input, which is read while earlier lines are sent, and for the user's Ctrl-C. */
+/** Reads the input of `kontiki produce` while earlier lines are being sent, and interrupts waits on Ctrl-C. */
 import { UserError } from "../../client/cluster/errors.js";
 
 const AHEAD_MAX_BYTES = 1 << 20;
 
-/** Yields all that has arrived since the last chunk, so that a file takes few rounds, and a typed line goes at once. */
+/** Yields all input buffered so far, so that a file needs few rounds and a typed line is sent immediately. */
 export async function* readAhead(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
   let ready: Uint8Array[] = [];
   let bytes = 0;
@@ -41,7 +41,7 @@ export async function* readAhead(input: AsyncIterable<Uint8Array>): AsyncGenerat
       else if (over) return;
     }
   } finally {
-    over = true; // the consumer has stopped
+    over = true; // the caller has stopped iterating
     onRoom();
   }
 }
@@ -51,7 +51,7 @@ export class Stopping {
   #isStopped = false;
   #wake = () => undefined as void;
 
-  /** @param stop left out: never */
+  /** @param stop if undefined, waits are never interrupted */
   constructor(stop: Promise<void> | undefined) {
     void stop?.then(() => {
       this.#isStopped = true;
@@ -60,9 +60,9 @@ export class Stopping {
   }
 
   /**
-   * One wait at a time. Promise.race() would leak memory, since `stop` outlives each wait.
+   * Supports one wait at a time. Promise.race() would leak memory, because `stop` outlives each wait.
    *
-   * @throws UserError once it is stopped; the work continues, and its outcome is ignored
+   * @throws UserError when the command is stopped; `work` continues, and its result is ignored
    */
   during<T>(work: () => Promise<T>, why = "stopped"): Promise<T> {
     return new Promise((resolve, reject) => {

@@ -13,7 +13,7 @@ import type { StartAt } from "../common/input-values.js";
 
 /** `fromEnd` is a number of records in each partition. */
 export type From = StartAt | { readonly fromEnd: number };
-/** The same once it is known what time it is, and whether a number is an offset. */
+/** A `From` after resolving relative times, and deciding whether a number is an offset or a timestamp. */
 export type Start = "beginning" | "latest" | number | { readonly sinceMs: number } | { readonly fromEnd: number };
 
 const NAMED_PARTITIONS_MAX = 20;
@@ -22,7 +22,7 @@ export class ReadTopics {
   readonly cluster: ClusterClient;
   readonly #only: ReadonlySet<number> | null;
   readonly #topics: readonly TopicLeaders[];
-  /** By name, the newest last. A broker that is behind may report an earlier one again. */
+  /** The ids seen for each topic name, newest last. A broker with stale metadata may report an old id again. */
   readonly #ids = new Map<string, Uuid[]>();
   /** How many partitions each topic had at the start. */
   readonly #firstCounts = new Map<string, number>();
@@ -47,7 +47,7 @@ export class ReadTopics {
     );
   }
 
-  /** @throws UserError if a topic or the partition does not exist, Retriable when no broker answers */
+  /** @throws UserError if a topic or partition does not exist, Retriable if no broker responds */
   async refresh(): Promise<void> {
     for (const leaders of this.#topics) {
       await leaders.refresh();
@@ -61,17 +61,17 @@ export class ReadTopics {
     }
   }
 
-  /** Of the newest topic of this name. */
+  /** Returns the id of the newest topic with this name. */
   idOf(topic: string): Uuid {
     return this.#ids.get(topic)?.at(-1) ?? this.cluster.topicId(topic);
   }
 
-  /** Whether it was added since the start, or its topic was made anew. */
+  /** Whether the partition was added, or its topic recreated, after the command started. */
   isNew({ topic, partition }: TopicPartition): boolean {
     return (this.#ids.get(topic)?.length ?? 0) > 1 || partition >= (this.#firstCounts.get(topic) ?? 0);
   }
 
-  /** `partition 0, 2`, with the topic where there are several. */
+  /** Formats partitions as `partition 0, 2`, adding the topic name if several topics are being read. */
   named(partitions: readonly TopicPartition[]): string {
     return Array.from(
       groupBy(partitions, ({ topic }) => topic),
@@ -85,7 +85,7 @@ export class ReadTopics {
     ).join(" and ");
   }
 
-  /** A number that is no offset of any partition, but may be a time, is read as a time. */
+  /** A number that exceeds every partition's end offset is interpreted as a timestamp, if it is a plausible one. */
   async startOf(from: From, note: (text: string) => void, verb = "starting"): Promise<Start> {
     if (typeof from === "string") return from;
     if (typeof from === "object") {

@@ -1,4 +1,4 @@
-/** Reads partitions at their leaders, also while those move. A partition's position passes a record once it is printed. */
+/** Reads partitions from their leaders, across leader changes. A position advances only after the record is printed. */
 import { listTopicOffsets, type OffsetSpec } from "../../client/admin/offsets.js";
 import type { LedPartition } from "../../client/cluster/cluster-client.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
@@ -15,27 +15,30 @@ import { lastOfPartition } from "./last-records.js";
 import type { Printer } from "./printer.js";
 import type { ReadTopics, Start } from "./read-topics.js";
 
-/** How often metadata is refreshed without an error: new partitions are read from then on. */
+/** The regular metadata refresh interval, at which new partitions are discovered. */
 const REFRESH_MS = 30_000;
 const LEADERLESS_MS = 1_000;
-/** After the first of these a partition that cannot be read is noted; after the second the command gives up with --no-follow. A failover takes less. */
+/**
+ * An unreadable partition is reported after `NOTE_MS`. With --no-follow, the command fails after `GIVE_UP_MS`, which is
+ * longer than a failover takes.
+ */
 const NOTE_MS = 3_000;
 export const GIVE_UP_MS = 30_000;
-/** Small batches are printed together, up to about so many records. */
+/** Small batches are printed together, up to about this many records. */
 const PRINTED_TOGETHER = 1_000;
 
 export interface ReadPlan {
   readonly start: Start;
-  /** By `partitionKey`: offsets that take the place of `start`. */
+  /** Offsets that override `start`, by `partitionKey`. */
   readonly resume?: ReadonlyMap<string, number>;
-  /** By `partitionKey`. Left out: all partitions, also new ones. */
+  /** The partitions to read, by `partitionKey`. Defaults to all partitions, including new ones. */
   readonly assigned?: ReadonlySet<string>;
-  /** True: the offsets of `resume` are also where it ends. */
+  /** Whether the offsets in `resume` are also the end offsets. */
   readonly isAtEnd?: boolean;
   /** The exclusive end in each partition. It applies without `follow`. */
   readonly until?: Start | undefined;
   readonly select?: Select | undefined;
-  /** Without `follow`: continues where records are deleted before they are read. */
+  /** Without `follow`, continues instead of failing if records are deleted before they are read. */
   readonly skipMissing?: boolean | undefined;
   readonly follow: boolean;
   readonly committed: boolean;
@@ -49,7 +52,7 @@ export interface Position extends TopicPartition {
 
 export class Reader {
   readonly #positions = new Map<string, Position>();
-  /** Offsets mean other records in a new topic of the same name. */
+  /** Detects a recreated topic, in which the old offsets are meaningless. */
   readonly #topicIds = new Map<string, Uuid>();
   /** Last stable offsets from the previous response, by `partitionKey`. */
   readonly #stable = new Map<string, number>();
@@ -61,7 +64,7 @@ export class Reader {
   #fault = "";
   #faultSinceMs = Infinity;
   readonly #retryNotes = new RetryNotes();
-  /** The end of a round; 0 after an error. */
+  /** The deadline of the current round, or 0 after an error. */
   #untilMs = 0;
   /** Partitions that were checked for open transactions. */
   readonly #checked = new Set<string>();
@@ -76,12 +79,12 @@ export class Reader {
     this.#resume = new Map(plan.resume);
   }
 
-  /** Of the partitions whose start is known. Each record before a position was printed, or lies before the start. */
+  /** The positions of partitions whose start is known. All records between the start and the position were printed. */
   get positions(): readonly Readonly<Position>[] {
     return Array.from(this.#positions.values(), (position) => ({ ...position }));
   }
 
-  /** Resolves when all is read, when the printer is full, or some time after `stop`. */
+  /** Resolves when all records are read, when the printer reaches its limit, or shortly after `stop`. */
   async run(): Promise<void> {
     for (;;) {
       await this.#round();
@@ -91,7 +94,7 @@ export class Reader {
     }
   }
 
-  /** The printer gets no further record. */
+  /** Stops passing records to the printer. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -120,7 +123,7 @@ export class Reader {
     this.#checkFault();
   }
 
-  /** Forgets the offsets of a topic that was made anew. @throws UserError with --no-follow */
+  /** Discards the offsets of a recreated topic. @throws UserError with --no-follow */
   #checkIdentity(topic: string): void {
     const [before, id] = [this.#topicIds.get(topic), this.topics.idOf(topic)];
     this.#topicIds.set(topic, id);
@@ -132,7 +135,7 @@ export class Reader {
       for (const key of offsets.keys()) if (partitionOf(key).topic === topic) offsets.delete(key);
   }
 
-  /** Notes an error that lasts. @throws UserError with --no-follow after a while */
+  /** Reports a persistent error. @throws UserError after `GIVE_UP_MS` with --no-follow */
   #checkFault(): void {
     const nowMs = this.#nowMs();
     this.#faultSinceMs = this.#fault === "" ? Infinity : Math.min(this.#faultSinceMs, nowMs);
@@ -166,7 +169,7 @@ export class Reader {
     }
   }
 
-  /** Finds the first offset, or the next one where the log no longer has the last position. */
+  /** Finds each partition's start offset, or the nearest valid offset if the position is out of range. */
   async #locate(client: KafkaClient, topic: string, partitions: readonly number[]): Promise<void> {
     const { start: from, follow, committed, select, isAtEnd = false } = this.plan;
     const list = (spec: OffsetSpec, options = {}) => listTopicOffsets(client, topic, partitions, spec, options);
@@ -182,7 +185,8 @@ export class Reader {
       const first = async (): Promise<number> => {
         if (typeof from === "object" && "sinceMs" in from)
           return [since?.get(partition) ?? -1].find((offset) => offset >= 0) ?? end;
-        if (this.topics.isNew({ topic, partition })) return start; // all its records came after the command began
+        // All its records were written after the command started.
+        if (this.topics.isNew({ topic, partition })) return start;
         if (typeof from !== "object") return from === "beginning" ? start : from === "latest" ? end : from;
         const range = { topic, topicId: this.topics.cluster.topicId(topic), partition, from: start, end };
         return (
@@ -192,7 +196,8 @@ export class Reader {
       };
       const before = this.#positions.get(key);
       const known = before?.offset ?? this.#resume.get(key);
-      // A commit beyond the end is from an earlier life of the log: going to the end would skip records unseen.
+      // A committed offset beyond the log end is from an earlier incarnation of the log. Seeking to the end would skip
+      // unread records.
       const isUsable = known !== undefined && (before !== undefined || known <= watermark);
       const offset = isUsable ? clamp(known, start, watermark) : clamp(await first(), start, end);
       if (known !== undefined && offset !== known) this.#onMissing(name, known, offset, before);
@@ -220,7 +225,7 @@ export class Reader {
     this.#note(`${text}: continuing at ${next}`);
   }
 
-  /** No committed records behind it are shown, and a transaction may hang. */
+  /** An open transaction hides all later committed records, and may be hanging. */
   #noteOpenTransaction(name: string, offset: number): void {
     const effect = this.plan.follow ? "later records are shown once the transaction ends" : "later records are omitted";
     this.#note(`${name} has an open transaction at offset ${offset}: ${effect}; see "kontiki transactions list"`);
@@ -265,7 +270,7 @@ export class Reader {
     const flush = async () => {
       const selected = this.plan.select ? await this.plan.select(pending) : pending;
       const isPrinted = await this.printer.print(selected, onPrinted, () => this.#isStopped);
-      if (isPrinted) position.offset = end; // beyond markers and gaps
+      if (isPrinted) position.offset = end; // skips markers and gaps
       pending = [];
       return isPrinted;
     };

@@ -1,12 +1,12 @@
 /**
- * Lines of files as editors save them. A record is the bytes of its line; only what the editor added is removed:
+ * Splits input files into lines. A record is the bytes of its line, with only these editor artifacts removed:
  *
- *     a byte-order mark at the start     no part of the first record
- *     UTF-16, as PowerShell's `>` saves  sent as UTF-8, since it could not be split into lines otherwise; a note says so
- *     CR LF, as on Windows               a line end, if the first line has it and is text
- *     CR alone, as old exports have it   a line end, if there is no LF in the text; a note says so
+ * - A leading byte-order mark is dropped.
+ * - UTF-16, which PowerShell's `>` writes, is converted to UTF-8 so that it can be split. The user is notified.
+ * - CR LF is a line ending if the first line is text and ends with it.
+ * - CR alone, as in old exports, is a line ending if the text contains no LF. The user is notified.
  *
- * Everything else stays: Latin-1, NUL, a CR in a file whose lines end in LF alone.
+ * Everything else is preserved, including Latin-1, NUL, and a CR in a file with LF line endings.
  */
 import { TextDecoder } from "node:util";
 import { isError } from "../../platform/base/realm.js";
@@ -15,7 +15,7 @@ import { UserError } from "../../client/cluster/errors.js";
 const TAB = 9;
 const LF = 10;
 const CR = 13;
-/** The first line decides, or this much of a long one. */
+/** The encoding is detected from the first line, or from this many bytes of a longer line. */
 const LOOK_BYTES = 1 << 20;
 
 type Encoding = "unchanged" | "utf-16le" | "utf-16be";
@@ -26,7 +26,7 @@ interface Form {
   readonly skip: 0 | 2 | 3;
 }
 
-/** @param start the first line with its end, or more */
+/** @param start at least the first line, including its line ending */
 function formOf(start: Uint8Array): Form {
   const [a, b, c] = start;
   if (a === 0xef && b === 0xbb && c === 0xbf) return { encoding: "unchanged", skip: 3 };
@@ -38,7 +38,7 @@ function formOf(start: Uint8Array): Form {
   return { encoding: hasNulsAt(line, 1) ? "utf-16le" : hasNulsAt(line, 0) ? "utf-16be" : "unchanged", skip: 0 };
 }
 
-/** Detects UTF-16 without a mark, in Western languages: every other byte is NUL, and the others are letters. */
+/** Detects Western UTF-16 text without a byte-order mark: every other byte is NUL, and the rest are printable. */
 function hasNulsAt(line: Uint8Array, place: 0 | 1): boolean {
   return line.every((byte, i) => (i % 2 === place ? byte === 0 : byte >= 0x20 || byte === CR || byte === TAB));
 }
@@ -82,7 +82,10 @@ export async function* asUtf8Lines(
   yield lined(decode(null));
 }
 
-/** True for several lines that end in CR alone. A CR at the very end belongs to the record, since there may be only one line. */
+/**
+ * True for several lines that end in CR alone. A CR at the very end belongs to the record, since there may be only one
+ * line.
+ */
 function hasCrAlone(text: Uint8Array): boolean {
   const first = text.indexOf(CR);
   return first >= 0 && first < text.length - 1 && !text.includes(LF) && !text.includes(0);
@@ -108,11 +111,14 @@ async function* readable(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8
   }
 }
 
-/** True for text in a legacy code page, as spreadsheets save it. It is sent unchanged, but a consumer that expects UTF-8 reads other letters. */
+/**
+ * Detects text in a legacy code page, as spreadsheets save it. The text is sent unchanged, but a consumer that expects
+ * UTF-8 will misread it.
+ */
 export function isLegacyEncoding(line: Uint8Array): boolean {
   let isPlain = true;
   for (const byte of line) {
-    // every() was measured to cost more than everything else that is done for a line
+    // A plain loop, because every() measured slower than all other work per line.
     if (byte >= 0x80) isPlain = false;
     else if (byte < 0x20 && byte !== TAB && byte !== CR) return false;
   }
@@ -125,16 +131,16 @@ export function isLegacyEncoding(line: Uint8Array): boolean {
   }
 }
 
-/** A longer line is yielded at once, so that no yield is much larger than a chunk or one line. */
+/** A longer line is yielded immediately, so that no yield is much larger than a chunk or one line. */
 const ALONE_BYTES = 64 * 1024;
 
 /** Thrown before the whole line is in memory. */
 export class LineTooLong extends UserError {}
 
 /**
- * Yields all complete lines of a chunk at a time, without their line ends. The last line needs none.
+ * Yields the complete lines of each chunk, without line endings. The last line does not need a line ending.
  *
- * @throws LineTooLong after the lines before it
+ * @throws LineTooLong after yielding the preceding lines
  */
 export async function* linesOf(
   input: AsyncIterable<Uint8Array>,
@@ -168,6 +174,6 @@ export async function* linesOf(
     if (begunBytes > mostBytes) throw new LineTooLong(`a line has more than ${mostBytes} bytes`);
   }
   if (begun.length === 0) return;
-  dropsCr ??= false; // a CR without LF is no line end
+  dropsCr ??= false; // a CR without LF is not a line ending
   yield [whole(new Uint8Array(0))];
 }

@@ -1,4 +1,4 @@
-/** Says how to continue a load that a check has stopped after earlier rounds were written. Pure. */
+/** Tells the user how to resume `kontiki produce` if a check fails after some rounds were written. */
 import type { Line } from "./produce-rounds.js";
 import type { Tally } from "./produce-tally.js";
 

@@ -104,7 +104,10 @@ class PartCheck {
     return null;
   }
 
-  /** A line does not show which of its forms was edited. Editing `decoded` is the usual case, so a difference only warns. */
+  /**
+   * A line does not show which of its forms was edited. Editing `decoded` is the usual case, so a difference only
+   * warns.
+   */
   async #problemOfEncoded(number: number, saved: Saved): Promise<string | null> {
     const [{ part }, { fields }] = [this, saved];
     const bytes = savedBytes(fields[part]);
@@ -143,7 +146,7 @@ class PartCheck {
     return this.#edits.differences(fieldOf(fieldOf(jsonIn(text), "decoded"), this.part), read);
   }
 
-  /** Why this registry cannot judge bytes that it did not decode; null if they are wrong for the topic. */
+  /** Returns why the registry cannot validate the undecoded bytes, or null if they are wrong for the topic. */
   async #obstacleOf(read: Decoded): Promise<string | null> {
     if (read.kind !== "unread") return "the cluster has no schema registry, and no --registry is given";
     if (read.cause === "unavailable" || read.cause === "denied") return read.reason;

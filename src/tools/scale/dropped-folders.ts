@@ -1,4 +1,7 @@
-/** A broker that restarts without one of its folders fetches those replicas again. A partition that has no other replica would begin empty, so such a change is refused. */
+/**
+ * Rejects a change to `log.dirs` that would lose data. A broker that restarts without a log directory refetches its
+ * replicas, but a partition with no other replica would become empty.
+ */
 import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
@@ -14,7 +17,7 @@ export type WantedFolders = ReadonlyMap<number, readonly string[]>;
 
 const COMMANDS_SHOWN = 10;
 
-/** A broker that does not answer, and a folder that has failed, are not checked: the change may be their repair. @throws UserError */
+/** Skips unresponsive brokers and failed log directories, because the change may repair them. @throws UserError */
 export async function checkDroppedFolders(cluster: ClusterClient, wanted: WantedFolders): Promise<void> {
   await cluster.lookUp([]); // learns the brokers' addresses
   const dropped = await gather(wanted, async ([broker, folders]) => {

@@ -1,13 +1,20 @@
-/** Is there a cluster? One that is only silent must not be taken for none: its nodes would be removed with their data. */
+/**
+ * Detects whether a cluster exists. An unresponsive cluster must not be mistaken for an absent one, or its nodes would
+ * be removed with their data.
+ */
 import { type DialEnd, dialOnce, isAbsent, majorityMayRun } from "../../platform/world/dial-once.js";
 import type { Address, ConnectOptions } from "../../client/cluster/kafka-client.js";
 
-/** absent: the name does not resolve, as before the first start. down: no port is open. there: one is, or that is unknown. */
+/**
+ * - absent: the host name does not resolve, as before the first start
+ * - down: no port is open
+ * - there: a port is open, or the result is inconclusive
+ */
 type Presence = "absent" | "down" | "there";
 
 const DIAL_MS = 3_000;
 const LOOK_MS = 1_000;
-/** Longer than a restart takes. */
+/** How long a cluster must stay unreachable to count as down. A restart takes less time. */
 const LASTS_MS = 10_000;
 
 export function presenceOf(ends: readonly DialEnd[]): Presence {
@@ -15,7 +22,7 @@ export function presenceOf(ends: readonly DialEnd[]): Presence {
   return ends.every(isAbsent) ? "down" : "there";
 }
 
-/** Looks again for a while before it reports that no broker is there. */
+/** Polls for `LASTS_MS` before reporting that the cluster is absent or down. */
 export async function lastingPresence(
   { network, clock }: ConnectOptions,
   addresses: readonly Address[],
@@ -26,7 +33,7 @@ export async function lastingPresence(
   }
 }
 
-/** True if for a while too few of these voters run for a quorum. */
+/** Whether fewer than a majority of the voters are running, continuously for `LASTS_MS`. */
 export async function isQuorumDown({ network, clock }: ConnectOptions, voters: readonly Address[]): Promise<boolean> {
   if (voters.length === 0) return false;
   for (const untilMs = clock.nowMs() + LASTS_MS; ; await clock.sleep(LOOK_MS)) {

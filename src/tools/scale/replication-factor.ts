@@ -1,6 +1,7 @@
 /**
- * Replication factors after a cluster has grown. Internal topics that were created when it was smaller get as many replicas as their settings ask for. Topics of
- * users stay as they are: a note names those with fewer replicas than a new topic gets.
+ * Raises replication factors after a cluster has grown. Internal topics that were created in the smaller cluster get
+ * their configured replication factor. User topics are not changed, but a note lists those with fewer replicas than the
+ * default.
  */
 import { someNames } from "../../platform/format/lists.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
@@ -15,9 +16,9 @@ const DEFAULT = "default.replication.factor";
 interface RaisedFactors {
   /** Internal topics that got more replicas. */
   readonly widened: readonly string[];
-  /** Users' topics with fewer than a new one would get. */
+  /** User topics with fewer replicas than the default replication factor. */
   readonly thin: readonly string[];
-  /** About those, with the command that adds replicas. */
+  /** Messages about the `thin` topics, with the command that adds replicas. */
   readonly notes: readonly string[];
 }
 
@@ -46,7 +47,7 @@ export async function raiseInternalFactors(
   return { widened, thin, notes: [note] };
 }
 
-/** The replication factor of each internal topic, and of a new topic by default; never more than there are brokers. */
+/** The configured replication factors of internal topics and of new topics, capped at the number of brokers. */
 async function factors(cluster: ClusterClient, brokers: readonly number[]): Promise<ReadonlyMap<string, number>> {
   const names = new Map<string, string>([
     ...INTERNAL.map(({ topic, setting }) => [setting, topic] as const),

@@ -1,6 +1,7 @@
 /**
- * Does a cluster tolerate that its nodes are replaced one after the other? Not while one of them is missing, since the next one would be a second failure. But the change may
- * repair the missing node, as a rollback does, and Kubernetes replaces the last node of a set first, and no other before that one is ready. So that node may be missing.
+ * Decides whether a cluster tolerates a rolling restart. It normally does not while a node is down, because the next
+ * restart would be a second failure. However, the change may repair that node, as a rollback does. Kubernetes replaces
+ * a StatefulSet's highest ordinal first and waits until it is ready, so that particular node may be down.
  */
 import type { BrokerInfo } from "../cluster/brokers.js";
 import type { UnhealthyPartition } from "../cluster/health.js";
@@ -19,17 +20,18 @@ export interface TargetNodes {
   readonly brokers: readonly number[];
 }
 
-/** Nodes that are missing, if that explains all problems; null if it does not. */
+/** Returns the nodes that are down or lagging, or null if they do not explain all problems. */
 function missingNodes({ brokers, quorum, unhealthy }: Health, { voters }: TargetNodes): ReadonlySet<number> | null {
   const away = new Set(brokers.filter(({ state }) => state !== "up").map(({ id }) => id));
-  if (quorum === null && !voters.every((id) => brokers.some((one) => one.id === id))) return null; // it is unknown which voters are missing
+  // It is unknown which voters are missing.
+  if (quorum === null && !voters.every((id) => brokers.some((one) => one.id === id))) return null;
   for (const one of quorum?.members ?? []) if (one.role === "voter" && isBehind(one)) away.add(one.id);
   const isExplained = ({ leader, isr, replicas }: Health["unhealthy"][number]) =>
     leader < 0 ? isr.some((id) => away.has(id)) : replicas.every((id) => isr.includes(id) || away.has(id));
   return away.size > 0 && unhealthy.every(isExplained) ? away : null;
 }
 
-/** @param size of the cluster after the change; other nodes leave anyway */
+/** @param size the cluster's nodes after the change; other nodes are being removed anyway */
 export function allowsRollingRestart(health: Health, size: TargetNodes): boolean {
   if (health.problems.length === 0) return true;
   const away = missingNodes(health, size);
@@ -43,5 +45,5 @@ export function allowsRollingRestart(health: Health, size: TargetNodes): boolean
     (id) =>
       !wanted.has(id) ||
       staying.every((other) => (setOf(other) === setOf(id) ? other < id : !holds(id) || !holds(other))),
-  ); // StatefulSets are replaced at the same time
+  ); // different StatefulSets roll concurrently
 }

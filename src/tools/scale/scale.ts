@@ -1,7 +1,10 @@
 /**
- * `kontiki scale --before|--after`: the steps around a change of a cluster's size or version, so that clients do not notice it. Before: checks that the cluster is
- * healthy enough, and moves partitions and votes off nodes that leave. After: gives new nodes votes and partitions, and unregisters those that have left.
- * Each run starts from the state of the cluster, so an interrupted one can be run again.
+ * `kontiki scale --before|--after`: the steps that make a change of cluster size or version invisible to clients.
+ *
+ * - Before: checks the cluster's health, drains departing brokers, and removes departing voters.
+ * - After: adds new nodes as voters and replicas, and unregisters departed brokers.
+ *
+ * Each run starts from the cluster's current state, so an interrupted run can be repeated.
  */
 import { counted } from "../../platform/base/counted.js";
 import { named } from "../../platform/format/lists.js";
@@ -22,17 +25,17 @@ import { isUnfinishedRestore } from "../cluster/restore-marker.js";
 import { allowsRollingRestart, type Health, type TargetNodes } from "./rolling-restart.js";
 
 export interface ScaleOptions extends TargetNodes {
-  /** Bytes per second for partitions that move; null: no limit. */
+  /** The reassignment throttle in bytes per second, or null for no limit. */
   readonly throttle: number | null;
-  /** For nodes that start, and for the cluster to become healthy; moving data has no limit. */
+  /** How long to wait for nodes to start and for the cluster to become healthy. Reassignments have no timeout. */
   readonly waitMs: number;
   /** Continue even if the cluster does not tolerate the change. */
   readonly force: boolean;
-  /** Pods are made from the same revision after the change, so as far as the caller knows none is replaced. */
+  /** Whether the pod revision is unchanged, so that the caller expects no pod to be replaced. */
   readonly isSameRevision?: boolean;
-  /** Health endpoints of the voters after the change; none where they are unknown. */
+  /** The health endpoints of the voters after the change, if known. */
   readonly votersAt?: readonly Address[];
-  /** Brokers whose folders after the change are unknown are left out. */
+  /** Each broker's log directories after the change, if known. */
   readonly folders?: WantedFolders;
   readonly note: (text: string) => void;
 }
@@ -41,14 +44,17 @@ const LOOK_MS = 1_000;
 /** In these releases a StatefulSet does not replace a broken pod, unless it is the last one that is still old. */
 const STUCK_POD =
   "If Kubernetes does not replace failing pods, as in releases 1.35.0 to 1.35.3, delete them one at a time, highest ordinal first: kubectl delete pod NAME";
-/** A node that lost its disk reports this too, until it reaches the others. */
+/**
+ * How long a node must report that there is no cluster yet. A node that lost its disk also does so, until it reaches
+ * the others.
+ */
 const UNFOUNDED_MS = 10_000;
 /** How long to wait for a cluster that the change does not touch. */
 const SAME_REVISION_MS = 10_000;
-/** The least time for each step, even if earlier ones used up the deadline. */
+/** The minimum timeout for each step, even if earlier steps used up the deadline. */
 const STEP_MS = 20_000;
 
-/** @param at addresses of its brokers, or one name for all of them */
+/** @param at the brokers' addresses, or one DNS name for all of them */
 export async function scale(
   reach: ConnectOptions,
   connect: () => Promise<KafkaClient>,
@@ -72,19 +78,20 @@ export async function scale(
     return withClusterClient(client, work, { known: at }).finally(() => client.close());
   };
   if (when === "before" && options.isSameRevision === true) {
-    // A plain `kubectl apply` runs this command beside the change itself: the revision is the same already, though nodes are leaving.
+    // A plain `kubectl apply` runs this command concurrently with the change, so the revision already matches even
+    // though nodes are being removed.
     const found = run(new Deadline(reach, { ...options, waitMs: SAME_REVISION_MS }), async (cluster) => [
       ...leavingBrokers(await cluster.anyBroker(brokersNow), options),
       ...(await cluster.anyBroker(votersNow)).filter((id) => !options.voters.includes(id)),
     ]);
-    const leaving = (await answered(found)) ?? []; // if the cluster does not answer, nothing is known to leave
+    const leaving = (await answered(found)) ?? []; // without a response, assume that no node is leaving
     if (leaving.length === 0) return { text: "this change affects no node: nothing to do", data: { unchanged: true } };
   }
   const deadline = new Deadline(reach, options);
   return run(deadline, (cluster) => (when === "before" ? before : after)(cluster, options, deadline));
 }
 
-/** Brokers that are not listed, those added by hand too. */
+/** The registered brokers that are not in the target list, including manually added ones. */
 function leavingBrokers(known: readonly ListedBroker[], { brokers }: TargetNodes): readonly number[] {
   return known.filter((one) => !brokers.includes(one.id) && one.state !== "unregistered").map((one) => one.id);
 }
@@ -100,7 +107,7 @@ async function before(cluster: ClusterClient, options: ScaleOptions, deadline: D
   const leaving = leavingBrokers(brokers, options);
   await uncordonListed(cluster, brokers, options);
   if (leaving.length > 0) await cluster.anyBroker((client) => drainBrokers(client, leaving, { throttle, note }));
-  // After the drain, which may put a replica into such a folder.
+  // This follows the drain, which may move a replica into a log directory that is being removed.
   if (!options.force && options.folders !== undefined) await checkDroppedFolders(cluster, options.folders);
   const voters = await cluster.anyBroker(votersNow);
   const left = voters.filter((id) => options.voters.includes(id));
@@ -142,12 +149,12 @@ async function after(cluster: ClusterClient, options: ScaleOptions, deadline: De
   };
 }
 
-/** True for a broker that is up, or is only down for now. A drained one that is down has yet to start. */
+/** Whether the broker is up or only temporarily down. A drained broker that is down has not rejoined yet. */
 function isMember({ state, cordoned }: ListedBroker): boolean {
   return state === "up" || (state === "down" && !cordoned);
 }
 
-/** Lets brokers that were drained and stay, or are back, get new replicas again. */
+/** Uncordons previously drained brokers that are in the target list, so that they get new replicas again. */
 async function uncordonListed(
   cluster: ClusterClient,
   brokers: readonly ListedBroker[],
@@ -161,7 +168,7 @@ async function uncordonListed(
   await cluster.anyBroker((client) => uncordon(client, cordoned));
 }
 
-/** @returns false where it stays registered, because it runs or has replicas */
+/** @returns false if the broker stays registered, because it is running or has replicas */
 async function unregister(cluster: ClusterClient, id: number, deadline: Deadline): Promise<boolean> {
   const { note } = deadline.options;
   const now = async () => (await cluster.anyBroker(brokersNow)).find((one) => one.id === id);
@@ -194,13 +201,14 @@ async function votersNow(client: KafkaClient): Promise<readonly number[]> {
   return answer.quorum.voters.map(({ id }) => id);
 }
 
-/** Waits, since a node is missing for a moment whenever a pod is replaced. */
+/** Waits for a healthy cluster, because a node is briefly down whenever a pod is replaced. */
 async function awaitHealth(cluster: ClusterClient, options: ScaleOptions, deadline: Deadline): Promise<"up" | "down"> {
   let problems: readonly string[] = [];
   let unfoundedMs: number | null = null;
   const found = deadline.until<"up" | "down">(async () => {
     const health = (await cluster.anyBroker(status)).data as Health;
-    problems = health.problems.filter((one) => !isUnfinishedRestore(one)); // it may be waiting for this capacity
+    // A restore may be waiting for the added capacity.
+    problems = health.problems.filter((one) => !isUnfinishedRestore(one));
     if (allowsRollingRestart({ ...health, problems }, options)) {
       if (problems.length > 0)
         options.note(
@@ -243,7 +251,7 @@ class Deadline {
     return Math.max(Math.min(STEP_MS, this.options.waitMs), this.#untilMs - this.reach.clock.nowMs());
   }
 
-  /** Notes what it waits for, whenever that changes. */
+  /** Polls until `find` succeeds, and prints the reason for waiting whenever it changes. */
   async until<T>(find: () => Promise<Attempt<T>>): Promise<T> {
     const { clock } = this.reach;
     const startedMs = clock.nowMs();
@@ -251,7 +259,7 @@ class Deadline {
     for (let shown = ""; ;) {
       const found = await find();
       if ("done" in found) return found.done;
-      const what = found.waits.replace(/\d+ seconds?/g, ""); // the duration alone is no change
+      const what = found.waits.replace(/\d+ seconds?/g, ""); // ignore changes in the duration
       if (what !== shown) this.options.note(found.waits);
       shown = what;
       if (clock.nowMs() >= untilMs)

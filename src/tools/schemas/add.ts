@@ -1,4 +1,4 @@
-/** `kontiki schemas add` and `check`. Neither changes anything unless the schema and all its imports would be taken. */
+/** `kontiki schemas add` and `check`. Nothing is changed unless the schema and all its imports would be accepted. */
 import { UsageError, UserError } from "../../client/cluster/errors.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import { assert } from "../../platform/base/assert.js";
@@ -11,7 +11,7 @@ import type { SchemaEntry, WantedSubject } from "../cluster-file/schemas/wanted.
 import type { CommandResult } from "../common/result.js";
 import { similarSubject } from "./subjects.js";
 
-/** The subjects of its imports, and last its own. @throws UsageError */
+/** Returns the subjects of the schema's imports, followed by its own subject. @throws UsageError */
 export function wantedSubjects(entry: Omit<SchemaEntry, "line">): readonly WantedSubject[] {
   const { subjects, problems } = loadSchemas([{ ...entry, line: 0 }]);
   if (problems.length > 0) throw new UsageError(problems.map(({ message }) => message).join("\n"));

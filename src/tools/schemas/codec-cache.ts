@@ -1,4 +1,4 @@
-/** What a decoder has learnt of a registry, within limits. Rights differ, so users must not share one. */
+/** A bounded cache of registry lookups. Users must not share a cache, because their permissions differ. */
 import type { SchemaRule } from "../../client/schemas/responses.js";
 import type { RecordCodec, SchemaType } from "../../protocol/schemas/format.js";
 import type { SchemaId } from "../../protocol/schemas/framing.js";
@@ -10,24 +10,24 @@ export interface KnownSchema {
   readonly codec: RecordCodec;
   /** The rules by which a deserializer would transform a record. */
   readonly transforms?: readonly SchemaRule[];
-  /** Of its text and its imports. */
+  /** The size of the schema's text, including its imports. */
   readonly textBytes: number;
 }
 
 export interface Failure {
-  /** "unknown" is what other binary data mostly gets that starts like a schema's id. */
+  /** "unknown" is the usual result for unrelated binary data that happens to start like a schema id. */
   readonly cause: "no-registry" | "unknown" | "unavailable" | "denied" | "invalid-schema";
   readonly reason: string;
-  /** The registry is asked again from then on. */
+  /** When this cached failure expires. */
   readonly untilMs: number;
 }
 
 export class CodecCache {
-  /** The oldest is first, and goes first. An id never gets another schema, so these do not expire. */
+  /** Evicted oldest first. Entries do not expire, because an id always refers to the same schema. */
   readonly #schemas = new Map<SchemaId, KnownSchema>();
   readonly #failures = new Map<SchemaId, Failure>();
   #textBytes = 0;
-  /** Holds for every id that is not known. */
+  /** A failure of the whole registry, which applies to every uncached id. */
   outage: Failure | null = null;
 
   get(id: SchemaId, nowMs: number): KnownSchema | Failure | null {

@@ -1,11 +1,11 @@
-/** Records that were read through their schemas, as commands print them. Pure. */
+/** Formats schema-decoded records and their warnings for command output. */
 import type { RecordPart } from "../../protocol/schemas/framing.js";
 import type { Decoded, DecodedRecord } from "./record-decoder.js";
 
 const PARTS = ["key", "value"] as const;
 const NOTES_MAX = 10;
 
-/** What `--json` says of the schema of a key and of a value; null if neither names one. */
+/** Builds the `schemas` field of --json, or returns null if neither key nor value has a schema id. */
 export function schemasOf(record: DecodedRecord): object | null {
   const entries = PARTS.flatMap((part): (readonly [string, object])[] => {
     const read = record[part];
@@ -26,7 +26,7 @@ export function decodedJson(record: DecodedRecord): string | null {
   return fields.length === 0 ? null : `{${fields.join(",")}}`;
 }
 
-/** Adds a field to the JSON of an object that is not empty. @param json null: none is added */
+/** Adds a field to the JSON text of a non-empty object. @param json null adds no field */
 export function withField(object: string, name: string, json: string | null): string {
   return json === null ? object : `${object.slice(0, -1)},"${name}":${json}}`;
 }
@@ -46,7 +46,7 @@ export class DistinctNotes {
 /** Warnings that differ only in their values are of one kind. */
 export const kindOfWarning = (text: string): string => text.replace(/"[^"]*"|-?\b\d[\w.+-]*/g, "");
 
-/** Says why records stay as they are, and what their JSON does not show: once for each cause and schema. */
+/** Reports why records cannot be decoded, and what their JSON omits, once for each cause and schema. */
 export class UnreadNotes {
   readonly #unread: DistinctNotes;
   readonly #warnings: DistinctNotes;

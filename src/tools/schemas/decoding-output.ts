@@ -9,7 +9,7 @@ import type { Output } from "../records/printer.js";
 import { UnreadNotes } from "./decoded-text.js";
 import { RecordDecoder, type RecordOrigin } from "./record-decoder.js";
 
-/** @param parts those that are printed */
+/** @param parts whether the key and the value are printed */
 export function decoding(
   registry: RegistryClient,
   clock: Pick<Clock, "nowMs">,

@@ -12,7 +12,7 @@ import { unknownSubject, unknownVersion } from "./subjects.js";
 const NOTHING = "nothing was deleted";
 
 export interface DeleteOptions {
-  /** Null: all. */
+  /** The version to delete, or null for all. */
   readonly version: number | null;
   readonly permanent: boolean;
   readonly dryRun: boolean;
@@ -54,7 +54,7 @@ export async function deleteSchemas(
 
   const remove = (options: { permanent: boolean }) =>
     version === null ? registry.deleteSubject(subject, options) : registry.deleteVersion(subject, version, options);
-  // A subject is deleted as a whole, so a version that has come while the user read the question would go too.
+  // Deleting the subject would also delete any version that was added during the confirmation prompt.
   const now =
     version === null ? ((await unlessMissing(registry.versions(subject, { deleted: permanent }))) ?? []) : versions;
   if (now.some((number) => !versions.includes(number)))
@@ -69,7 +69,7 @@ export async function deleteSchemas(
   return result(`deleted ${what}${permanent ? " permanently" : "; records that use it can still be read"}`, true);
 }
 
-/** @param doomed versions of the subject that go as well */
+/** @param doomed the subject's versions that are also being deleted */
 async function refuseReferenced(registry: RegistryClient, subject: string, version: number, doomed: readonly number[]) {
   const ids = await registry.referencedBy(subject, version);
   const users = [];

@@ -1,4 +1,4 @@
-/** Any registry, by its URL. The login is never part of a message. */
+/** HTTP access to any schema registry by URL. Messages never include the credentials. */
 import { Retriable, UsageError, UserError } from "../../client/cluster/errors.js";
 import type { RegistryTransport } from "../../client/schemas/transport.js";
 import { errorCode, errorMessage } from "../../platform/base/realm.js";
@@ -14,18 +14,18 @@ const ENCODE_LOGIN = `in URL credentials, encode / ? # and % as %2F %3F %23 and 
 
 export interface RegistryAddress {
   readonly origin: string;
-  /** What stands before the API's paths; it does not end with a slash. */
+  /** The base path of the API, without a trailing slash. */
   readonly prefix: string;
   readonly authorization: string | null;
 }
 
 type Environment = { readonly [name: string]: string | undefined };
 
-/** A login in the URL takes precedence over the variables. @throws UsageError */
+/** Credentials in the URL take precedence over environment variables. @throws UsageError */
 export function registryAddress(given: string, environment: Environment): RegistryAddress {
   const text = given.trim();
   const url = /^https?:\/\//i.test(text) && URL.canParse(text) ? new URL(text) : null;
-  // An unescaped sign in a password ends the host early, and makes the rest of it a part of the path.
+  // An unescaped delimiter in a password ends the host early, so the rest of the password lands in the path.
   const rest = url === null ? text : url.pathname + url.search + url.hash;
   const advice = rest.includes("@") ? `; ${ENCODE_LOGIN}` : "";
   if (url === null || /[@?#,]/.test(rest))
@@ -89,7 +89,7 @@ async function exchange(http: Http, request: HttpRequest): Promise<RegistryRespo
   return { status, body: Buffer.concat(chunks).toString() };
 }
 
-/** @param error of Node, from connecting, sending or receiving */
+/** @param error a Node.js error from connecting, sending or receiving */
 function failureOf(error: unknown, name: string): UserError {
   const [code, reason] = [errorCode(error), errorMessage(error)];
   const lasting = (text: string) => new UserError(`${name} ${text}`);

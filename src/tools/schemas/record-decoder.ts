@@ -1,9 +1,9 @@
 /**
- * Reads keys and values through the schemas that they name.
+ * Decodes keys and values with the schemas that their ids refer to.
  *
  *   bytes, headers ─▶ id ─▶ CodecCache, or the registry ─▶ JSON text
  *
- * It never throws for a record, and asks the registry only about a record that names a schema.
+ * The decoder never throws for a bad record, and queries the registry only for records that have a schema id.
  */
 import { NoRegistry, RegistryRefusal, unlessMissing } from "../../client/schemas/errors.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
@@ -19,8 +19,8 @@ import { CodecCache, type Failure, type KnownSchema } from "./codec-cache.js";
 /** How long a failure is remembered. */
 export const FAILURE_MS = 10_000;
 /**
- * Numbers and other binary data often start like an id, each like another. After so many unknown ids in the keys of a
- * decoder's records, or in their values, new ids there are not looked up for FAILURE_MS.
+ * Numbers and other binary data often look like many different schema ids. After this many unknown ids, new ids are not
+ * looked up for `FAILURE_MS`. Keys and values are counted separately.
  */
 export const UNKNOWN_IDS_MAX = 100;
 
@@ -41,9 +41,9 @@ export interface RecordOrigin {
 }
 
 export type Decoded =
-  /** It is null, or names no schema, or there is no registry. */
+  /** The data is null or has no schema id, or there is no registry. */
   | { readonly kind: "plain" }
-  /** The JSON is one line, in which longs keep their digits. */
+  /** The JSON is a single line, and longs keep their full precision. */
   | ({
       readonly kind: "decoded";
       readonly id: SchemaId;
@@ -78,7 +78,7 @@ export class RecordDecoder {
     private readonly cache = new CodecCache(),
   ) {}
 
-  /** @returns a promise only if the registry has to be asked */
+  /** @returns a promise only if a registry request is needed */
   decode(
     part: RecordPart,
     data: Uint8Array | null,
@@ -95,7 +95,7 @@ export class RecordDecoder {
       : decodeBy(schema, framed, mapEntries);
   }
 
-  /** Key and value of each record, in their order. */
+  /** Decodes each record's key and value, preserving the order. */
   async decodeAll(records: readonly RawRecord[]): Promise<readonly DecodedRecord[]> {
     const decoded: DecodedRecord[] = [];
     for (const record of records) {
@@ -187,7 +187,7 @@ function causeOf(error: unknown): Failure["cause"] {
 function decodeBy(schema: KnownSchema | Failure, { id, body }: Framed, mapEntries: MapEntries | undefined): Decoded {
   if ("cause" in schema) {
     const { cause, reason } = schema;
-    // Ids rise from 1, and every small number of 64 bits starts like the id 0.
+    // Schema ids start at 1, and every small 64-bit integer looks like schema id 0.
     const isOtherData = cause === "unknown" && typeof id === "number" && id <= 0;
     return cause === "no-registry" || isOtherData ? PLAIN : { kind: "unread", id, cause, reason };
   }

@@ -1,4 +1,4 @@
-/** `kontiki produce --schema`: keys and values that are given as JSON are written by a registered schema. */
+/** `kontiki produce --schema`: encodes JSON keys and values with a registered schema. */
 import { UserError } from "../../client/cluster/errors.js";
 import type { RecordToWrite } from "../../client/producer/write-record.js";
 import { unlessMissing } from "../../client/schemas/errors.js";
@@ -19,20 +19,20 @@ import { DistinctNotes, kindOfWarning } from "./decoded-text.js";
 import { existingVersion, similarSubject } from "./subjects.js";
 
 const PARTS = ["key", "value"] as const;
-/** A record's JSON lies within the line's object, and within `decoded`. */
+/** A record's JSON is nested two levels deep: in the line's object, and in `decoded`. */
 const LINE_DEPTH = SCHEMA_LIMITS.depth + 2;
 
 export interface SchemaChoice {
   readonly subject: string;
-  /** Null: the latest. */
+  /** The schema version, or null for the latest. */
   readonly version: number | null;
-  /** Of Protobuf. Left out: the first. */
+  /** The Protobuf message type. Defaults to the schema's first message. */
   readonly message?: string | undefined;
-  /** The subject that is meant where none is named. */
+  /** The default subject, used if the user specifies none. */
   readonly usual?: string;
   /** See `EncodeOptions`. */
   readonly rawValues?: boolean | undefined;
-  /** The names of the schema's rules without which records may be written. */
+  /** The names of schema rules that the user allows to be skipped. */
   readonly skipRules?: readonly string[] | undefined;
   /** Accepts `decoded` of a saved record even if it lacks some of the record's data. */
   readonly allowIncomplete?: boolean | undefined;
@@ -41,7 +41,7 @@ export interface SchemaChoice {
 }
 
 export interface PartEncoder {
-  /** For messages. */
+  /** Describes the schema version in messages. */
   readonly name: string;
   /** @returns the bytes with the schema's id. @throws SchemaError */
   encode(json: string): Uint8Array;
@@ -72,7 +72,7 @@ export async function partEncoder(registry: RegistryClient, choice: SchemaChoice
     const format = formatOf(schema.type);
     const source = await registry.sourceOf(schema);
     const codec = format.codec(format.parse(source, "lenient"), message);
-    // The codec of JSON Schema takes any JSON.
+    // The JSON Schema codec accepts any JSON, so validation is separate.
     const validate = schema.type === "JSON" ? validatorOf(JSON_SCHEMA.parse(source, "lenient")) : null;
     const encode = (json: string) => {
       validate?.(parseJson(json, { uniqueKeys: true }));
@@ -112,7 +112,7 @@ type PartEncoders = { readonly [part in RecordPart]: PartEncoder | null };
 
 export function recordEncoder(encoders: PartEncoders): RecordEncoder {
   const parts = PARTS.filter((part) => encoders[part] !== null);
-  // A header with the id of another schema would count in place of the new one.
+  // An existing schema id header would override the new schema id.
   const stale: readonly string[] = parts.map((part) => SCHEMA_ID_HEADERS[part]);
   return {
     hasValueSchema: encoders.value !== null,
@@ -126,7 +126,7 @@ export function recordEncoder(encoders: PartEncoders): RecordEncoder {
   };
 }
 
-/** A key that does not fit as JSON may be meant as a string, which people write without quotes. */
+/** A key that fails to encode as JSON is retried as a string, because users often omit the quotes. */
 function encodePart(part: RecordPart, encoder: PartEncoder, bytes: Uint8Array): Uint8Array {
   const { text, encoding } = decodeText(bytes);
   if (encoding === "Latin-1") throw new BadLine("is not valid UTF-8: save the input as UTF-8");
@@ -146,11 +146,14 @@ function attempt(encoder: PartEncoder, json: string): Uint8Array | SchemaError {
   }
 }
 
-/** What `consume --json` has decoded takes the place of the bytes. A string is JSON's text, as everywhere in such a line. */
+/**
+ * Replaces the saved bytes with the `decoded` data from `consume --json`. A key or value that is a string is treated as
+ * JSON text.
+ */
 function withJsonTexts(line: Uint8Array, encoders: PartEncoders): Uint8Array {
   const { text, encoding } = decodeText(line);
   const json = encoding === "UTF-8" ? parsedLine(text) : null;
-  if (!isJsonObject(json)) return line; // its reader says what is wrong
+  if (!isJsonObject(json)) return line; // the line parser reports the error
   const fields = new Map(json);
   const decoded = json.get("decoded");
   for (const part of PARTS) {
@@ -187,7 +190,7 @@ function checkSaved(line: JsonObject, part: RecordPart, encoder: PartEncoder): v
   if (objection !== undefined) throw new BadLine(`has a ${part} that ${objection}`);
 }
 
-/** Null if the text is no JSON. */
+/** Returns null if the text is not JSON. */
 function parsedLine(text: string): Json {
   try {
     return parseJson(text, { maxDepth: LINE_DEPTH, uniqueKeys: true });
@@ -198,7 +201,7 @@ function parsedLine(text: string): Json {
     } catch {
       return null;
     }
-    // The line's reader would accept it, and drop a duplicate key or round a long.
+    // JSON.parse() would accept the line, but drop a duplicate key or round a long.
     throw new BadLine(`cannot be encoded: ${error.message}`);
   }
 }

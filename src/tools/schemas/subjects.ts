@@ -15,7 +15,7 @@ import type { CommandResult } from "../common/result.js";
 
 const CALLS_AT_ONCE = 8;
 
-/** In the order of their names. One that is deleted meanwhile is left out. */
+/** Returns each subject's latest schema, sorted by subject. Subjects deleted in the meantime are omitted. */
 export async function latestSchemas(registry: RegistryClient) {
   const calls = new Semaphore(CALLS_AT_ONCE);
   const describe = async (subject: string) => {
@@ -46,7 +46,7 @@ export async function listSubjects(registry: RegistryClient): Promise<CommandRes
   return { text, data: { compatibility: usual, subjects } };
 }
 
-/** The text is the schema alone, so that it can be saved. @param note gets what else is known of it */
+/** Outputs only the schema text, so that it can be saved to a file. @param note receives the schema's metadata */
 export async function showVersion(
   registry: RegistryClient,
   subject: string,
@@ -77,7 +77,7 @@ export async function showId(
   return { text: readableText(schema).trimEnd(), data: { id, type, references, usedBy, schema: text }, isFile: true };
 }
 
-/** @throws UserError that says what there is instead */
+/** @throws UserError that lists the existing versions or suggests a similar subject */
 export async function existingVersion(
   registry: RegistryClient,
   subject: string,
@@ -98,13 +98,13 @@ export function unknownVersion(subject: string, version: Version, versions: read
   return new UserError(`subject ${subject} has no version ${version}, only ${someNames(versions.map(String), 10)}`);
 }
 
-/** To be appended to "X does not exist". People often name the topic. */
+/** Returns a suggestion to append to "X does not exist". Users often specify the topic instead of the subject. */
 export async function similarSubject(registry: RegistryClient, subject: string): Promise<string> {
   const subjects = await registry.subjects();
   return subjects.includes(`${subject}-value`) ? `; did you mean ${subject}-value?` : didYouMean(subject, subjects);
 }
 
-/** A registry keeps JSON on one line. */
+/** Indents JSON, which a registry stores on one line. */
 export function readableText({ type, text }: Schema): string {
   try {
     return type === "PROTOBUF" ? text : `${printJson(parseJson(text), "  ")}\n`;

@@ -1,6 +1,6 @@
 /**
- * Collects Kafka's settings, ACLs, credentials and quotas in the form that our controller stores (kept-names.ts), by
- * the functions that the brokers use for the same requests. No message has a credential.
+ * Converts Kafka's settings, ACLs, credentials and quotas to the controller's storage format (kept-names.ts), with the
+ * functions that brokers use for the equivalent requests. Messages never contain credentials.
  */
 import { keptEntry } from "../../broker/server/quotas/kept-quotas.js";
 import type { ConfigType, KeptType } from "../../controller/metadata/image.js";
@@ -24,7 +24,7 @@ export class KeptBuilder {
   readonly #entries = new Map<string, { type: KeptType; name: string; values: Map<string, string> }>();
   readonly #notes: string[] = [];
 
-  /** @param name that of a broker is its id, or empty for all brokers */
+  /** @param name for a broker, its id, or an empty string for the cluster-wide default */
   setting(type: ConfigType, name: string, key: string, value: string): void {
     this.#set(type, name, key, value);
   }
@@ -33,7 +33,7 @@ export class KeptBuilder {
     this.#set("acl", resourceText(acl), entryText(acl), "");
   }
 
-  /** One with which nobody can log in is left out, with a note. `readCredential` reads ZooKeeper's text. */
+  /** An unusable credential is skipped, with a note. Use `readCredential` to parse ZooKeeper's text format. */
   credential(user: string, mechanism: ScramMechanism, credential: ScramCredential): void {
     const { salt, storedKey, serverKey, iterations } = credential;
     const hasKeys = [storedKey, serverKey].every((key) => key.length === hashBytes(mechanism));
@@ -44,8 +44,8 @@ export class KeptBuilder {
   }
 
   /**
-   * One that AlterClientQuotas would refuse here is left out, with a note.
-   * @param entity by Kafka's types "user", "client-id" and "ip"; a name of null is the default
+   * A quota that Kontiki's AlterClientQuotas would reject is skipped, with a note.
+   * @param entity uses Kafka's types "user", "client-id" and "ip"; a null name is the default entity
    */
   quota(entity: NamedEntity, key: string, value: number): void {
     const leaveOut = (why: string) => {
@@ -78,8 +78,8 @@ export class KeptBuilder {
 }
 
 /**
- * A cluster draws this secret with its first user, so that all nodes give an unknown user the same salt. Kafka has
- * none, and the first image needs it.
+ * A cluster generates this secret with its first user, so that all nodes return the same SCRAM salt for an unknown
+ * user. Kafka has no such secret, so it is added to the first metadata image.
  */
 export function withSaltSecret(kept: readonly Kept[], random: Pick<RandomSource, "bytes">): readonly Kept[] {
   const defaults = kept.find(({ type, name }) => type === "user" && name === "");

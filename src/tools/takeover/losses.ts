@@ -77,11 +77,11 @@ const CAUSES = {
 } as const;
 
 export interface Loss {
-  /** It is also the code of the error. */
+  /** Also used as the error code. */
   readonly cause: keyof typeof CAUSES;
-  /** The second half of its name: a topic, or a type of credential. */
+  /** The part of the loss's name after the colon: a topic, or a type of credential. */
   readonly subject: string;
-  /** Where, and how much. */
+  /** Describes the location and amount of the loss. */
   readonly detail: string;
   readonly records?: { readonly partition: string; readonly offsets: number };
 }
@@ -107,7 +107,7 @@ export function lostRecords(
   return { cause, subject: topic, detail, records: { partition: name, offsets } };
 }
 
-/** Follows a shortened list. Each partition counts once, by the replica that loses most. */
+/** The total to append to a truncated list. Each partition counts once, with its largest loss on any replica. */
 function totalText(losses: readonly Loss[]): string {
   const most = new Map<string, number>();
   for (const { partition, offsets } of losses.flatMap(({ records }) => records ?? []))

@@ -1,4 +1,4 @@
-/** Reads and writes `takeover.json` through the World. node/taken-over.ts says what it means. */
+/** Reads and writes `takeover.json`. See node/taken-over.ts for its format. */
 import { HIGH_WATERMARKS } from "../../broker/log/directory/checkpoint-file.js";
 import { META_PROPERTIES } from "../../broker/log/directory/meta-properties.js";
 import {
@@ -16,14 +16,14 @@ import type { TakeoverSetup } from "./types.js";
 
 type Where = Pick<TakeoverSetup, "folders" | "metadata">;
 
-/** Those of `log.dirs`, and then that of the metadata if it is another one. */
+/** The log directories, followed by the metadata directory if it is separate. */
 export function allFolders({ folders, metadata }: Where): TakeoverSetup["folders"] {
   return folders.some(({ from, into }) => from === metadata.from && into === metadata.into)
     ? folders
     : [...folders, metadata];
 }
 
-/** In the state `begun`. Call it once Kafka is known to have stopped. */
+/** Creates a takeover record in the state `begun`. Call only once Kafka is known to have stopped. */
 export async function newRecord(
   { disk, clock }: Pick<World, "disk" | "clock">,
   setup: TakeoverSetup,
@@ -42,7 +42,7 @@ export async function hasRunOn(disk: Disk, folder: TakenFolder): Promise<boolean
   return hasKafkaRun(folder, await readText(disk, `${folder.from}/${HIGH_WATERMARKS}`));
 }
 
-/** The first that one of our folders has; null if none has one. */
+/** Returns the first takeover record found in Kontiki's directories, or null. */
 export async function readRecord(disk: Disk, where: Where): Promise<TakenOver | null> {
   for (const { into } of allFolders(where)) {
     const path = `${into}/${TAKEOVER_FILE}`;
@@ -52,7 +52,7 @@ export async function readRecord(disk: Disk, where: Where): Promise<TakenOver | 
   return null;
 }
 
-/** Into each of our folders, which must exist. The first is written last, and the new state counts from then on. */
+/** Writes the record to each directory, which must exist. The first directory is written last, as the commit point. */
 export async function writeRecord(disk: Disk, record: TakenOver, folders = record.folders): Promise<void> {
   const bytes = Buffer.from(`${JSON.stringify(record, null, 2)}\n`);
   for (const { into } of folders.toReversed()) await writeFileAtomically(disk, `${into}/${TAKEOVER_FILE}`, bytes);

@@ -1,6 +1,6 @@
 /**
- * From Kafka's settings to those of a takeover. The node's settings are made and validated here as its start will make
- * them, so that nothing is taken over on which it would not start.
+ * Derives a takeover's configuration from Kafka's settings. The node's settings are built and validated as at startup,
+ * so that a node that could not start is never migrated.
  */
 import { META_PROPERTIES } from "../../broker/log/directory/meta-properties.js";
 import { listOf } from "../../controller/metadata/setting-value.js";
@@ -41,20 +41,20 @@ import {
 } from "./types.js";
 
 export interface SetupOptions {
-  /** Of --voters. */
+  /** The value of --voters. */
   readonly voters?: readonly Voter[] | undefined;
   readonly zookeeperData?: readonly string[] | undefined;
 }
 
-/** Its refusals are those that a dry run lists with the others. */
+/** The rejections are returned instead of thrown, so that a dry run can list them with all other problems. */
 export interface Prepared extends Findings {
   readonly setup: TakeoverSetup;
-  /** As the node will run. */
+  /** The configuration that the node will run with. */
   readonly config: NodeConfig;
   readonly nodeSettings: Values;
-  /** The node's settings are not Kafka's, as in the chart. */
+  /** Whether the node's settings are separate from Kafka's, as in the Helm chart. */
   readonly hasOwnSettings: boolean;
-  /** False if the takeover has begun, or if the directories are a node's own and need none. */
+  /** False if the takeover has already started, or if the directories belong to Kontiki and need no takeover. */
   readonly isNew: boolean;
 }
 
@@ -141,8 +141,9 @@ export async function prepareTakeover(
 }
 
 /**
- * For a start that is asked to take over: this node came after Kafka, and starts as any other. Kafka has no folder here,
- * and the node has data of its own or cannot found a cluster. New controllers for a Kafka on ZooKeeper do take part.
+ * Whether a node that is configured to take over at startup was added after the migration, and should start normally.
+ * Such a node has no Kafka directory, and either has its own data or cannot bootstrap a cluster. New controllers for a
+ * ZooKeeper-mode Kafka do participate in the takeover.
  */
 export async function cameLater({ disk }: SetupWorld, source: SettingsSource): Promise<boolean> {
   const own = resolved(source.read().values, source.environment);
@@ -154,7 +155,7 @@ export async function cameLater({ disk }: SetupWorld, source: SettingsSource): P
   return !/controller/.test(own.get("process.roles") ?? "") || originOf(null, kafkaFile(own) ?? own) === "kraft";
 }
 
-/** With the values of config providers and placeholders. What is wrong with those is said when the settings are validated. */
+/** Resolves config providers and placeholders. Their errors are reported later, when the settings are validated. */
 function resolved(given: Given, environment: SettingsSource["environment"]): Given {
   const values = new Map(given);
   resolveValues(values, environment, isSettingName);
@@ -196,7 +197,7 @@ function givenId(own: Given): number | null {
   return id === undefined ? null : Number(id);
 }
 
-/** An id that Kafka has generated, or that a start script has set, is only in the folder. */
+/** An id that Kafka generated, or that a start script set, is found only in `meta.properties`. */
 function idOf(own: Given, owner: Owner | null, recorded: number | null, places: Places): NodeId {
   const id = givenId(own) ?? owner?.nodeId ?? recorded;
   if (id === null) throw nothingIn(places);
@@ -214,14 +215,14 @@ const BOOTSTRAP = "controller.quorum.bootstrap.servers";
 
 interface Node {
   readonly own: Given;
-  /** Of `withoutOldSettings`. */
+  /** The overlay from `withoutOldSettings`. */
   readonly old: Overlay;
   readonly id: NodeId;
   readonly origin: Origin;
   readonly places: Places;
 }
 
-/** What the node's settings lack of a quorum. */
+/** Returns the quorum settings that the node's configuration lacks. */
 async function quorumOf(world: SetupWorld, node: Node, options: SetupOptions): Promise<Overlay> {
   const { own, id } = node;
   if (has(own, "kontiki.quorum.size")) return {};
@@ -247,7 +248,7 @@ async function quorumOf(world: SetupWorld, node: Node, options: SetupOptions): P
   return overlay;
 }
 
-/** A dynamic quorum has its voters in the log. The address of a single one may be that of a container that is gone. */
+/** A dynamic quorum's voters are in the metadata log. A single voter's address may be that of a removed container. */
 async function storedVoters(world: SetupWorld, { own, origin, places }: Node): Promise<readonly Voter[]> {
   if (origin !== "kraft") return [];
   const listener = listOf(own.get("controller.listener.names") ?? "")[0] ?? null;

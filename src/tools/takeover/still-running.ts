@@ -1,10 +1,10 @@
 /**
- * Finds out whether Kafka has stopped. Neither program sees the other's lock by itself, and whatever Kafka acknowledged
- * after its files were read would be lost. No sign is sure everywhere, so there are three:
+ * Detects whether Kafka is still running. Neither program automatically sees the other's lock, and any write that Kafka
+ * acknowledges after its files were read would be lost. No single check is reliable everywhere, so there are three:
  *
- *   its lock       on Linux. A controller of Kafka 3.3 takes none, and some shared file systems do not pass it on
- *   its listeners  unless it runs in another container
- *   its files      KRaft writes twice a second; a broker on ZooKeeper only when it is sent something
+ * - Kafka's lock, on Linux. A Kafka 3.3 controller takes no lock, and some shared file systems do not propagate it.
+ * - Kafka's listeners, unless it runs in another container.
+ * - Changes to Kafka's files. KRaft writes twice a second, but a ZooKeeper-mode broker only when it receives data.
  */
 import { createHash } from "node:crypto";
 import { isWildcard, readListeners, type Address } from "../../node/addresses.js";
@@ -17,13 +17,13 @@ import { WARNING } from "./warnings.js";
 type Where = Pick<TakeoverSetup, "folders" | "metadata">;
 
 const DIAL_MS = 1_000;
-/** Two of KRaft's idle records, and a little more. */
+/** Slightly longer than two intervals between KRaft's no-op records. */
 const WATCH_MS = 1_200;
 const LOCK = ".lock";
 
 /**
- * Writes nothing and takes no lock. It has to be called before this process listens at one of Kafka's addresses.
- * It takes a second only if Kafka has left its lock file behind, as after a crash.
+ * Writes nothing and takes no lock. Must be called before this process listens on any of Kafka's addresses. Waits for
+ * `WATCH_MS` only if Kafka has left its lock file behind, as after a crash.
  */
 export async function stillRunning(
   world: Pick<World, "clock" | "disk" | "network">,
@@ -66,8 +66,8 @@ function running(name: string, sign: string): Refusal {
 }
 
 /**
- * A digest of the names, sizes and times of Kafka's files. It differs from an earlier one if Kafka has run since.
- * What a takeover adds does not count.
+ * A digest of the names, sizes and modification times of Kafka's files, which changes if Kafka runs. Files that the
+ * takeover adds are excluded.
  */
 export async function filesStamp(disk: Disk, setup: Where): Promise<string> {
   const hash = createHash("sha256");
@@ -77,7 +77,7 @@ export async function filesStamp(disk: Disk, setup: Where): Promise<string> {
     return entries.filter(({ kind }) => kind === "directory");
   };
   for (const folder of kafkaFolders(setup)) {
-    // Each of Kafka's folders ends in a partition's number, or in that and a suffix.
+    // The name of each Kafka subdirectory ends with a partition number and an optional suffix.
     const isKafkas = (name: string) => /-\d+($|\.)|checkpoint$|^meta\.properties$|^\.kafka_cleanshutdown$/.test(name);
     for (const { name } of await add(folder, isKafkas)) await add(`${folder}/${name}`);
   }

@@ -7,13 +7,13 @@ import { METADATA_FOLDER } from "./logs/kafka-folder.js";
 import { type KafkaCluster, TakeoverRefused } from "./types.js";
 import { readZooKeeper } from "./zookeeper/read-zookeeper.js";
 
-/** These refusals stop a takeover, and say nothing against the users that were read. */
+/** These problems prevent a takeover, but do not affect the users that were read. */
 const HARMLESS: ReadonlySet<string> = new Set(["kafka-running", "reassignment", "unsupported-acl", "new-kraft"]);
 
 export interface UsersSource {
-  /** A folder of KRaft, or else a value of `zookeeper.connect`. */
+  /** A KRaft metadata directory, or a `zookeeper.connect` string. */
   readonly usersFrom: string;
-  /** The folders of one ZooKeeper, which are read in place of a running one. */
+  /** One ZooKeeper server's data directories, to read instead of connecting to a server. */
   readonly zookeeperData?: readonly string[] | undefined;
 }
 

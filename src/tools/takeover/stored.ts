@@ -1,8 +1,8 @@
 /**
- * What a takeover keeps in the node's first folder, beside `takeover.json`:
+ * The files that a takeover stores next to `takeover.json` in the node's first directory:
  *
- *     takeover-plan         until the node is done; it has the users' credentials, as the metadata log has
- *     takeover-ends.json    where Kafka's logs ended, by which an undo says what was written since
+ * - takeover-plan: kept until the takeover is complete. Like the metadata log, it contains user credentials.
+ * - takeover-ends.json: the end offsets of Kafka's logs, from which a rollback reports what was written since.
  */
 import type { Uuid } from "../../platform/base/ids.js";
 import { unlinkDurably, writeFileAtomically } from "../../platform/world/atomic-file.js";
@@ -19,9 +19,9 @@ const ENDS_FILE = "takeover-ends.json";
 export interface StoredPlan {
   readonly kind: "stored-plan";
   readonly agreement: Agreement;
-  /** `filesStamp` of Kafka's files when this node was surveyed. */
+  /** The `filesStamp` of Kafka's files when this node was scanned. */
   readonly stamp: string;
-  /** Null until all that this node builds by the plan is durable. */
+  /** Null until all files that this node builds from the plan are durable. */
   readonly built: NodeBuilt | null;
 }
 
@@ -32,13 +32,16 @@ export interface LogEnd {
   readonly start: number;
   readonly end: number;
   readonly bytes: number;
-  /** The replica could lead first, so its records above the high watermark count too. Older builds do not write it. */
+  /**
+   * Whether the replica was in the initial ISR, so its records above the high watermark count too. Older versions omit
+   * this field.
+   */
   readonly isInSync?: boolean;
   /** The number of transaction markers that the takeover appended at `end`. */
   readonly markers?: number;
 }
 
-/** @throws TakeoverRefused if it is damaged */
+/** @throws TakeoverRefused if the file is corrupt */
 export async function readPlan(disk: Disk, folder: string): Promise<StoredPlan | null> {
   const path = `${folder}/${PLAN_FILE}`;
   const bytes = await disk.readFile(path);
@@ -55,7 +58,7 @@ export async function removePlan(disk: Disk, folder: string): Promise<void> {
   if (await disk.exists(`${folder}/${PLAN_FILE}`)) await unlinkDurably(disk, `${folder}/${PLAN_FILE}`);
 }
 
-/** Of the logs that this node has taken over. @returns null if it has not built, or the file is damaged */
+/** Reads the offsets of the migrated logs. @returns null if the build has not run, or the file is corrupt */
 export async function readEnds(disk: Disk, folder: string): Promise<readonly LogEnd[] | null> {
   const text = await readText(disk, `${folder}/${ENDS_FILE}`);
   try {

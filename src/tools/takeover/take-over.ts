@@ -1,9 +1,12 @@
 /**
- * Takes over the folders of a stopped Kafka. It runs on every node at the same time; types.ts has the picture.
+ * Migrates the directories of a stopped Kafka in place. It runs on all nodes concurrently. See types.ts for an
+ * overview.
  *
- *     steps/survey-node.ts   what one node has          steps/gathering.ts   the founder's side
- *     steps/local-node.ts    what one node stores       steps/member.ts      each node's side
- *     steps/found-quorum.ts  the commit point           steps/late-node.ts   a node that finds the cluster running
+ * - steps/survey-node.ts reads one node's data.
+ * - steps/local-node.ts writes one node's files.
+ * - steps/gathering.ts is the coordinator's side of the protocol, and steps/member.ts is each node's side.
+ * - steps/found-quorum.ts is the commit point.
+ * - steps/late-node.ts handles a node that finds the cluster already running.
  */
 import { assert } from "../../platform/base/assert.js";
 import { within } from "../../platform/world/within.js";
@@ -24,12 +27,12 @@ import type { TakeoverReport, TakeoverSetup } from "./types.js";
 
 export type { TakeoverOutcome };
 
-/** A voter that does not answer holds the survey up for no longer. The look goes on beside it. */
+/** Limits how long an unresponsive voter delays the scan. The probe continues in the background. */
 const FIRST_LOOK_MS = 1_000;
 
 /**
- * Waits for the other nodes without a limit. When it returns, this node may start. After a crash or a fault of the
- * disk, the same call continues.
+ * Waits indefinitely for the other nodes. On return, this node may start. After a crash or disk error, the same call
+ * resumes the takeover.
  *
  * @throws TakeoverRefused, DiskFault
  */
@@ -75,12 +78,12 @@ async function takePart(node: LocalNode): Promise<"taken-over" | "joined"> {
   return joinRunning(node, lookout.found, others);
 }
 
-/** What a takeover would do with this node's logs and its copy of the metadata. It writes nothing, and dials no node. */
+/** Reports what a takeover would do with this node's logs and metadata, without writing or contacting other nodes. */
 export async function dryRun(world: World, setup: TakeoverSetup, options: TakeoverOptions): Promise<TakeoverReport> {
   const source = await lookAtSource(world.disk, setup);
   const record = await readRecord(world.disk, setup);
   if (record !== null && record.state !== "begun" && record.state !== "built") refuse("taken-over", TAKEN_OVER);
-  // Reading may take hours, during which Kafka deletes segments that the survey has already seen.
+  // Read the time first: the scan may take hours, during which Kafka deletes segments that were already scanned.
   const nowMs = world.clock.wallMs();
   const { survey } = await surveyNode(world, setup, { ...options, source, isDryRun: true });
   const refusals = [

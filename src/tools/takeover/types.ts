@@ -1,19 +1,19 @@
 /**
- * What the steps of a takeover hand to each other. All of it is plain data, which travels between nodes and is stored.
+ * The data that the steps of a takeover exchange. All of it is plain data, which is sent between nodes and stored.
  *
- *   each node    survey: reads, and writes nothing       ─▶ NodeSurvey
- *   the founder  decides on all surveys                  ─▶ TakeoverPlan, or refusals
- *   each node    builds its folders beside Kafka's files ─▶ NodeBuilt
- *   the founder  stores the first image in its quorum; from then on the nodes start as usual
+ *   each node         scans Kafka's files, read-only                 ─▶ NodeSurvey
+ *   the coordinator   evaluates all scan results                     ─▶ TakeoverPlan, or rejections
+ *   each node         builds its directories next to Kafka's files   ─▶ NodeBuilt
+ *   the coordinator   stores the first metadata image in its quorum, after which the nodes start normally
  *
- * The founder is the voter with the lowest id. "Kafka" also stands for a Kontiki on ZooKeeper.
+ * The coordinator (`founder`) is the voter with the lowest id. "Kafka" also includes Kontiki in ZooKeeper mode.
  */
 import type { NodeId, Uuid } from "../../platform/base/ids.js";
 import type { KeptType } from "../../controller/metadata/image.js";
 
-/** Why nothing is taken over. It names what is in the way, and says how to get round it. */
+/** A reason why the takeover cannot proceed. The message describes the problem and a workaround. */
 export interface Refusal {
-  /** For programs, such as "tiered-topic". */
+  /** A machine-readable code, such as "tiered-topic". */
   readonly code: string;
   readonly message: string;
 }
@@ -25,7 +25,7 @@ export class TakeoverRefused extends Error {
   }
 }
 
-/** What a step has found: whatever stops the takeover, and whatever its user should know. */
+/** The results of a step: errors that prevent the takeover, and notes for the user. */
 export interface Findings {
   readonly refusals: readonly Refusal[];
   readonly notes: readonly string[];
@@ -40,24 +40,24 @@ export type Values = Readonly<Record<string, string>>;
 export interface KafkaCluster extends Findings {
   readonly origin: Origin;
   readonly clusterId: string;
-  /** Such as "3.6", as far as the metadata tells it. */
+  /** The Kafka version, such as "3.6", if the metadata reveals it. */
   readonly version: string | null;
   /** A broker ran Kafka 4.3 or later, even if the metadata version is older: see plan/missing-markers.ts. */
   readonly maySkipMarkers?: boolean;
-  /** Only a Kontiki on ZooKeeper has one. */
+  /** Set only for Kontiki in ZooKeeper mode. */
   readonly featureLevel?: number;
-  /** The highest of several copies counts. KRaft: the log's last epoch and its end. ZooKeeper: 0 and the last zxid. */
+  /** The metadata copy with the highest rank wins. KRaft: last epoch and end offset. ZooKeeper: 0 and the last zxid. */
   readonly rank: readonly [epoch: number, end: bigint];
-  /** Of a KRaft quorum whose log names them. */
+  /** The KRaft voters, if the metadata log lists them. */
   readonly voters: readonly Voter[];
-  /** Those that are registered. ZooKeeper has them only while they run. */
+  /** The registered brokers. ZooKeeper lists a broker only while it is running. */
   readonly brokers: readonly { readonly id: NodeId; readonly rack: string | null }[];
-  /** Without those whose deletion was asked for. */
+  /** Excludes topics that are marked for deletion. */
   readonly topics: readonly KafkaTopic[];
   /** Topics whose deletion this copy records: by id in KRaft, by name in ZooKeeper. Older deletions leave no trace. */
   readonly deleted?: readonly string[];
   readonly delegationTokens?: number;
-  /** Dynamic settings by Kafka's names, unfiltered; ACLs, users and quotas as in kept-names.ts. */
+  /** Unfiltered dynamic settings under Kafka's names, plus ACLs, users and quotas in the format of kept-names.ts. */
   readonly kept: readonly Kept[];
   readonly nextProducerId: bigint;
 }
@@ -78,11 +78,11 @@ export interface KafkaTopic {
   readonly name: string;
   /** Null in a cluster on ZooKeeper whose protocol version is below 2.8. */
   readonly id: Uuid | null;
-  /** By index. */
+  /** Indexed by partition number. */
   readonly partitions: readonly KafkaPartition[];
 }
 
-/** It has no directory ids: Kafka's reserved ones mean something else here. */
+/** Directory ids are omitted, because Kafka's reserved ids have different meanings in Kontiki. */
 export interface KafkaPartition {
   readonly replicas: readonly NodeId[];
   readonly isr: readonly NodeId[];
@@ -97,44 +97,44 @@ export interface KafkaPartition {
 
 // ---- One node
 
-/** What a node is told. The settings are not on Kafka's volume, so they have to be given. */
+/** A node's takeover configuration. The user must supply Kafka's settings, because they are not on its volume. */
 export interface TakeoverSetup {
   readonly nodeId: NodeId;
   readonly origin: Origin;
   readonly roles: { readonly broker: boolean; readonly controller: boolean };
-  /** Kafka's static settings as they were given, without its defaults. */
+  /** Kafka's explicit static settings, without defaults. */
   readonly kafkaSettings: Values;
-  /** Each of Kafka's `log.dirs`, with the folder that takes its place. */
+  /** Each of Kafka's `log.dirs`, and the directory that replaces it. */
   readonly folders: readonly { readonly from: string; readonly into: string }[];
-  /** Kafka's folder that has `__cluster_metadata-0`, and the one that gets `quorum`. */
+  /** Kafka's directory with `__cluster_metadata-0`, and the directory in which `quorum` is created. */
   readonly metadata: { readonly from: string; readonly into: string };
-  /** ZooKeeper's `dataDir` and `dataLogDir`, where its files are read in place of a running server. */
+  /** ZooKeeper's `dataDir` and `dataLogDir`, if its files are read instead of a running server. */
   readonly zookeeperData?: readonly string[];
-  /** Of the new quorum. */
+  /** The voters of the new quorum. */
   readonly voters: readonly Voter[];
-  /** Nobody has named voters, so this broker is a quorum of one, on loopback. No other node can join it. */
+  /** No voters were configured, so this broker forms a single-node quorum on loopback, which others cannot join. */
   readonly isQuorumAssumed?: true;
-  /** What the node runs with beside the given settings, from now on. Null removes a setting. */
+  /** Overrides that apply to the node's configured settings from now on. Null removes a setting. */
   readonly overlay: Readonly<Record<string, string | null>>;
 }
 
 export interface NodeSurvey extends Findings {
   readonly nodeId: NodeId;
   readonly roles: TakeoverSetup["roles"];
-  /** The voters that it expects, and whether it was one of Kafka's own. */
+  /** The voters that this node expects, and whether the node was a voter in Kafka. */
   readonly voters: readonly NodeId[];
   readonly wasVoter: boolean;
-  /** Those voters as `id@host:port`. The founder's are stored, so a voter that listens elsewhere would not be reached. */
+  /** The voters as `id@host:port`. The coordinator's list is stored, so a voter at another address is unreachable. */
   readonly voterAddresses: readonly string[];
-  /** By its `meta.properties`; null for a new controller, which has no folder of Kafka's. */
+  /** From `meta.properties`. Null for a new controller, which has no Kafka directory. */
   readonly clusterId: string | null;
-  /** Its copy of the metadata. Null if it has none. */
+  /** The node's copy of the metadata, if any. */
   readonly cluster: KafkaCluster | null;
   readonly settings: SettingsSurvey;
   readonly folders: readonly FolderSurvey[];
 }
 
-/** Static settings that decide on records and rights, as they were given. None is a secret. */
+/** The explicit static settings that affect records and permissions. They contain no secrets. */
 export interface SettingsSurvey {
   readonly kafka: Values;
   readonly node: Values;
@@ -152,7 +152,7 @@ export interface FolderSurvey extends Findings {
   readonly logs: readonly LogSurvey[];
 }
 
-/** Surveys from older builds lack the optional fields, here and in the other survey types. */
+/** Scan results from older versions lack the optional fields, here and in the related types. */
 export interface SegmentSurvey {
   readonly base: number;
   /** The offset after its last batch. */
@@ -165,29 +165,29 @@ export interface SegmentSurvey {
 export interface LogSurvey {
   readonly topic: string;
   readonly partition: number;
-  /** By its `partition.metadata`. */
+  /** From `partition.metadata`. */
   readonly topicId: Uuid | null;
   readonly start: number;
-  /** Where Kafka's own recovery would end it. */
+  /** The log end offset that Kafka's own recovery would arrive at. */
   readonly end: number;
-  /** Of its last batch; -1 without one. */
+  /** The leader epoch of the last batch, or -1 if the log is empty. */
   readonly lastEpoch: number;
-  /** Of its batches and its file of leader epochs; -1 without any. */
+  /** The highest leader epoch in the batches and the leader epoch checkpoint, or -1. */
   readonly highestEpoch: number;
-  /** -1 without any. */
+  /** -1 if the log has no producer ids. */
   readonly highestProducerId: bigint;
   readonly bytes: number;
-  /** Oldest first: what retention goes by. */
+  /** Oldest first. Used to evaluate retention. */
   readonly segments: readonly SegmentSurvey[];
   readonly highWatermark?: number;
   /** The offset in the cleaner's checkpoint; 0 if the log was never compacted. */
   readonly cleanedTo?: number;
   readonly openTransactions: readonly OpenTransaction[];
-  /** Only of `__transaction_state`: the markers of the most recently completed transactions. */
+  /** For `__transaction_state` only: the markers of the most recently completed transactions. */
   readonly expectedMarkers?: readonly ExpectedMarker[];
-  /** Only of `__transaction_state`: the markers of incomplete transactions. */
+  /** For `__transaction_state` only: the markers of incomplete transactions. */
   readonly pendingMarkers?: readonly PendingMarker[];
-  /** Only of `__consumer_offsets`: the groups that have offsets or members in this partition. */
+  /** For `__consumer_offsets` only: the number of groups with offsets or members in this partition. */
   readonly groups?: number;
 }
 
@@ -222,7 +222,7 @@ export interface PendingMarker extends Pick<ExpectedMarker, "sharesEpoch"> {
   readonly key: string;
 }
 
-// ---- The decision
+// ---- The plan
 
 export interface PlannedMarker extends TransactionMarker {
   readonly coordinatorEpoch: number;
@@ -233,13 +233,13 @@ export interface TakeoverPlan {
   readonly origin: Origin;
   readonly clusterId: string;
   readonly topics: readonly PlannedTopic[];
-  /** All that the first image keeps by name and value, ready to be stored. */
+  /** The settings, ACLs, users and quotas of the first metadata image, in their storage format. */
   readonly kept: readonly Kept[];
   readonly nextProducerId: bigint;
-  /** Each broker that has replicas, also one that is left out. */
+  /** All brokers that have replicas, including excluded brokers. */
   readonly brokers: readonly { readonly id: NodeId; readonly rack: string | null }[];
   readonly notes: readonly string[];
-  /** Of the first image, where it is not this build's. */
+  /** The feature level of the first metadata image, if it differs from this version's. */
   readonly featureLevel?: number;
   readonly report?: TakeoverReport;
   /** Names of losses (losses.ts) that the operator has accepted, or that the metadata explains. */
@@ -253,7 +253,7 @@ export interface PlannedTopic {
   readonly partitions: readonly PlannedPartition[];
 }
 
-/** It has no leader: the first of `isr` to come leads, so each of them has all that was committed. */
+/** No leader is assigned. The first `isr` member to start becomes leader, so each must have all committed records. */
 export interface PlannedPartition {
   readonly replicas: readonly NodeId[];
   readonly isr: readonly NodeId[];
@@ -266,51 +266,51 @@ export interface PlannedPartition {
   readonly partitionEpoch: number;
 }
 
-/** The broker epoch in the clean-shutdown file of a built folder, and of its broker in the first image. */
+/** The broker epoch in a built directory's clean-shutdown file, and in the first metadata image. */
 export const FIRST_BROKER_EPOCH = 0n;
 
-/** All of it is durable. */
+/** The directories that a node has built and flushed. */
 export interface NodeBuilt {
   readonly nodeId: NodeId;
-  /** The directory ids of its new folders, in the order of `log.dirs`; none without the broker role. */
+  /** The ids of the new log directories, in `log.dirs` order. Empty without the broker role. */
   readonly directories: readonly Uuid[];
-  /** That of its quorum's folder; null without the controller role. */
+  /** The id of the quorum directory, or null without the controller role. */
   readonly quorumDirectory: Uuid | null;
 }
 
 // ---- The report
 
-/** It has no bigint, so it can be printed as JSON. */
+/** Contains no bigint, so that it can be printed as JSON. */
 export interface TakeoverReport extends Findings {
   readonly isDryRun: boolean;
   /** Null where no metadata could be read. */
   readonly cluster: ClusterReport | null;
 }
 
-/** Bytes, groups, transactions and retention are those of the surveyed nodes, with one replica of each partition. */
+/** Bytes, groups, transactions and retention cover only the scanned nodes, counting one replica per partition. */
 export interface ClusterReport {
   readonly origin: Origin;
   readonly version: string | null;
   readonly clusterId: string;
   readonly brokers: readonly NodeId[];
-  /** Those that were surveyed. */
+  /** The nodes that were scanned. */
   readonly nodes: readonly { readonly id: NodeId; readonly isBroker: boolean; readonly stoppedCleanly: boolean }[];
   readonly topics: number;
   readonly partitions: number;
   readonly bytes: number;
-  /** Null where they could not be counted. */
+  /** The number of groups, or null if they could not be counted. */
   readonly groups: number | null;
   readonly users: number;
   readonly acls: number;
-  /** The users, clients and addresses that have one. */
+  /** The number of users, clients and addresses with a quota. */
   readonly quotas: number;
   readonly openTransactions: number;
   readonly retention: RetentionReport;
 }
 
 /**
- * What the first retention check deletes. Of that, `overdue` expired long ago, which casts doubt on the given settings,
- * and `beyondKafka` is what Kafka would keep by them.
+ * The data that the first retention check will delete (`expired`). Of that data, `overdue` expired long ago, which
+ * suggests that the supplied settings are wrong, and `beyondKafka` would be kept under Kafka's settings.
  */
 export type RetentionReport = {
   readonly [part in "expired" | "overdue" | "beyondKafka"]: {

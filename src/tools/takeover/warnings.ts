@@ -1,6 +1,6 @@
 /**
- * Phrases that mark a note of the takeover report as a warning. Notes are plain strings in the JSON output, in the stored
- * plan and between nodes, so they cannot carry a severity. Build every warning from one of these phrases.
+ * Phrases that mark a note of the takeover report as a warning. Notes are plain strings in the JSON output, in the
+ * stored plan and between nodes, so they cannot carry a severity. Build every warning from one of these phrases.
  */
 export const WARNING = {
   notCarriedOver: "not carried over",

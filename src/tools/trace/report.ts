@@ -13,7 +13,7 @@ export interface NodeTrace extends Pick<Trace, "kinds" | "requests"> {
 const ROWS = 20;
 const CLIENT_COLUMNS = 24;
 
-/** In the order in which a request meets them. */
+/** In the order in which a request passes through them. */
 const STAGES: readonly (readonly [stage: keyof Stages, title: string, inWords: string])[] = [
   ["queueMs", "QUEUE", "request queue"],
   ["logMs", "LOG", "log"],
@@ -55,7 +55,7 @@ export function traceReport(
   return { text: text.join("\n"), data };
 }
 
-/** With a decimal below 100 ms. */
+/** Shows one decimal place below 100 ms. */
 const inMs = (ms: number): string => ms.toFixed(ms < 99.95 ? 1 : 0);
 
 function slowTable(requests: readonly { readonly node: number; readonly request: SlowRequest }[]): string {

@@ -14,7 +14,7 @@ import { type NodeTrace, traceReport } from "./report.js";
 
 type Progress = Pick<ProgressLine, "everyMs" | "note">;
 
-/** @throws UserError when a broker refuses, or none supports it */
+/** @throws UserError if a broker rejects the request, or no broker supports tracing */
 export async function traceSlow(
   first: KafkaClient,
   options: TraceOptions,
@@ -53,7 +53,7 @@ function traceAll(clients: ReadonlyMap<number, KafkaClient>, options: TraceOptio
   });
 }
 
-/** @returns null where the broker closes the connection */
+/** @returns null if the broker closes the connection */
 async function ask(node: number, client: KafkaClient, options: TraceOptions): Promise<Trace | null> {
   const trace = await traceBroker(client, options);
   if (trace === null || !hasFailed(trace)) return trace;

@@ -60,7 +60,7 @@ async function fence(client: KafkaClient, transactionalId: string, coordinator: 
       await initProducerId(broker, `cannot abort ${transactionalId}`, { transactionalId, timeoutMs });
       return null;
     } catch (error) {
-      // A refusal is returned, so that it is not retried: each request may fence a producer that has started since.
+      // Return a broker's error to avoid an automatic retry: each request may fence a newly started producer.
       if (error instanceof UserError && refusalIn(error) !== null) return error;
       throw error;
     }

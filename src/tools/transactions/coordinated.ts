@@ -19,7 +19,7 @@ const STATES = "Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit and 
 
 const byId = (a: ListedTransaction, b: ListedTransaction): number => (a.transactionalId < b.transactionalId ? -1 : 1);
 
-/** @throws UserError; Retriable where a broker does not answer, since it may coordinate some, or a coordinator moves */
+/** @throws UserError, or Retriable if a coordinator moves or a broker that may be a coordinator does not respond */
 export async function listTransactions(
   connections: ClusterConnections,
   filters: TransactionFilters = {},
@@ -62,9 +62,9 @@ export async function describeTransactions(
 }
 
 /**
- * Asks every broker: FindCoordinator would name the right one, but create __transaction_state where it does not exist.
+ * Queries every broker, because FindCoordinator would create __transaction_state if it does not exist.
  *
- * @throws UserError where no coordinator knows the id
+ * @throws UserError if no coordinator knows the id
  */
 export async function findTransaction(connections: ClusterConnections, id: string): Promise<TransactionDescription> {
   const answers = await gather(connections.clients, ([broker, client]) => describeAt(client, broker, [id]));

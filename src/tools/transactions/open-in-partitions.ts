@@ -44,10 +44,10 @@ export async function openTransactions(
 }
 
 /**
- * Asks the partitions before the coordinators and again after them: a transaction that ends in between is missing in
- * the second answer, or known to its coordinator.
+ * Queries the partitions both before and after the coordinators. A transaction that ends in between is then either
+ * missing from the second response or known to its coordinator.
  *
- * @throws Retriable where a broker that may coordinate transactions does not answer, or another one takes over
+ * @throws Retriable if a possible coordinator does not respond, or a coordinator moves
  */
 export async function hangingTransactions(
   client: KafkaClient,
@@ -66,7 +66,8 @@ export async function hangingTransactions(
       one.partitions.map((place) => `${one.producerId} ${partitionKey(place)}`),
     ),
   );
-  if ((await coordinatorsOf(client)) !== coordinators) throw new Retriable("the transaction coordinators are moving"); // the old and the new one may both have left them out
+  // Both the old and the new coordinator may have omitted a transaction.
+  if ((await coordinatorsOf(client)) !== coordinators) throw new Retriable("the transaction coordinators are moving");
   const suspects = new Map(
     before.filter((one) => !known.has(`${one.producerId} ${partitionKey(one)}`)).map((one) => [keyOf(one), one]),
   );

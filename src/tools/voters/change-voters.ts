@@ -10,7 +10,7 @@ import type { CommandResult } from "../common/result.js";
 import { askQuorum } from "./election.js";
 
 const CATCH_UP_MS = 20_000;
-/** A node that is silent for so long is down. */
+/** A node that has not fetched for this long is considered down. */
 const SILENT_MS = 5_000;
 
 /** @param known directory.id and controller address of a node that is not in the others' controller.quorum.voters */

@@ -1,4 +1,4 @@
-/** Whether the metadata quorum has a leader, and why not. Commands that change something wait for one first. */
+/** Checks whether the metadata quorum has a leader. Commands that make changes wait for a leader first. */
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { NO_CLUSTER_PREFIX, QUORUM_PREFIX, WAITING_FOR } from "../../platform/base/wire-phrases.js";
 import { describeQuorum, hasQuorum, type Quorum } from "../../client/admin/quorum.js";
@@ -7,12 +7,12 @@ import { KafkaClient } from "../../client/cluster/kafka-client.js";
 
 export type QuorumAnswer =
   | { readonly kind: "led"; readonly quorum: Quorum }
-  /** Why, in words. `lasts`: it names missing voters, so this is more than an election. */
+  /** `lasts` is true if the broker reports missing voters, so that the outage is more than an election. */
   | { readonly kind: "leaderless"; readonly why: string; readonly lasts: boolean }
-  /** The cluster has no such quorum, or this user may not describe it: which of both, in words. */
+  /** The cluster has no metadata quorum, or this user may not describe it. `why` says which. */
   | { readonly kind: "undescribed"; readonly why: string };
 
-/** These refuse the request, and say nothing about the quorum. */
+/** These errors reject the DescribeQuorum request, and imply nothing about the quorum's health. */
 const NOT_DESCRIBED: ReadonlySet<ErrorName> = new Set<ErrorName>([
   "CLUSTER_AUTHORIZATION_FAILED",
   "UNSUPPORTED_VERSION",
@@ -24,14 +24,14 @@ const HIDDEN = "this cluster does not describe its voters";
 const NO_LEADER = "the metadata quorum has no leader";
 const MAJORITY = "a majority of its voters must be running and able to reach each other";
 
-/** @throws Retriable when the broker does not answer */
+/** @throws Retriable if the broker does not respond */
 export async function askQuorum(client: KafkaClient): Promise<QuorumAnswer> {
   if (!hasQuorum(client)) return { kind: "undescribed", why: NONE };
   if (!(await client.may("describe"))) return { kind: "undescribed", why: HIDDEN };
   const { error, message: detail, quorum } = await describeQuorum(client);
   if (quorum !== null) return { kind: "led", quorum };
   if (NOT_DESCRIBED.has(error)) return { kind: "undescribed", why: HIDDEN };
-  const message = detail ?? ""; // only this text of the broker's tells an election from missing voters
+  const message = detail ?? ""; // only this text distinguishes an election from missing voters
   return {
     kind: "leaderless",
     why:
@@ -44,23 +44,23 @@ export async function askQuorum(client: KafkaClient): Promise<QuorumAnswer> {
   };
 }
 
-/** Most elections are over by then. */
+/** Most elections finish within this time. */
 const ELECTION_MS = 1_200;
-/** The same on a busy machine, for commands that would otherwise have to be repeated. */
+/** Allows for an election on a busy machine, for commands that the user would otherwise have to repeat. */
 const SLOW_ELECTION_MS = 10_000;
 const RETRY_MS = 100;
 const SILENT_MS = 2_000;
 const WAITS = "this command waits for a leader";
-/** Nodes of older builds do not answer for ten seconds. */
+/** Without a leader, older versions do not respond for ten seconds. */
 const SILENCE = `the metadata quorum does not respond: ${MAJORITY}`;
 
-/** How long to wait for a leader: `lastingMs` where missing voters are named, `passingMs` during an election. */
+/** How long to wait for a leader: `lastingMs` if voters are reported missing, `passingMs` during an election. */
 interface ElectionWait {
   readonly lastingMs: number;
   readonly passingMs: number;
 }
 
-/** Retries until there is a leader, or the time is over. @param note called once if that takes long */
+/** Retries until there is a leader or the wait times out. @param note called once if the wait is long */
 export async function waitForElection(
   client: KafkaClient,
   note: (text: string) => void,
@@ -99,7 +99,7 @@ export async function requireQuorum(client: KafkaClient, note: (text: string) =>
   if (answer.kind === "leaderless") throw new NoQuorum(answer.why);
 }
 
-/** @param means what brokers do without a leader, in words */
+/** @param means describes how brokers behave without a quorum leader */
 export async function warnWithoutQuorum(
   first: KafkaClient,
   note: (text: string) => void,
@@ -122,7 +122,7 @@ export async function watchQuorum(first: KafkaClient, note: (text: string) => vo
 }
 
 /**
- * It asks on a connection of its own, since a broker answers the requests of a connection in order.
+ * Uses a separate connection, because a broker responds to a connection's requests in order.
  *
  * @returns null if there is a leader, or the broker cannot be reached
  */

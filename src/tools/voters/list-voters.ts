@@ -6,7 +6,7 @@ import { type CommandResult, UNHEALTHY } from "../common/result.js";
 import { waitForElection } from "./election.js";
 import { activityText, describeMembers, summarize, tolerableFailures } from "./members.js";
 
-/** The exit code is 2 where the quorum has no leader or a voter is not in step, as for `kontiki status`. */
+/** As for `kontiki status`, the exit code is 2 if the quorum has no leader or a voter is not in sync. */
 export async function listVoters(client: KafkaClient, note: (text: string) => void): Promise<CommandResult> {
   const answer = await waitForElection(client, note);
   if (answer.kind === "undescribed") throw new UserError(answer.why);

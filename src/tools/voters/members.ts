@@ -3,7 +3,7 @@ import { counted, thousands } from "../../platform/base/counted.js";
 import type { Quorum, QuorumReplica } from "../../client/admin/quorum.js";
 import { adviserFor } from "../common/advice.js";
 
-/** As `kontiki status --json` and `kontiki voters --json` print it. */
+/** The format of `kontiki status --json` and `kontiki voters --json`. */
 export interface QuorumInfo {
   readonly leader: number;
   readonly term: number;
@@ -18,24 +18,26 @@ export interface QuorumMember {
   readonly end: number;
   /** Entries behind the leader. */
   readonly lag: number;
-  /** Null: not since the leader's election. */
+  /** Null if the member has not caught up since the leader's election. */
   readonly caughtUpMsAgo: number | null;
-  /** Since its last request to the leader; null: none since the election. */
+  /** The time since the member's last request to the leader, or null if there was none since the election. */
   readonly silentMs: number | null;
   /**
-   * A member that is `in-step` has all committed entries, one that `catches-up` lacks some, and one that is `gone` is
-   * silent. One that `returns` is a voter with a new disk, and votes again by itself.
+   * - in-step: has all committed entries
+   * - catches-up: lacks some committed entries
+   * - returns: a voter with a new disk, which regains its vote automatically
+   * - gone: has stopped contacting the leader
    */
   readonly state: "in-step" | "catches-up" | "returns" | "gone";
 }
 
 /** Members send several requests a second: one that is silent for longer is down, or restarting. */
 const QUIET_MS = 1_000;
-/** A member that is silent for so long does not come back by itself. */
+/** A member without contact for this long is considered down rather than restarting. */
 const SILENT_MS = 5_000;
-/** A member that was caught up so recently lacks only the newest entries. */
+/** A member that was caught up within this time counts as in sync. */
 const IN_STEP_MS = 2_000;
-/** How long a voter with a new disk is in step before it votes again: `returnAfterMs` of the quorum. */
+/** How long a voter with a new disk must be in sync before it votes again (the quorum's `returnAfterMs`). */
 const RETURN_MS = 10_000;
 /** Longer than an election or a restart takes. */
 const LATE_MS = 10_000;
@@ -74,12 +76,12 @@ export function describeMembers({ leader, term, committed, voters, observers }: 
   return { leader, term, committed, members };
 }
 
-/** True for a member that has been away for longer than an election or a restart takes. */
+/** Whether the member has been lagging for longer than an election or a restart takes. */
 export function isBehind({ lag, caughtUpMsAgo }: Pick<QuorumMember, "lag" | "caughtUpMsAgo">): boolean {
   return caughtUpMsAgo === null ? lag > 0 : caughtUpMsAgo > LATE_MS;
 }
 
-/** Voters that do not follow, in words: with one more failure the quorum may lose its majority. */
+/** Describes the lagging voters. With one more failure, the quorum may lose its majority. */
 export function laggingVoters({ members }: Pick<QuorumInfo, "members">): readonly string[] {
   return members.flatMap((member) => {
     if (member.role !== "voter" || !isBehind(member)) return [];
@@ -109,13 +111,13 @@ export function activityText(
   }
 }
 
-/** The new disk has to be in step, and the old one silent, for a while: the second is known. */
+/** The new disk must be in sync, and the old disk out of contact, for `RETURN_MS`. Only the latter time is known. */
 function returnSeconds(id: number, members: readonly QuorumMember[]): string {
   const silentMs = members.find((member) => member.id === id && member.role !== "learner")?.silentMs ?? RETURN_MS;
   return `${counted(Math.max(1, Math.ceil((RETURN_MS - silentMs) / 1_000)), "second")} at the earliest`;
 }
 
-/** How many more voters may fail before the quorum loses its majority; below 0 it has lost it. */
+/** How many more voters may fail before the quorum loses its majority. Negative if it already has. */
 export function tolerableFailures(members: readonly QuorumMember[]): number {
   const voters = members.filter((member) => member.role !== "learner");
   return voters.filter((member) => member.state === "in-step").length - (Math.floor(voters.length / 2) + 1);

@@ -1,4 +1,7 @@
-/** `kontiki quorum recover`: shows what a remaining disk holds and what may be lost, asks for confirmation, and makes its node the only voter. */
+/**
+ * `kontiki quorum recover`: shows what a remaining disk holds and what may be lost, asks for confirmation, and makes
+ * its node the only voter.
+ */
 import { thousands } from "../../platform/base/counted.js";
 import type { World } from "../../platform/world/world.js";
 import { UserError } from "../../client/cluster/errors.js";

@@ -1,6 +1,7 @@
 /**
- * `kontiki voters set`: makes exactly these nodes the voters, one change at a time, so that the quorum is healthy after each. First it adds the missing ones, as they
- * start and catch up; then it removes the others, the leader last, after it has handed over. Each run starts from the state of the quorum, so it can be repeated at any point.
+ * `kontiki voters set`: makes exactly the given nodes the voters, one change at a time, so that the quorum stays
+ * healthy. It first adds missing voters as they start and catch up. It then removes the others, ending with the leader
+ * after a leadership transfer. Each run starts from the quorum's current state, so it can be repeated at any point.
  */
 import { counted } from "../../platform/base/counted.js";
 import { uuid } from "../../platform/base/ids.js";
@@ -16,7 +17,7 @@ import { askQuorum, type QuorumAnswer } from "./election.js";
 import { describeMembers, entries, type QuorumMember, summarize } from "./members.js";
 
 interface SetVotersOptions {
-  /** For nodes that are starting, and for voters that have to catch up before others are removed. */
+  /** How long to wait for nodes to start, and for voters to catch up before others are removed. */
   readonly waitMs: number;
   /** Called when the next step changes. */
   readonly note: (text: string) => void;
@@ -24,18 +25,18 @@ interface SetVotersOptions {
 
 type VoterStep =
   | { readonly do: "add" | "remove" | "forget"; readonly member: QuorumMember }
-  /** `why`: the node that it waits for, and its state. */
+  /** `why` describes the awaited node and its state. */
   | { readonly do: "wait"; readonly why: string }
   | { readonly do: "done" };
 
-/** The controller removes a learner only after so much silence. */
+/** The controller removes a learner only after this long without contact. */
 const GONE_MS = 10_000;
-/** A learner that was just stopped is not mistaken for one that runs. */
+/** A learner without contact for this long is assumed to have been stopped. */
 const LEAVING_MS = 1_500;
 const LOOK_MS = 500;
 const ADD_MS = 10_000;
 
-/** @param forgotten directories of learners that this command has removed: one that is listed again is running */
+/** @param forgotten the directory ids of learners that this command has removed; any that reappears is running */
 export function nextVoterStep(
   members: readonly QuorumMember[],
   wanted: readonly number[],
@@ -87,7 +88,7 @@ export function adviceFor(members: readonly QuorumMember[], wanted: readonly num
   ].join("");
 }
 
-/** Errors that may pass: the quorum is described again. */
+/** Results after which the command describes the quorum again and continues. */
 const PASSING: ReadonlySet<ErrorName> = new Set<ErrorName>([
   "NONE",
   "REQUEST_TIMED_OUT",
@@ -96,13 +97,13 @@ const PASSING: ReadonlySet<ErrorName> = new Set<ErrorName>([
   "NOT_CONTROLLER",
 ]);
 
-/** @throws UserError when the time is over; changes so far stay, and the next run continues from there */
+/** @throws UserError on timeout; completed changes are kept, and the next run continues from there */
 export async function setVoters(
   client: KafkaClient,
   ids: readonly number[],
   options: SetVotersOptions,
 ): Promise<CommandResult> {
-  const { brokers } = await client.metadata([]); // the first one may be about to stop
+  const { brokers } = await client.metadata([]); // the bootstrap broker may be about to stop
   return withClusterClient(client, (cluster) => changeVoters(cluster, ids, options), { known: brokers });
 }
 
@@ -133,7 +134,7 @@ async function changeVoters(
         ({ id, role, state }) => role === "learner" && !wanted.includes(id) && state !== "gone",
       );
       if (!others || clock.nowMs() - begunMs > 2 * LEAVING_MS) return resultOf(members, wanted);
-      await clock.sleep(LOOK_MS); // a node that was just stopped looks as if it ran
+      await clock.sleep(LOOK_MS); // a node that was just stopped still appears to be running
       continue;
     }
     if (clock.nowMs() >= untilMs) {

@@ -1,4 +1,7 @@
-/** The commands that messages of a restore name. Each is whole: without its --bootstrap it would reach another cluster. Pure. */
+/**
+ * Formats the commands that restore messages suggest. Each command is complete, because without --bootstrap it would
+ * reach a different cluster.
+ */
 import { commandOn } from "../../common/advice.js";
 import { quoted } from "../../../platform/format/shell.js";
 import { timeText } from "../../../platform/format/times.js";
@@ -6,7 +9,7 @@ import type { Store } from "../store/store.js";
 import type { CommandFormatter } from "../../../client/cluster/fault-text.js";
 import type { Placed, Places, RestoreOptions } from "./types.js";
 
-/** @returns the option with its value, or nothing without one */
+/** @returns the flag and its value, or an empty list if there is no value */
 export const optionWords = (flag: string, value: string | number | undefined): readonly string[] =>
   value === undefined || value === "" ? [] : [flag, quoted(String(value))];
 
@@ -42,7 +45,7 @@ export function restoreAgain(given: Placed, changes: Partial<RestoreOptions>): s
   return `"kontiki restore ${words.join(" ")}"`;
 }
 
-/** The changes that restore one topic under a name that is free, and touch nothing else. */
+/** Returns the option changes that restore only this topic, under an unused name. */
 export function beside(topic: string, taken: ReadonlySet<string | null>): Partial<RestoreOptions> {
   const nameOf = (n: number) => `${topic.slice(0, 230)}-restored${n === 1 ? "" : `-${n}`}`;
   let n = 1;

@@ -16,7 +16,7 @@ import type { Placed } from "./types.js";
 
 export interface Wanted extends WantedParts {
   readonly untilMs?: number | undefined;
-  /** Its id, if the user has chosen. */
+  /** The backup's id, if the user specified one. */
   readonly backup?: string | undefined;
   readonly cluster?: string | undefined;
 }
@@ -31,7 +31,7 @@ export async function chooseFrom(store: Store, wanted: Wanted): Promise<{ id: st
   const { cluster } = wanted;
   const headers =
     cluster === undefined || catalog.headers.length === 0 ? catalog.headers : ofCluster(catalog.headers, cluster);
-  // With a time, any of them may be the first after it.
+  // With --until, any archived backup may be the first one after that time.
   const newest = wanted.untilMs === undefined ? (headers.at(-1)?.id ?? "") : "";
   const candidates = archived.filter((id) => id > newest);
   if (candidates.length > 0)
@@ -49,7 +49,7 @@ export function requireCluster(chosen: Header, { cluster }: Wanted): void {
     );
 }
 
-/** What the cluster had refused to that backup, and how to get it from an earlier one. */
+/** Describes the parts that the backup was denied access to, and how to restore them from an earlier backup. */
 export async function refusalsIn(store: Store, chosen: Header, wanted: Placed): Promise<readonly string[]> {
   const refused = (chosen.refused ?? []).filter(({ part }) => isWanted(part, wanted));
   if (refused.length === 0) return [];
@@ -72,8 +72,9 @@ export async function refusalsIn(store: Store, chosen: Header, wanted: Placed): 
 const has = (one: Header, name: string) => one.topics.some((topic) => topic.name === name);
 
 /**
- * After a loss the newest backup may be that of the new cluster, from before any restore. Nothing in it tells, so the user chooses among clusters that have records. Pure.
- * @param headers the oldest first
+ * After data loss, the newest backup may come from the replacement cluster, before anything was restored. The backup
+ * does not reveal this, so the user must choose if several clusters have backups with records.
+ * @param headers oldest first
  */
 export function chooseBackup(headers: readonly Measured[], wanted: Wanted) {
   const choices = [...byCluster(headers).values()].flatMap((own) => chooseInCluster(own, wanted) ?? []);
@@ -106,7 +107,7 @@ export function chooseBackup(headers: readonly Measured[], wanted: Wanted) {
   return choice;
 }
 
-/** Where --cluster would lead to a backup without records, the one that has some is named. */
+/** Describes one choice. If --cluster would select a backup without records, suggests --backup with `filled`. */
 function offerText(chosen: Header, filled: Measured): string {
   const cluster = quoted(clusterOf(filled));
   const facts = `${timeText(filled.pointMs)}, ${counted(filled.topics.length, "topic")}, ${sizeText(filled.recordBytes)}`;
@@ -116,9 +117,10 @@ function offerText(chosen: Header, filled: Measured): string {
 }
 
 /**
- * The newest that has the topics, and was made --without the fewest parts. With a time, the first after it: retention and compaction have removed the least from that one.
- * A part that was refused does not count: the last backup that has it may be months old.
- * @returns also `filled`: the chosen one if it has records, or else the cluster's last that has
+ * Chooses the newest backup that contains the topics and excludes the fewest parts with --without. With --until,
+ * chooses the first backup after that time, which has lost the least to retention and compaction. Parts with denied
+ * access do not count, because the last backup that has them may be months old.
+ * @returns also `filled`: the chosen backup if it has records, or else the cluster's last backup with records
  */
 function chooseInCluster(headers: readonly Measured[], wanted: Wanted) {
   const { topics, untilMs = Infinity } = wanted;

@@ -1,4 +1,4 @@
-/** Adds the users, ACLs, quotas and settings of a backup that the target lacks. Nothing that it has is changed. */
+/** Adds the backup's users, ACLs, quotas and settings that the target lacks. Existing entries are not changed. */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { entityText } from "../../cluster-file/cluster-file.js";
 import type { Acl } from "../../../protocol/security/acl/acl.js";
@@ -18,9 +18,9 @@ const PER_REQUEST = 2_000;
 export interface ClusterPlan {
   readonly part: ClusterPart;
   readonly added: number;
-  /** The target has them already. */
+  /** The number of entries that already exist in the target. */
   readonly kept: number;
-  /** By --standby, in words. */
+  /** Descriptions of the entries that --standby changes. */
   readonly changed?: readonly string[];
   readonly removed?: readonly string[];
   carryOut(): Promise<unknown>;
@@ -28,13 +28,13 @@ export interface ClusterPlan {
 
 export const aclText = (acl: Acl): string => JSON.stringify(Object.entries(acl).sort());
 
-/** Their password may be in the nodes' settings. */
+/** The user who runs the restore. That user is not imported, because the password may be in the nodes' settings. */
 export function ownUserOf(side: ClusterClient): string | null {
   const { login } = side.first.broker.options;
   return login !== undefined && "user" in login ? login.user : null;
 }
 
-/** @returns plans: in the order in which they are carried out: ACLs are there before their users */
+/** @returns `plans` in execution order, so that ACLs exist before their users */
 export async function planCluster(side: ClusterClient, stored: StoredCluster, parts: readonly ClusterPart[]) {
   const wants = (part: ClusterPart) => parts.includes(part) && Object.keys(stored[part] ?? {}).length > 0;
   const interest = { users: wants("users"), acls: wants("acls"), quotas: wants("quotas"), settings: wants("settings") };

@@ -1,6 +1,7 @@
 /**
- * The committed batches of a stored log, up to a time. A transaction counts if its commit marker is stored and is not later than that. All markers of a transaction have one
- * timestamp, so each partition comes to the same verdict.
+ * Reads the committed batches of a backed-up log, up to a given time. A transaction is included if the backup has its
+ * commit marker and the marker is not later than that time. All markers of a transaction have the same timestamp, so
+ * all partitions reach the same decision.
  */
 import { eachRecord } from "../../../protocol/records/record.js";
 import { batchBelow } from "../../copy/batches.js";
@@ -10,13 +11,16 @@ import type { Store } from "../store/store.js";
 
 export interface Cut {
   readonly log: StoredLog;
-  /** Infinity: the backup's own point. */
+  /** The time to restore to, or Infinity for the backup's consistent point. */
   readonly untilMs: number;
   /** Where the restored log ends. */
   readonly end: number;
 }
 
-/** Before the first record or marker that is later, but after the last transaction that counts. */
+/**
+ * Finds the restored log's end offset: before the first record or marker later than `untilMs`, but after the last
+ * included transaction.
+ */
 export async function cutOf(store: Store, log: StoredLog, untilMs: number): Promise<Cut> {
   let end = log.end;
   for (const chunk of log.chunks.filter(({ newestMs }) => newestMs > untilMs)) {
@@ -43,17 +47,20 @@ function firstLater(batches: readonly Batch[], start: number, untilMs: number): 
 
 export const chunksOf = ({ log, end }: Cut): readonly Chunk[] => log.chunks.filter(({ base }) => base < end);
 
-/** Those that the cluster still lacks. */
+/** The data files with records that the cluster still lacks. */
 export const chunksToRead = (cut: Cut & { readonly from: number }): readonly Chunk[] =>
   chunksOf(cut).filter(({ end }) => end > cut.from);
 
-/** File by file, from the one that has `from`; the next is read meanwhile. `open` is the file's first batch from there on whose transaction has no marker. */
+/**
+ * Yields the committed batches one file at a time, starting at offset `from`, and prefetches the next file. `open` is
+ * the file's first batch at or after `from` whose transaction has no marker.
+ */
 export async function* committedBatches(store: Store, cut: Cut, from: number) {
   const { log, untilMs, end } = cut;
   const wanted = chunksToRead({ ...cut, from });
   const load = (chunk: Chunk | undefined) => {
     const loading = chunk === undefined ? Promise.resolve([]) : loadChunk(store, log, chunk);
-    loading.catch(() => undefined); // thrown where it is awaited
+    loading.catch(() => undefined); // the error is thrown when `loading` is awaited
     return loading;
   };
   let next = load(wanted[0]);
@@ -68,9 +75,9 @@ export async function* committedBatches(store: Store, cut: Cut, from: number) {
   }
 }
 
-/** Backwards, so that each batch of a transaction has the marker that follows it. */
+/** Iterates backwards, so that a transaction's marker is seen before its batches. */
 function committedIn(batches: readonly Batch[], later: readonly Chunk[], untilMs: number) {
-  /** Null: the transaction is open. */
+  /** Whether each producer's current transaction is included, or null if it is still open. */
   const counts = new Map<bigint, boolean | null>();
   const countsLater = (producerId: bigint) => {
     const id = String(producerId);
@@ -91,7 +98,7 @@ function committedIn(batches: readonly Batch[], later: readonly Chunk[], untilMs
   return { kept: kept.reverse(), unended: unended.reverse() };
 }
 
-/** Whether compaction may have removed a record before the cut for one after it. */
+/** Whether compaction may have removed a record below `cut.end` in favor of a newer record beyond it. */
 export const mayLackKeys = (cut: Cut): boolean =>
   cut.end < cut.log.end &&
   cut.log.chunks.some(({ base, gapsSeenMs }, i) => {

@@ -1,4 +1,4 @@
-/** The last step of a restore: where each partition begins and ends in the cluster, against the backup. */
+/** Verifies a restore by comparing each partition's start and end offsets with the backup. */
 import type { Extent } from "../../copy/requests.js";
 import type { TargetLog } from "../../copy/target-log.js";
 import { someNames } from "../../../platform/format/lists.js";
@@ -7,11 +7,11 @@ import { TopicGone } from "../../../client/cluster/errors.js";
 export interface Compared {
   readonly key: string;
   readonly wanted: Extent;
-  /** Null: its topic was deleted. */
+  /** The partition's offsets in the cluster, or null if the topic was deleted. */
   readonly found: Extent | null;
-  /** By --same-retention, which has said that records are going to be deleted. */
+  /** Whether retention is expected to delete restored records, because of --same-retention. */
   readonly mayBeShortened: boolean;
-  /** By --standby it had to lose the records below its start. */
+  /** Whether --standby had to delete the records below `wanted.start`. */
   readonly isTrimmed?: boolean;
 }
 
@@ -24,7 +24,7 @@ export function extentOf(target: TargetLog): Promise<Extent | null> {
     });
 }
 
-/** Pure. A log may begin earlier than the backup's: those offsets have no records. */
+/** Reports mismatches. A log may start earlier than in the backup, because the extra offsets contain no records. */
 export function differences(partitions: readonly Compared[]) {
   const gone = partitions.filter(({ found }) => found === null).map(({ key }) => key);
   const there = partitions.flatMap(({ found, ...one }) => (found === null ? [] : [{ ...one, found }]));

@@ -1,6 +1,7 @@
 /**
- * Decides whether a restore can go on at the end of a partition: after an interruption, or on top of an older backup. A batch is only appended directly after one that was
- * checked, so a log whose last batch has a mark of the topic holds nothing of anybody else.
+ * Decides whether a restore can resume at the end of a partition, after an interruption or on top of an older backup. A
+ * restore appends a batch only directly after a verified batch. If a log's last batch has this topic's origin mark, the
+ * log therefore contains no records from other writers.
  */
 import { counted, thousands } from "../../../platform/base/counted.js";
 import { answered } from "../../../client/cluster/errors.js";
@@ -15,7 +16,7 @@ import { KEYS_MAX, mayMissTombstone, missedCommit, type Seam, staleKeys } from "
 import { type Older, olderRecords, type Tail, tailOf } from "./target.js";
 
 export type Continuation =
-  /** older: its records below the start of the backup's log. */
+  /** `older` describes the partition's records below the backup's log start offset. */
   | { readonly do: "continue"; readonly tail: Tail; readonly older: Older | null }
   | { readonly do: "refuse"; readonly tail: Tail; readonly why: string };
 
@@ -74,7 +75,7 @@ export class Continuations {
       : `has ${counted(stale, "key")} that the source has deleted, but this backup has no matching tombstone: restore at intervals shorter than delete.retention.ms`;
   }
 
-  /** The checks begin with the same file, so the last one is kept. */
+  /** Caches the last loaded file, because all checks begin with the same file. */
   #loader(log: StoredLog): Seam["load"] {
     let last: { readonly chunk: Chunk; readonly batches: Promise<readonly Batch[]> } | undefined;
     return (chunk) => {
@@ -87,7 +88,7 @@ export class Continuations {
     return (this.#headers ??= answered(readCatalog(this.store)).then((catalog) => catalog?.headers ?? []));
   }
 
-  /** The mark of an earlier build stands for a backup, whose manifest has the epoch. */
+  /** An origin mark from an older Kontiki version identifies a backup, whose manifest provides the leader epoch. */
   async #epochByBackup({ mark, end }: Tail, topic: StoredTopic, { partition }: StoredLog): Promise<number | null> {
     const id = (await this.#catalog()).find((one) => markOfBackup(one.id, topic.id, Infinity) === mark)?.id;
     if (id === undefined) return null;
@@ -109,10 +110,13 @@ export class Continuations {
   }
 }
 
-/** Whether the stored log has that epoch at the last restored offset, or after it. The manifest tells, unless the epoch ends within a file. */
+/**
+ * Whether the backed-up log has this leader epoch at or after the last restored offset. The manifest is sufficient
+ * unless the epoch ends within a data file.
+ */
 async function hasEpoch({ log, at, load }: Seam, epoch: number): Promise<boolean> {
   const [first, ...later] = log.chunks.filter(({ end }) => end >= at);
-  if (at <= log.start || first === undefined) return true; // nothing of the backup could contradict it
+  if (at <= log.start || first === undefined) return true; // the backup has no batch that could contradict the epoch
   if ([first, ...later].some(({ last }) => last.epoch === epoch)) return true;
   const headers = (await load(first)).map(({ header }) => header);
   const rest = headers.filter(({ lastOffset }) => lastOffset >= at - 1);

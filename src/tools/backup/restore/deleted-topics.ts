@@ -1,4 +1,7 @@
-/** Topics that were deleted before the chosen backup, and that an earlier one still has: a user who is refused may have come for these. */
+/**
+ * Finds topics that were deleted before the chosen backup but exist in an earlier one. If a restore is rejected, these
+ * may be the topics that the user wanted.
+ */
 import { answered } from "../../../client/cluster/errors.js";
 import { readCatalog } from "../catalog.js";
 import type { Header } from "../manifest.js";
@@ -7,16 +10,16 @@ import type { RestoreOptions } from "./types.js";
 
 export interface DeletedTopic {
   readonly name: string;
-  /** The last backup that has a topic of this name other than the chosen backup's. */
+  /** The last backup with a topic that has this name and an id that is not in the chosen backup. */
   readonly last: Header;
-  /** No backup of the cluster lies between that one and the chosen one. */
+  /** Whether `last` immediately precedes the chosen backup. */
   readonly isRecent: boolean;
 }
 
-/** The latest deletion first. None for a user who has said which backup or time is meant. */
+/** Lists the most recent deletion first. Returns nothing if the user specified --backup or --until. */
 export async function deletedBefore(store: Store, chosen: Header, options: RestoreOptions) {
   if (options.backup !== undefined || options.untilMs !== undefined) return [];
-  const catalog = await answered(readCatalog(store)); // it is only for advice
+  const catalog = await answered(readCatalog(store)); // errors are ignored: the result is only a hint
   const earlier = (catalog?.headers ?? []).filter((one) => one.id < chosen.id && one.clusterId === chosen.clusterId);
   const ids = new Set(chosen.topics.map(({ id }) => id));
   const isMeant = (name: string) => [options.topics, chosen.scope].every((names) => names?.includes(name) !== false);

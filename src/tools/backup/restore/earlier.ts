@@ -1,4 +1,4 @@
-/** With --until: what the last backup before that time has, and the one that is restored has lost since. */
+/** For --until: detects data that the last backup before that time contains, but the chosen backup has lost. */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { someNames } from "../../../platform/format/lists.js";
@@ -10,8 +10,9 @@ import type { TopicPlan } from "./types.js";
 import { isThinned } from "./shortfall.js";
 
 /**
- * @param wanted.backup given by the user, who then gets it whatever it lacks
- * @returns notes. @throws UserError if a topic or partition may have nothing of that time
+ * @param wanted.backup if the user specified a backup, it is restored regardless of losses
+ * @returns notes
+ * @throws UserError if a topic or partition may have no records from that time
  */
 export async function compareWithEarlier(
   store: Store,

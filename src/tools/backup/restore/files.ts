@@ -1,4 +1,4 @@
-/** Finds out whether the data files of a restore can be read, before anything has changed. */
+/** Checks that a restore's data files are readable, before anything is changed. */
 import { UserError } from "../../../client/cluster/errors.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { eachAtOnce, Pace } from "../at-once.js";
@@ -16,7 +16,11 @@ function refuse(faults: readonly string[]): void {
   if (faults.length > 0) throw new UserError(`nothing was restored: ${someNames(faults, 3)}`);
 }
 
-/** A listing shows neither the archive tiers of Intelligent-Tiering nor a missing right or key, so one byte of each partition's oldest file is read too. @throws UserError */
+/**
+ * Also reads one byte of each partition's oldest file, because a listing reveals neither Intelligent-Tiering's archive
+ * tiers nor a missing permission or encryption key.
+ * @throws UserError
+ */
 export async function checkFiles(store: Store, topics: readonly TopicPlan[]): Promise<void> {
   const logs = logsOf(topics);
   refuse(await unreadableFiles(store, logs));
@@ -29,7 +33,11 @@ export async function checkFiles(store: Store, topics: readonly TopicPlan[]): Pr
   });
 }
 
-/** Of all topics: a damaged file of any ends the restore, and would leave a replaced topic incomplete. @throws UserError */
+/**
+ * Verifies the files of all topics, because any corrupt file aborts the restore and would leave a replaced topic
+ * incomplete.
+ * @throws UserError
+ */
 export async function verifyFiles(store: Store, topics: readonly TopicPlan[], { clock, line }: Pace): Promise<void> {
   refuse([...(await damageIn(store, logsOf(topics), new Pace(clock, line))).faults.values()]);
 }

@@ -17,7 +17,10 @@ import { restoreAgain } from "./advice.js";
 import type { Placed } from "./types.js";
 import { committedBatches, cutOf, mayLackKeys } from "./committed.js";
 
-/** Replays the commits up to that time, so those of a transaction count if its records do. `isExact` false: compaction has removed some, and offsets may be older. */
+/**
+ * Replays the offset commits up to `untilMs`. A transaction's offsets are included if its records are. `isExact` is
+ * false if compaction has removed commits, in which case the offsets may be too old.
+ */
 export async function groupsAt(store: Store, manifest: Manifest, untilMs: number) {
   const ids = new Map(manifest.topics.map(({ name, id }) => [name, id]));
   const offsets = new Map<string, CommittedOffset & { readonly group: string }>();
@@ -49,7 +52,7 @@ export async function groupsAt(store: Store, manifest: Manifest, untilMs: number
     group,
     offsets: some,
   }));
-  const shared = manifest.groups.filter(({ type }) => type === "share"); // their history is in no backup
+  const shared = manifest.groups.filter(({ type }) => type === "share"); // backups have no share group history
   const others = groups.filter(({ group }) => !shared.some((one) => one.group === group));
   return { groups: [...others, ...shared], isExact };
 }
@@ -73,7 +76,7 @@ export async function requireCoordinator(
   if (cause !== null) throw new UserError(`nothing was restored: ${cause}`);
 }
 
-/** Those that have members in the target. @throws UserError for one that has another type there */
+/** Returns the groups that have members in the target. @throws UserError if a group has a different type there */
 export async function activeGroups(side: ClusterClient, groups: readonly StoredGroup[]): Promise<readonly string[]> {
   const active: string[] = [];
   await eachAtOnce(groups, async (stored) => {
@@ -88,10 +91,13 @@ export async function activeGroups(side: ClusterClient, groups: readonly StoredG
   return active.sort();
 }
 
-/** kept: it has read on since an earlier run of this restore. active: it has members, and was left alone. */
+/**
+ * - kept: the group has consumed further since an earlier run of this restore
+ * - active: the group has members, so its offsets were not changed
+ */
 export type GroupState = "restored" | "kept" | "active";
 
-/** @param resumed topics that an earlier run had begun: there no offset is moved back */
+/** @param resumed topics that an earlier run had started to restore; their offsets are never rewound */
 export async function restoreGroups(side: ClusterClient, groups: readonly StoredGroup[], resumed: ReadonlySet<string>) {
   const states = new Map<string, GroupState>();
   await eachAtOnce(groups, async (stored) => {
@@ -111,7 +117,7 @@ export async function restoreGroups(side: ClusterClient, groups: readonly Stored
   return groups.map(({ group, offsets }) => ({ group, offsets: offsets.length, state: states.get(group) }));
 }
 
-/** A setting that a group has in the target stays, unless that is a standby. @returns why some were refused */
+/** Keeps settings that a group already has, unless the target is a standby. @returns errors for rejected settings */
 export async function restoreGroupSettings(
   side: ClusterClient,
   all: readonly StoredGroupSettings[],

@@ -1,4 +1,7 @@
-/** Topics of the cluster that have other records than the backup: the ways around them, and what --replace checks before it deletes them. */
+/**
+ * Handles existing topics that conflict with the backup: suggests alternatives, and runs the checks before --replace
+ * deletes them.
+ */
 import { counted } from "../../../platform/base/counted.js";
 import { isAuthorized } from "../../../client/cluster/authorized-operations.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
@@ -19,7 +22,7 @@ import { isOtherRegistry, WAYS_PAST_REGISTRY } from "./schemas.js";
 import type { Placed, TopicPlan } from "./types.js";
 import { deletedBefore, type DeletedTopic } from "./deleted-topics.js";
 
-/** What a restore does to each topic. The right to create it is checked with its settings. */
+/** The permissions that a restore needs on each topic. CREATE is checked when the topic's settings are validated. */
 const RIGHTS = ["write", "alter", "alter-configs"] as const;
 const REASONS_MAX = 5;
 
@@ -32,7 +35,7 @@ interface Context {
   readonly there: ReadonlySet<string | null>;
 }
 
-/** The harmless ways come first, and --replace only as a dry run. @throws UserError */
+/** The error suggests non-destructive alternatives first, and --replace only as a dry run. @throws UserError */
 export async function refuseInTheWay(
   side: ClusterClient,
   store: Store,
@@ -42,8 +45,8 @@ export async function refuseInTheWay(
   const { options, header, there } = context;
   const inTheWay = replacedIn(topics);
   if (inTheWay.length === 0 || options.replace === true) return;
-  const first = inTheWay.find(({ name }) => name !== SCHEMAS_TOPIC); // no registry reads a topic of another name
-  // If the cluster's topic is not the chosen backup's, that backup already has the deleted one.
+  const first = inTheWay.find(({ name }) => name !== SCHEMAS_TOPIC); // a registry would ignore a renamed schemas topic
+  // If the cluster's topic has a different id than in the chosen backup, that backup already has the deleted topic.
   const deleted = (await deletedBefore(store, header, options)).filter(
     ({ name }) =>
       name !== SCHEMAS_TOPIC && topics.every(({ stored }) => stored.name !== name || side.topicId(name) === stored.id),
@@ -78,7 +81,7 @@ export async function refuseInTheWay(
   throw new UserError([refusal, ...reasons, ...ways].join("\n  "));
 }
 
-/** For the latest deletions only: one command for the topics that are gone, and one for a topic that was made anew. */
+/** Suggests commands for the most recent deletions only: one for deleted topics, and one for a recreated topic. */
 function waysToDeleted(deleted: readonly DeletedTopic[], { options, there }: Context): readonly string[] {
   const gone = deleted.filter(({ name }) => !there.has(name));
   const remade = deleted.find(({ name }) => there.has(name));
@@ -92,7 +95,11 @@ function waysToDeleted(deleted: readonly DeletedTopic[], { options, there }: Con
   });
 }
 
-/** A restore that fails for a right, on any topic, would leave those empty that it has deleted. @param topics that exist. @throws UserError */
+/**
+ * Checks permissions in advance, because an authorization failure on any topic would leave the replaced topics empty.
+ * @param topics must exist
+ * @throws UserError
+ */
 export async function checkRights(side: ClusterClient, topics: readonly TopicPlan[]): Promise<void> {
   if (topics.length === 0) return;
   const replaced = new Set(replacedIn(topics).map(({ name }) => name));
@@ -100,7 +107,7 @@ export async function checkRights(side: ClusterClient, topics: readonly TopicPla
   const described = await side.anyBroker(async (client) => {
     const found = (await client.metadata(names, "with-rights")).topics;
     const unknown = found.find(({ errorCode }) => errorCode !== 0);
-    if (unknown !== undefined) throw errorOf(`topic ${unknown.name}`, unknown); // a broker may be behind
+    if (unknown !== undefined) throw errorOf(`topic ${unknown.name}`, unknown); // a broker's metadata may be stale
     return found;
   });
   for (const one of described) {
@@ -144,11 +151,11 @@ export async function replacedSchemas(side: ClusterClient, topics: readonly Topi
   return schemaLoss(side.first, topic.name, "--replace deletes the schemas that are newer than the restored state");
 }
 
-/** `payments with 1,200 records`. */
+/** For example, `payments with 1,200 records`. */
 export const deletedText = (losses: readonly TopicLoss[]): string =>
   `${someNames(losses.map(({ topic }) => topic))} with ${lossText(losses)}`;
 
-/** @param state what the restore brings in their place */
+/** @param state describes the backup and time that the topics are restored to */
 export const replaceQuestion = (losses: readonly TopicLoss[], state: string, notes: readonly string[]): string =>
   [
     lossTable(losses),

@@ -1,4 +1,7 @@
-/** The restore of one partition. Nothing is kept but the target's log: it goes on from its end, which continuation.ts has checked. */
+/**
+ * Restores one partition. The target log is the only progress state: a restore resumes at its end offset, which
+ * continuation.ts has verified.
+ */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { pieceOf } from "../../copy/batches.js";
 import { TargetLog } from "../../copy/target-log.js";
@@ -16,13 +19,13 @@ const APPEND_BYTES = 4 * 1024 * 1024;
 export interface LogJob {
   readonly store: Store;
   readonly pace: Pace;
-  /** In the backup. */
+  /** The topic's id in the backup. */
   readonly topicId: Uuid;
-  /** It stops before an open transaction, and deletes the records below the backup's start. */
+  /** A standby restore stops before an open transaction, and deletes records below the backup's log start offset. */
   readonly isStandby: boolean;
 }
 
-/** @returns the records that were appended, and where the log ends */
+/** @returns the number of appended records, and the log end offset */
 export async function restoreLog({ store, pace, topicId, isStandby }: LogJob, target: TargetLog, cut: PlannedCut) {
   const { side, place, key } = target;
   const markFor = (epoch: number) => (cut.untilMs === Infinity ? markOfEpoch(topicId, epoch) : target.origin);
@@ -37,7 +40,7 @@ export async function restoreLog({ store, pace, topicId, isStandby }: LogJob, ta
     );
   };
   let at = await side.withRetries(place, locate);
-  /** After an error the log tells how much of it was appended. */
+  /** Extends the log to offset `to`. After an error, rereads the log end offset to learn how much was appended. */
   const reach = (to: number, mark: number, append: (from: number) => Promise<unknown>) => {
     let isKnown = true;
     marks.add(mark);
@@ -83,7 +86,7 @@ export async function restoreLog({ store, pace, topicId, isStandby }: LogJob, ta
   return { records, end: at.end };
 }
 
-/** Each is of one epoch, which its mark stands for. */
+/** Splits batches into appends. Each append has a single leader epoch, which its origin mark encodes. */
 function* slices(batches: readonly Batch[]): Generator<readonly Batch[]> {
   let [from, bytes] = [0, 0];
   for (const [i, batch] of batches.entries()) {

@@ -1,8 +1,10 @@
 /**
- * What a backup has below the end of a restored log, and that log has missed. A log only grows at its end, so either rules out going on.
+ * Detects changes that a restored log has missed below its end offset. A log is append-only, so either kind prevents an
+ * incremental restore.
  *
- *   a commit      a transaction was open at the older backup, so its records were left out, and it has been committed since
- *   a tombstone   compaction has removed it with the values of its key before a backup read it, and the restored log still has one of them
+ * - A commit: a transaction was open during the older backup, so its records were omitted, and it has since committed.
+ * - A tombstone: compaction removed the tombstone and its key's values before a backup read it, and the restored log
+ *   still has a value for that key.
  */
 import { createHash } from "node:crypto";
 import { eachRecord } from "../../../protocol/records/record.js";
@@ -13,12 +15,12 @@ import type { Store } from "../store/store.js";
 import { committedBatches } from "./committed.js";
 import { hasRecordsIn, recordBatches } from "./target.js";
 
-/** For clocks that differ. */
+/** The allowance for clock skew. */
 const MARGIN_MS = 60_000;
-/** About 200 MiB for a partition. */
+/** Limits the memory for one partition's keys to about 200 MiB. */
 export const KEYS_MAX = 2_000_000;
 
-/** Where a restored log meets a stored one. */
+/** The boundary at which a backed-up log continues a previously restored log. */
 export interface Seam {
   readonly log: StoredLog;
   readonly target: TargetLog;
@@ -28,7 +30,11 @@ export interface Seam {
   load(chunk: Chunk): Promise<readonly Batch[]>;
 }
 
-/** It reads backwards only as far as the producers that commit after the seam have written. @returns an offset that lacks its committed record */
+/**
+ * Reads backwards from `seam.at`, only until it has found the last batch of each producer that commits after that
+ * offset.
+ * @returns the offset of a committed record that the restored log lacks
+ */
 export async function missedCommit(seam: Seam): Promise<number | null> {
   const { log, target, at } = seam;
   const from = Math.max(log.start, seam.start);
@@ -40,7 +46,7 @@ export async function missedCommit(seam: Seam): Promise<number | null> {
     for (const { header } of (await seam.load(chunk)).toReversed()) {
       const { baseOffset, lastOffset, transactional, producerId, control, recordCount } = header;
       if (baseOffset >= at || lastOffset < from || !transactional || recordCount === 0) continue;
-      // A run that was interrupted or --standby may have ended within a transaction that it knew to be committed.
+      // An interrupted or --standby restore may have stopped within a transaction that it knew was committed.
       if (!producers.delete(producerId) || control) continue;
       if (!(await hasRecordsIn(target, Math.max(from, baseOffset), lastOffset + 1))) return baseOffset;
     }
@@ -48,7 +54,7 @@ export async function missedCommit(seam: Seam): Promise<number | null> {
   return null;
 }
 
-/** The producers whose first marker after the seam is a commit. */
+/** The producers whose first marker at or after offset `at` is a commit. */
 async function nextToCommit({ log, at, load }: Seam): Promise<Set<bigint>> {
   const commits = new Map<bigint, boolean>();
   const note = (id: bigint, isCommit: boolean) => commits.set(id, commits.get(id) ?? isCommit);
@@ -64,7 +70,10 @@ async function nextToCommit({ log, at, load }: Seam): Promise<Set<bigint>> {
   return new Set([...commits].flatMap(([id, isCommit]) => (isCommit ? id : [])));
 }
 
-/** A producer that goes on with sequence 0 has nothing open before. Without this, each new producer would have all older files searched. */
+/**
+ * Removes producers whose next batch has sequence 0, because they have no earlier open transaction. Otherwise, each new
+ * producer would cause a search of all older files.
+ */
 async function dropBeginners({ log, at, load }: Seam, producers: Set<bigint>): Promise<void> {
   const unseen = new Set(producers);
   for (const chunk of log.chunks.filter(({ end }) => end > at)) {
@@ -75,7 +84,10 @@ async function dropBeginners({ log, at, load }: Seam, producers: Set<bigint>): P
   }
 }
 
-/** Whether offsets after the seam lack their records, and those before it were read so late that a tombstone may have come and gone. Pure. */
+/**
+ * Whether the backup has gaps after offset `at`, and read the earlier offsets so late that a tombstone may have been
+ * written and expired in between.
+ */
 export function mayMissTombstone(topic: StoredTopic, log: StoredLog, at: number, pointMs: number): boolean {
   const gaps = log.chunks.flatMap(({ end, gapsSeenMs }, i) =>
     gapsSeenMs === null ? [] : [{ from: log.chunks[i - 1]?.end ?? log.start, end, gapsSeenMs }],
@@ -89,9 +101,11 @@ export function mayMissTombstone(topic: StoredTopic, log: StoredLog, at: number,
 }
 
 /**
- * Walks both logs by offset, and holds only the keys of restored records that the backup lacks. So a restore of the same backup goes on with any number of keys.
+ * Iterates over both logs by offset, and keeps in memory only the keys of restored records that the backup lacks.
+ * Resuming from the same backup therefore works with any number of keys.
  *
- * @returns how many keys have a value in the restored log, and neither it nor a later record in the backup; null: more than `KEYS_MAX` had to be held
+ * @returns the number of keys with a value in the restored log for which the backup has neither that record nor a later
+ *   one, or null if more than `KEYS_MAX` keys had to be kept
  */
 export async function staleKeys(store: Store, { log, target, start, at }: Seam): Promise<number | null> {
   const digest = (key: Uint8Array) => createHash("sha256").update(key).digest().toString("latin1", 0, 12);

@@ -1,4 +1,4 @@
-/** Finds out all that a restore is going to do, and refuses it before anything has changed. */
+/** Plans the whole restore, so that it can be rejected before anything is changed. */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
@@ -39,13 +39,13 @@ import type { Placed, PlannedCut, RestoreOptions, TopicPlan } from "./types.js";
 
 export interface Plan {
   readonly manifest: Manifest;
-  /** Infinity: the backup's own point. */
+  /** The time to restore to, or Infinity for the backup's consistent point. */
   readonly untilMs: number;
   readonly topics: readonly TopicPlan[];
   readonly groups: readonly StoredGroup[];
   readonly groupSettings: readonly StoredGroupSettings[];
   readonly cluster: readonly ClusterPlan[];
-  /** The defaults of all brokers that the cluster gets. */
+  /** The cluster-wide broker defaults that the restore adds. */
   readonly addedSettings: ReadonlyMap<string, string>;
   readonly notes: readonly string[];
 }
@@ -121,7 +121,7 @@ export async function planRestore(
       `nothing was restored: consumers are running in ${someNames(active)}; stop them, or use --without groups`,
     );
 
-  // A topic that is resumed may as well have been restored into a living cluster.
+  // A resumed topic counts as a sign of use, because the earlier restore may have targeted a live cluster.
   const isLiving = there.some(({ name }) => !topics.some((one) => one.name === name && one.action === "fill"));
   const isStandby = options.standby === true;
   const parts = CLUSTER_PARTS.filter(
@@ -198,7 +198,10 @@ async function planTopics(
   return plans;
 }
 
-/** A topic that no restore has written to may be somebody else's, so only a standby's gets more partitions. @param lacking partitions */
+/**
+ * A topic that no restore has written to may belong to someone else, so it gets more partitions only on a standby.
+ * @param lacking the number of missing partitions
+ */
 function actionFor(found: readonly Continuation[], lacking: number, { standby }: RestoreOptions): TopicPlan["action"] {
   const isRestored = standby === true || found.some(({ tail }) => tail.mark !== null);
   if (lacking < 0 || (lacking > 0 && !isRestored) || found.some((one) => one.do === "refuse")) return "replace";

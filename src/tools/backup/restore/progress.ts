@@ -1,4 +1,4 @@
-/** How far a restore has come, so that one that fails or is stopped can say what it leaves behind. */
+/** Tracks a restore's progress, so that a failed or stopped restore can report the state of each topic. */
 import type { Clock, Timer } from "../../../platform/world/clock.js";
 import { Stopped } from "../../copy/room-gate.js";
 import { someNames } from "../../../platform/format/lists.js";
@@ -8,7 +8,7 @@ import type { Plan } from "./plan.js";
 
 const STOP_CHECK_MS = 100;
 
-/** deleting: by --replace, and not created again yet. Each state is entered before its request is sent. */
+/** "deleting" lasts until --replace has recreated the topic. Each state is entered before its request is sent. */
 type TopicState = "untouched" | "deleting" | "incomplete" | "complete";
 
 export class Progress {
@@ -21,7 +21,7 @@ export class Progress {
     this.#states = new Map(plan.topics.map(({ name }) => [name, "untouched"]));
   }
 
-  /** @throws Stopped, so that nothing changes after `leftBehind` has spoken */
+  /** @throws Stopped, so that nothing changes after `leftBehind` has reported the state */
   enter(topic: string, state: TopicState): void {
     throwIfStopped(this.options);
     this.#states.set(topic, state);
@@ -34,7 +34,7 @@ export class Progress {
       return names.length === 0 ? [] : [`${someNames(names)}: ${text}`];
     };
     const rest = [...(plan.groups.length > 0 ? ["groups"] : []), ...plan.cluster.map(({ part }) => part)];
-    // Once the old topics are gone, --replace could only delete what somebody has written since.
+    // Once the old topics are deleted, repeating --replace could only delete newly produced records.
     const replace = plan.topics.some(
       ({ name, action }) => action === "replace" && ["untouched", "deleting"].includes(this.#states.get(name) ?? ""),
     );
@@ -61,7 +61,11 @@ export function throwIfStopped({ isStopped }: Pick<Placed, "isStopped">): void {
   if (isStopped?.() === true) throw stopped();
 }
 
-/** Does not wait for the work, which may wait minutes for a leader, a store or a throttle: a restore can go on from any state. @throws Stopped */
+/**
+ * After a stop signal, abandons `work`, which may be blocked for minutes by a leader, store or throttle. This is safe
+ * because a restore can resume from any state.
+ * @throws Stopped
+ */
 export function untilStopped<T>(work: Promise<T>, clock: Clock, { isStopped }: Pick<Placed, "isStopped">): Promise<T> {
   if (isStopped === undefined) return work;
   let timer: Timer;

@@ -1,4 +1,4 @@
-/** What a restore says at its end. */
+/** Formats the summary that a restore prints when it finishes. */
 import { counted, thousands } from "../../../platform/base/counted.js";
 import { table } from "../../../platform/base/table.js";
 import { timeText } from "../../../platform/format/times.js";
@@ -16,9 +16,9 @@ import { deletedText } from "./in-the-way.js";
 import type { Plan } from "./plan.js";
 
 export interface Restored {
-  /** That this run has appended, by topic. */
+  /** The number of records that this run appended, by topic. */
   readonly records: ReadonlyMap<string, number>;
-  /** By `partitionKey`. With --standby a partition may end before the backup's. */
+  /** End offsets by `partitionKey`. With --standby, a partition may end earlier than in the backup. */
   readonly ends: ReadonlyMap<string, { readonly offset: number }>;
   readonly problems: readonly string[];
   readonly groups: readonly {
@@ -33,13 +33,13 @@ export const stateText = ({ manifest: { header }, untilMs }: Plan): string =>
 
 interface Circumstances {
   readonly notes: readonly string[];
-  /** By --replace. */
+  /** The topics that --replace deletes. */
   readonly deleted: readonly TopicLoss[];
   readonly options: Placed;
   readonly spentMs: number;
 }
 
-/** @param done null: a dry run */
+/** @param done null for a dry run */
 export function restoreResult(
   plan: Plan,
   done: Restored | null,
@@ -149,7 +149,7 @@ export function restoreResult(
 
 const sizeOf = (chunks: readonly Chunk[]) => ({ files: chunks.length, bytes: sum(chunks, (one) => one.bytes) });
 
-/** Where the cluster has something else than the backup, on purpose. */
+/** Describes intentional differences between the cluster and the backup. */
 function differenceNotes({ topics, manifest }: Plan, { ends, groups }: Restored, options: Placed): readonly string[] {
   const waiting = topics.flatMap(({ name, cuts }) =>
     cuts.flatMap(({ log: { partition }, end }) => {

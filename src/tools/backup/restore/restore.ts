@@ -1,8 +1,11 @@
 /**
- * `kontiki restore`: brings a backup into a running cluster, with the same offsets. Nothing is stored but the target's logs, so the same command goes on after an interruption, and with a newer backup.
+ * `kontiki restore`: writes a backup into a running cluster, preserving offsets. The target's logs are the only
+ * progress state, so the same command resumes after an interruption or continues with a newer backup.
  *
- *   checks    choose.ts ──▶ plan.ts, continuation.ts ──▶ files.ts ──▶ shape.ts ──▶ room.ts ──▶ the question of in-the-way.ts
- *   changes   topics without retention ──▶ log-restore.ts ──▶ their retention ──▶ groups.ts ──▶ compare.ts ──▶ cluster.ts ──▶ the last marker
+ *   checks    choose.ts ──▶ plan.ts, continuation.ts ──▶ files.ts
+ *             ──▶ shape.ts ──▶ room.ts ──▶ confirmation (in-the-way.ts)
+ *   changes   create topics without retention ──▶ log-restore.ts ──▶ enable retention ──▶ groups.ts
+ *             ──▶ compare.ts ──▶ cluster.ts ──▶ remove the last `RESTORE_MARKER`
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { initCodecs } from "../../../protocol/records/codecs.js";
@@ -77,7 +80,7 @@ export async function restore(client: KafkaClient, store: Store, given: RestoreO
   }
 }
 
-/** Changes nothing. */
+/** Runs all checks without changing the cluster. */
 async function checkAll(job: Job) {
   const { side, store, pace, options } = job;
   await initCodecs();
@@ -124,7 +127,7 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
   const settings = plan.cluster.find(
     ({ part, added, changed = [], removed = [] }) => part === "settings" && added + changed.length + removed.length > 0,
   );
-  await settings?.carryOut(); // first: topics have their defaults from them
+  await settings?.carryOut(); // first, because topics inherit their defaults from the cluster settings
   const { topics, notes } = settings === undefined ? checked : await checkTopics(job, plan);
 
   await pace.during(prepareTopics(side, topics, progress), "creating topics");
@@ -145,7 +148,7 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
   const refusals = await restoreGroupSettings(side, plan.groupSettings, options);
   const committing = restoreGroups(side, within(plan.groups, ends), new Set(resumed.map(({ name }) => name)));
   const groups = await pace.during(committing, "committing group offsets");
-  // Before the ACLs, which may take this user's rights away.
+  // This precedes restoring the ACLs, which may revoke this user's permissions.
   const found = await pace.during(compare(job, work, { pressed, ends }), "comparing the cluster with the backup");
   for (const one of plan.cluster) if (one.part !== "settings") await one.carryOut();
   const aboutMarker = marked === undefined ? [] : await removeMarker(job, marked);
@@ -163,7 +166,7 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
   };
 }
 
-/** @returns a note if the restored ACLs have revoked this user's permission to remove it */
+/** @returns a note if the restored ACLs have revoked this user's permission to remove the marker */
 async function removeMarker({ side, options }: Job, topic: Shaped): Promise<readonly string[]> {
   const { name } = RESTORE_MARKER;
   const value = topic.settings.after.get(name) ?? null;
@@ -179,7 +182,7 @@ async function removeMarker({ side, options }: Job, topic: Shaped): Promise<read
   }
 }
 
-/** Topics are deleted last, so that a refusal of any other costs no record. */
+/** Replaced topics are deleted last, so that no records are lost if a request for another topic is rejected. */
 async function prepareTopics(side: ClusterClient, topics: readonly Shaped[], progress: Progress): Promise<void> {
   const replaced = replacedIn(topics);
   const others = topics.filter(({ action }) => action !== "replace");
@@ -189,7 +192,7 @@ async function prepareTopics(side: ClusterClient, topics: readonly Shaped[], pro
     else await configure(side, topic.name, topic.settings.during);
     if (isGrowing(topic)) await addPartitions(side, newTopic(topic), { validateOnly: false });
   });
-  if (replaced.length > 0) await checkRights(side, others); // a broker only tells them for topics that exist
+  if (replaced.length > 0) await checkRights(side, others); // brokers report permissions only for existing topics
   await eachAtOnce(replaced, async (topic) => {
     progress.enter(topic.name, "deleting");
     if (topic.existing !== null) await deleteTopic(side, topic.name, topic.existing);
@@ -220,10 +223,10 @@ interface Work {
 const targetOf = (side: ClusterClient, { topic, cut, topicId }: Work, lane: number, gate?: RoomGate) =>
   new TargetLog(side, { topic: topic.name, partition: cut.log.partition, topicId }, topic.origin, lane, gate);
 
-/** By `partitionKey`. */
+/** End offsets by `partitionKey`. */
 type Ends = ReadonlyMap<string, { readonly offset: number }>;
 
-/** @returns how many, by topic, and where each partition ends */
+/** @returns the number of appended records by topic, and each partition's end offset */
 async function appendRecords({ side, store, pace, options }: Job, work: readonly Work[]) {
   const gate = new RoomGate(
     side,

@@ -1,6 +1,7 @@
 /**
- * Room for a restore. It is refused if its records do not fit, or would push out others. Where they only come near the reserve, which makes retention under pressure delete
- * the restored records themselves, their topics keep that switched off.
+ * Checks the disk space for a restore. The restore is rejected if its records do not fit or would cause other records
+ * to be deleted. If free space only gets close to the reserve, retention under disk pressure would delete the restored
+ * records, so it stays disabled for the restored topics.
  */
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { checkRoom, surveyDisks } from "../../copy/disk-survey.js";
@@ -14,7 +15,7 @@ import type { Placed, PlannedCut } from "./types.js";
 import { replacedIn } from "./in-the-way.js";
 import type { Shaped } from "./shape.js";
 
-/** Of a file that is needed in part, the share of its offsets. */
+/** A partially needed file counts in proportion to its needed offsets. */
 function bytesToRestore({ log, from, end }: Pick<PlannedCut, "log" | "from" | "end">): number {
   return sum(log.chunks, (chunk) => {
     const offsets = Math.max(0, Math.min(end, chunk.end) - Math.max(from, chunk.base));
@@ -46,12 +47,12 @@ export async function requireRoom(
     );
   if (verdict.is === "unknown") return [verdict.text];
   const atRisk = topics.filter(({ settings }) => settings.isDeletedEarly);
-  if (options.dryRun !== true || atRisk.length === 0) return []; // a restore says at its end what it has found
+  if (options.dryRun !== true || atRisk.length === 0) return []; // a real restore reports disk pressure at the end
   const isNear = (await check((topic) => atRisk.includes(topic))).is === "short";
   return isNear ? [pressureNote(atRisk, options)] : [];
 }
 
-/** The topics that would lose records as soon as they have their own settings again. */
+/** The topics that would lose records to disk pressure as soon as their original settings are restored. */
 export async function pressedTopics(side: ClusterClient, topics: readonly Shaped[]): Promise<readonly Shaped[]> {
   const atRisk = topics.filter(({ settings }) => settings.isDeletedEarly);
   if (atRisk.length === 0) return [];

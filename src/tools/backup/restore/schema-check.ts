@@ -1,4 +1,4 @@
-/** Checks, before anything is written, that the cluster's registry would give the restored records their meaning. */
+/** Checks, before anything is written, that the restored records' schema ids match the cluster's registry. */
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { counted } from "../../../platform/base/counted.js";
@@ -21,7 +21,7 @@ interface Context {
   readonly warn: (text: string) => void;
 }
 
-/** @returns notes. @throws UserError if an id of a restored topic's subject means another schema in the cluster */
+/** @returns notes @throws UserError if a restored topic's schema id refers to a different schema in the cluster */
 export async function checkSchemas(
   side: ClusterClient,
   store: Store,
@@ -30,7 +30,7 @@ export async function checkSchemas(
 ): Promise<readonly string[]> {
   const restored = topics.find(({ name }) => name === SCHEMAS_TOPIC);
   if (restored !== undefined) {
-    // A standby resumes often, and reads only what is new.
+    // Skip the scan when resuming, because a standby resumes often and should read only new data.
     const survey = await surveyOfBackup(store, restored.action === "resume" ? [] : restored.cuts, warn);
     return survey.unserved().map((text) => `Kontiki's registry cannot serve all of ${SCHEMAS_TOPIC}: it has ${text}`);
   }

@@ -1,11 +1,14 @@
-/** What a restore says about the schema registry's topic. Pure. */
+/** A restore's messages about the schema registry's topic. */
 import { SCHEMAS_TOPIC } from "../../../protocol/schemas/topic.js";
 import { encodeAgain, OTHER_IDS, SCHEMAS_LEFT_OUT } from "../../schemas/other-ids.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Manifest } from "../manifest.js";
 import type { TopicPlan } from "./types.js";
 
-/** The topic that was backed up has only grown since, so its ids still hold. Those of any other may not. */
+/**
+ * If the topic id matches the backup, the topic has only grown and its schema ids are valid. Otherwise they may
+ * conflict.
+ */
 export const isOtherRegistry = ({ name, action, existing, stored }: TopicPlan): boolean =>
   name === SCHEMAS_TOPIC && action === "replace" && existing !== stored.id;
 
@@ -16,7 +19,7 @@ export const WAYS_PAST_REGISTRY: readonly string[] = [
   "--topic restores individual topics, which is safe if their records contain no schema ids",
 ];
 
-/** @param existing the id of the cluster's own topic of schemas */
+/** @param existing the topic id of the cluster's own schemas topic */
 export function schemaNotes(
   manifest: Manifest,
   topics: readonly TopicPlan[],

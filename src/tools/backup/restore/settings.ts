@@ -1,4 +1,4 @@
-/** Decides the settings of a restored topic: while its records arrive, and afterwards. Pure. */
+/** Computes a topic's settings during and after its restore. Performs no I/O. */
 import { RESTORE_MARKER } from "../../cluster/restore-marker.js";
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { retentionOf, settingsFor } from "../../copy/settings.js";
@@ -12,27 +12,27 @@ import type { PlannedCut } from "./types.js";
 const HOUR_MS = 3_600_000;
 const DAY_MS = 86_400_000;
 
-/** Null: the target's default. */
+/** A null value selects the target's default. */
 export type Values = ReadonlyMap<string, string | null>;
 
 export interface TopicSettings {
   readonly during: Values;
-  /** The changes at the end. */
+  /** The changes to apply once the records are restored. */
   readonly after: Values;
-  /** After them: by retention under pressure. */
+  /** Whether the final settings let retention delete records early under disk pressure. */
   readonly isDeletedEarly: boolean;
-  /** It has a retention, which stays off: a standby deletes only what the source has deleted. */
+  /** Whether the topic's retention stays disabled, because a standby deletes only what the source has deleted. */
   readonly isRetentionOff: boolean;
   readonly leftOut: readonly string[];
-  /** Own settings of the topic in the target that the backup does not have. */
+  /** The existing topic's overrides that are not in the backup. */
   readonly removed: readonly string[];
-  /** Limits that would delete restored records at once. */
+  /** Retention limits that would immediately delete restored records. */
   readonly tooShort: readonly { readonly name: string; readonly was: string; readonly why: string }[];
 }
 
 /**
- * @param target.defaults all settings of a new topic there
- * @param existing the names of the own settings of a topic that exists
+ * @param target.defaults the effective settings of a new topic in the target
+ * @param existing the names of the existing topic's overrides
  */
 export function settingsOf(
   topic: StoredTopic,
@@ -53,7 +53,7 @@ export function settingsOf(
   const chunks = cuts.flatMap(chunksOf);
   const most = (values: readonly number[]) => values.reduce((a, b) => Math.max(a, b), 0);
   const largest = most(chunks.map((one) => one.largestBatchBytes));
-  // A topic that is only compacted refuses DeleteRecords.
+  // A topic with cleanup.policy=compact rejects DeleteRecords.
   const isShortened = target.isStandby && cuts.some(({ hasExpired }) => hasExpired);
   const lifted = new Map([
     ...(isShortened && inForce.get("cleanup.policy") === "compact"
@@ -65,7 +65,7 @@ export function settingsOf(
     ...(target.defaults.has(UNDER_PRESSURE) ? [[UNDER_PRESSURE, "keep"] as const] : []),
     ...["max.message.bytes", "segment.bytes"]
       .filter((name) => Number(inForce.get(name)) < largest)
-      .map((name) => [name, String(2 * largest)] as const), // a batch that is cut is compressed again
+      .map((name) => [name, String(2 * largest)] as const), // a trimmed batch is recompressed and may grow
   ]);
   const after = new Map([...lifted.keys()].map((name) => [name, own.get(name) ?? null]));
 
@@ -73,7 +73,7 @@ export function settingsOf(
   const isRetentionOff =
     target.isStandby && !target.sameRetention && Math.min(retention.ms, retention.bytes) < Infinity;
   if (isRetentionOff) for (const name of ["retention.ms", "retention.bytes"]) after.delete(name);
-  // The records of an older backup stay, and may be the only copy.
+  // Records restored from an older backup are kept, and may be the only copy.
   const staying = ({ older }: PlannedCut) => (target.isStandby ? null : older);
   const times = [...chunks.map(({ oldestMs }) => oldestMs), ...cuts.map((cut) => staying(cut)?.firstMs)];
   const ageMs = most(times.map((ms) => (ms == null || ms < 0 ? 0 : target.nowMs - ms)));
@@ -95,7 +95,7 @@ export function settingsOf(
     after,
     isRetentionOff,
     isDeletedEarly: isDeletedEarly(inForce),
-    // An earlier run may have left the lifted ones.
+    // The temporary overrides in `lifted` may be left over from an earlier run.
     removed: cuts.some(({ tail }) => (tail?.end ?? 0) > 0) ? removed.filter((name) => !lifted.has(name)) : removed,
     leftOut: leftOut.map(({ name }) => name),
     tooShort,

@@ -1,4 +1,4 @@
-/** Decides the replicas and settings of restored topics, and has the cluster check them. */
+/** Chooses the replication factor and settings of restored topics, and has the cluster validate them. */
 import { counted } from "../../../platform/base/counted.js";
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
@@ -21,7 +21,7 @@ export const newTopic = ({ name, stored, replicas, settings }: Shaped) => ({
 
 const isNew = ({ action }: TopicPlan) => action === "create" || action === "replace";
 
-/** The backup has more partitions than the topic that is there. */
+/** Whether the backup has more partitions than the existing topic. */
 export const isGrowing = (topic: TopicPlan): boolean => !isNew(topic) && topic.cuts.some(({ tail }) => tail === null);
 
 export async function shape(side: ClusterClient, plan: Plan, options: Placed) {
@@ -31,7 +31,7 @@ export async function shape(side: ClusterClient, plan: Plan, options: Placed) {
   const filled = plan.topics.filter((one) => !isNew(one));
   const existing = filled.length === 0 ? null : await topicSettings(side, filled);
   const ownOf = (topic: string) => existing?.get(topic)?.flatMap(({ name, isOwn }) => (isOwn ? name : [])) ?? [];
-  const coming = [...plan.addedSettings].filter(([name]) => name === UNDER_PRESSURE); // a dry run never sees it arrive
+  const coming = [...plan.addedSettings].filter(([name]) => name === UNDER_PRESSURE); // a dry run never applies it
   const defaults = new Map([...(await defaultsOf(side, first.name)), ...coming]);
   const target = {
     defaults,

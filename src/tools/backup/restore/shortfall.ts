@@ -1,4 +1,7 @@
-/** Where --until brings less than its user expects: a partition that one timestamp ends early, and a topic that gets no record. */
+/**
+ * Detects when --until restores less than the user expects: an out-of-order timestamp ends a partition early, or a
+ * topic gets no records.
+ */
 import { counted } from "../../../platform/base/counted.js";
 import { eachRecord } from "../../../protocol/records/record.js";
 import { UserError } from "../../../client/cluster/errors.js";
@@ -12,7 +15,7 @@ import { beside, restoreAgain } from "./advice.js";
 import type { LeftOut, Placed, TopicPlan } from "./types.js";
 import { committedBatches, type Cut, mayLackKeys } from "./committed.js";
 
-/** Producers' clocks and batching put records out of order by less than this. */
+/** Clock skew and batching in producers reorder timestamps by less than this. */
 const JITTER_MS = 60_000;
 
 export async function leftOutBy(store: Store, { log, untilMs, end }: Cut): Promise<LeftOut> {
@@ -22,7 +25,8 @@ export async function leftOutBy(store: Store, { log, untilMs, end }: Cut): Promi
     if (!isNextRead && (chunk.oldestMs ?? Infinity) > untilMs) continue;
     const before = records;
     const batches = await loadChunk(store, log, chunk).catch((error: unknown) => {
-      if (error instanceof Damaged || (error instanceof StoreError && error.code === "archived")) return []; // the restore does not need it
+      // The restore itself does not need this file.
+      if (error instanceof Damaged || (error instanceof StoreError && error.code === "archived")) return [];
       throw error;
     });
     for (const { header, bytes } of batches) {
@@ -38,7 +42,7 @@ export async function leftOutBy(store: Store, { log, untilMs, end }: Cut): Promi
   return { records, oldestMs };
 }
 
-/** Whether the cuts of a topic leave out something, and keep no record. */
+/** Whether --until excludes some of a topic's data and leaves no records to restore. */
 export async function isEmptiedBy(store: Store, cuts: readonly Cut[]): Promise<boolean> {
   if (cuts.every(({ log, end }) => end >= log.end)) return false;
   for (const cut of cuts.filter(({ log, end }) => end > log.start))
@@ -56,7 +60,11 @@ interface Context {
   readonly there: ReadonlySet<string | null>;
 }
 
-/** A user who has not named the backup gets no empty topics, and loses no living topic for a part of what was asked for. @throws UserError */
+/**
+ * Unless the user specified --backup, rejects a restore that would create only empty topics, or replace a live topic
+ * with partial data.
+ * @throws UserError
+ */
 export function refuseShortfall(topics: readonly TopicPlan[], untilMs: number, context: Context): void {
   const { options, backup, there } = context;
   if (options.backup !== undefined) return;

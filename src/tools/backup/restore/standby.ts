@@ -1,6 +1,6 @@
 /**
- * With --standby: the users, ACLs, quotas and settings that have changed or gone since an earlier backup. Only an entry that the cluster has exactly as an earlier backup does
- * is taken for the source's, so those of the standby itself stay.
+ * For --standby: applies changes and removals of users, ACLs, quotas and settings since an earlier backup. An entry is
+ * assumed to come from the source only if it exactly matches an earlier backup, so the standby's own entries are kept.
  */
 import { entityText } from "../../cluster-file/cluster-file.js";
 import { groupBy } from "../../../platform/base/group-by.js";
@@ -22,9 +22,9 @@ import type { Store } from "../store/store.js";
 import { aclText, type ClusterPlan, ownUserOf } from "./cluster.js";
 import { configure } from "./topics.js";
 
-/** One thing that can be set or removed by itself. */
+/** A setting, quota, ACL or credential that can be set or removed individually. */
 interface Entry {
-  /** For people. */
+  /** The name to show in messages. */
   readonly name: string;
   readonly value: string;
   set(side: ClusterClient): Promise<unknown>;
@@ -33,7 +33,7 @@ interface Entry {
 
 type Entries = ReadonlyMap<string, Entry>;
 
-/** @param added what planCluster adds. @returns the same with the changes and removals, in the same order */
+/** @param added the plans from `planCluster` @returns those plans in the same order, with changes and removals */
 export async function planStandby(
   side: ClusterClient,
   store: Store,
@@ -63,7 +63,7 @@ export async function planStandby(
   const plans = (["settings", "quotas", "acls", "users"] as const).flatMap((part): ClusterPlan[] => {
     const adding = added.find((one) => one.part === part);
     const outdated = differing.filter((one) => one.part === part && !own.has(one));
-    // A user or an entity that the cluster has may have got another mechanism or quota.
+    // An existing user or quota entity may have gained another mechanism or quota.
     const there = entries(found, part);
     const names = new Set([...there.values()].map(({ name }) => name));
     const more = [...entries(wanted, part)].filter(([key, { name }]) => !there.has(key) && names.has(name));
@@ -93,7 +93,7 @@ export async function planStandby(
 
 const namesOf = (entries: readonly Entry[]) => [...new Set(entries.map(({ name }) => name))];
 
-/** By a key that does not change with the value. @param ownUser keeps their password */
+/** Keys the entries independently of their values. @param ownUser is skipped, so that its password is kept */
 function entriesOf(cluster: StoredCluster, part: ClusterPart, ownUser: string | null): Entries {
   const all = new Map<string, Entry>();
   if (part === "settings")
@@ -123,7 +123,8 @@ function entriesOf(cluster: StoredCluster, part: ClusterPart, ownUser: string | 
       const set = change(name, (client) => importCredentials(client, [stored]));
       const remove = change(name, async (client) => {
         const [result] = await alterUserScramCredentials(client, [{ name: user, mechanism, password: null }]);
-        return result.error === "RESOURCE_NOT_FOUND" ? { ...result, error: "NONE" } : result; // after a lost response
+        // A retry after a lost response.
+        return result.error === "RESOURCE_NOT_FOUND" ? { ...result, error: "NONE" } : result;
       });
       all.set(`${mechanism} ${user}`, { name, value, set, remove });
     }

@@ -1,4 +1,4 @@
-/** Reads what a partition of the cluster has, before a restore adds to it. */
+/** Reads the existing contents of a target partition, before a restore appends to it. */
 import { Retriable } from "../../../client/cluster/errors.js";
 import { type Extent, fetchError, fetchStored } from "../../copy/requests.js";
 import type { TargetLog } from "../../copy/target-log.js";
@@ -7,7 +7,7 @@ import { markOf } from "./marks.js";
 
 const FETCH_BYTES = 1024 * 1024;
 
-/** The batches from the one that has the offset, or follows it; one at least. The caller retries. */
+/** Fetches at least one batch, starting with the batch that contains or follows `offset`. The caller retries. */
 async function batchesAt({ side, place, key, lane }: TargetLog, offset: number, maxBytes: number) {
   const fetched = await side.atLeader(place, (leader) => fetchStored(leader, place, { offset, maxBytes }), lane);
   const error = fetchError(side, place, fetched);
@@ -17,12 +17,12 @@ async function batchesAt({ side, place, key, lane }: TargetLog, offset: number, 
   return [first, ...others] as const;
 }
 
-/** Where a log begins and ends, and the mark of its last batch: null if a producer wrote that, or there is none. */
+/** A log's offset range, and its last batch's origin mark: null if the log is empty or a producer wrote the batch. */
 export interface Tail extends Extent {
   readonly mark: number | null;
 }
 
-/** The caller retries. */
+/** Makes a single attempt. The caller retries. */
 export async function tailOf(target: TargetLog): Promise<Tail> {
   const extent = await target.append(null);
   if (extent.start === extent.end) return { ...extent, mark: null };
@@ -42,14 +42,14 @@ export async function* recordBatches(target: TargetLog, from: number, to: number
   }
 }
 
-/** Records that retention has to leave. Segments go from the front, so the time of the first batch decides. */
+/** Existing records that retention must keep. Segments are deleted oldest first, so the first batch's time decides. */
 export interface Older {
   readonly firstMs: number;
-  /** Of the first batch alone, unless they were all counted. */
+  /** The size of the first batch only, unless `count` was "all". */
   readonly bytes: number;
 }
 
-/** @returns null if there are no records below that offset */
+/** @returns null if there are no records in the offsets [from, to) */
 export async function olderRecords(target: TargetLog, from: number, to: number, count: "all" | "first") {
   let older = null as Older | null;
   for await (const { header, bytes } of recordBatches(target, from, to)) {

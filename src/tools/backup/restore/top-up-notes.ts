@@ -1,4 +1,4 @@
-/** Where a restore on top of an older one deletes records, or gives something else than a restore into an empty cluster. Pure. */
+/** Describes where an incremental restore deletes records, or differs from a restore into an empty cluster. */
 import { someNames } from "../../../platform/format/lists.js";
 import { restoreAgain } from "./advice.js";
 import type { Placed, PlannedCut, TopicPlan } from "./types.js";
@@ -10,7 +10,7 @@ interface Context {
   readonly there: ReadonlySet<string | null>;
 }
 
-/** The offsets [from, to) of the older backup that this one no longer has. */
+/** The offsets [from, to) that were restored from an older backup and are no longer in this backup. */
 const expiredIn = ({ hasExpired, tail, log }: PlannedCut) =>
   hasExpired && tail !== null ? { from: tail.start, to: Math.min(log.start, tail.end) } : null;
 

@@ -15,7 +15,7 @@ interface NewTopic {
   readonly settings: Values;
 }
 
-/** @returns null if it exists */
+/** @returns null if the topic already exists */
 function create(side: ClusterClient, { name, partitions, replicas, settings }: NewTopic, validateOnly: boolean) {
   return side.anyBroker(async (client) => {
     const [created] = await createTopics(client, [{ name, partitions, replicas, configs: settings }], { validateOnly });
@@ -26,14 +26,14 @@ function create(side: ClusterClient, { name, partitions, replicas, settings }: N
   });
 }
 
-/** Whether the cluster would create it. One that exists is tried under a similar name. */
+/** Validates the topic's creation. If the topic already exists, a similar name is validated instead. */
 export async function checkTopic(side: ClusterClient, topic: NewTopic): Promise<void> {
   if ((await create(side, topic, true)) === null) await create(side, { ...topic, name: like(side, topic.name) }, true);
 }
 
 const like = (side: ClusterClient, name: string) => `${name.slice(0, 240)}-${toHex(side.reach.random.bytes(4))}`;
 
-/** All settings of a new topic. @param name of one that this user may create */
+/** Returns the effective settings of a new topic. @param name a topic name that this user may create */
 export async function defaultsOf(side: ClusterClient, name: string): Promise<Values> {
   const topic = { name, partitions: 1, replicas: 1, settings: new Map() };
   const result = (await create(side, topic, true)) ?? (await create(side, { ...topic, name: like(side, name) }, true));
@@ -42,23 +42,23 @@ export async function defaultsOf(side: ClusterClient, name: string): Promise<Val
   return new Map(result?.configs);
 }
 
-/** One that exists, such as from an attempt whose response was lost, gets the settings. */
+/** If the topic already exists, for example after a lost response, only applies its settings. */
 export async function createTopic(side: ClusterClient, topic: NewTopic): Promise<void> {
   if ((await create(side, topic, false)) === null) await configure(side, topic.name, topic.settings);
 }
 
-/** @param topic with the number that it has afterwards */
+/** @param topic its `partitions` is the new total */
 export function addPartitions(side: ClusterClient, topic: NewTopic, options: { readonly validateOnly: boolean }) {
   const { name, partitions } = topic;
   return side.anyBroker(async (client) => {
     const [result] = await createPartitions(client, [{ name, partitions }], options);
-    // An attempt whose response was lost has added them; the restore counts them afterwards.
+    // An attempt whose response was lost may have added the partitions. The restore verifies the count later.
     if (hasFailed(result) && result.error !== "INVALID_PARTITIONS")
       throw errorOf(`cannot add partitions to ${name}`, result, permissionFor(client, "CreatePartitions", name));
   });
 }
 
-/** @param topic null: the defaults of all brokers */
+/** @param topic null for the cluster-wide broker defaults */
 export function configure(side: ClusterClient, topic: string | null, values: Values): Promise<void> {
   const change = { type: topic === null ? "broker" : "topic", name: topic ?? "", configs: [...values] } as const;
   return side.anyBroker(async (client) => {
@@ -68,7 +68,7 @@ export function configure(side: ClusterClient, topic: string | null, values: Val
   });
 }
 
-/** By its id, so that a retry cannot delete its successor. */
+/** Deletes by topic id, so that a retry cannot delete a recreated topic. */
 export function deleteTopic(side: ClusterClient, name: string, topicId: Uuid): Promise<void> {
   return side.anyBroker(async (client) => {
     const [result] = await deleteTopics(client, [{ id: topicId }]);

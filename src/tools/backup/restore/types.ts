@@ -1,4 +1,4 @@
-/** What a restore is asked for, and what it plans for each topic. */
+/** The options of a restore, and its plan for each topic. */
 import type { Cut } from "./committed.js";
 import type { Older, Tail } from "./target.js";
 import type { Uuid } from "../../../platform/base/ids.js";
@@ -7,7 +7,7 @@ import type { SchemaConsent } from "../../common/schema-loss.js";
 import type { StoredTopic } from "../manifest.js";
 import type { WantedParts } from "../parts.js";
 
-/** The options, as words, that name the store and the cluster. */
+/** The command-line arguments that identify the store and the cluster. */
 export interface Places {
   readonly store: readonly string[];
   readonly cluster: readonly string[];
@@ -17,7 +17,7 @@ export type Placed = RestoreOptions & { readonly places: Places };
 
 export interface RestoreOptions extends WantedParts, SchemaConsent {
   readonly backup?: string | undefined;
-  /** The id of the cluster whose backups count. Unlike `backup`, it accepts no shortfall. */
+  /** The id of the cluster whose backups are considered. Unlike `backup`, this does not allow a partial restore. */
   readonly cluster?: string | undefined;
   readonly untilMs?: number | undefined;
   readonly replicas?: number | undefined;
@@ -26,45 +26,51 @@ export interface RestoreOptions extends WantedParts, SchemaConsent {
   readonly sameRetention?: boolean | undefined;
   readonly throttle?: number | undefined;
   readonly dryRun?: boolean | undefined;
-  /** False: it begins although the size of the files does not fit. */
+  /** False starts the restore even if the data files exceed the free disk space. */
   readonly sizeCheck?: boolean | undefined;
   readonly places?: Places;
-  /** Before --replace deletes anything. */
+  /** Asks for confirmation before --replace deletes anything. */
   readonly ask?: Ask;
   readonly isStopped?: () => boolean;
 }
 
-/** Records beyond a cut that are dated before its time. */
+/** Records that are omitted because they lie beyond the restored end offset, although they predate --until. */
 export interface LeftOut {
-  /** At least: beyond the first two, a file is only read if the one before it had some, or a whole batch of it is that old. */
+  /**
+   * A lower bound. After the first two files, a file is read only if the previous file had such records, or if one of
+   * its batches entirely predates --until.
+   */
   readonly records: number;
   readonly oldestMs: number;
 }
 
 export interface PlannedCut extends Cut {
-  /** All below it is restored already, or not in the backup. */
+  /** The first offset to restore. Earlier offsets are already restored, or not in the backup. */
   readonly from: number;
   readonly leftOut: LeftOut;
-  /** What the partition has now; null: it is going to be created. */
+  /** The partition's current state, or null if it will be created. */
   readonly tail: Tail | null;
-  /** It has records of an older backup below the start of this one's log. */
+  /** Whether the partition has records from an older backup below this backup's log start offset. */
   readonly hasExpired: boolean;
-  /** Those records. */
+  /** The age and size of the records that `hasExpired` refers to. */
   readonly older: Older | null;
 }
 
 export interface TopicPlan {
   readonly stored: StoredTopic;
-  /** In the target. */
+  /** The topic's name in the target cluster. */
   readonly name: string;
   readonly cuts: readonly PlannedCut[];
-  /** By --until it gets no record, though the backup has some. */
+  /** Whether --until excludes all of the topic's backed-up records. */
   readonly isEmptied: boolean;
-  /** The mark that stands for this backup and time; see marks.ts. */
+  /** The origin mark that identifies this backup and time. See marks.ts. */
   readonly origin: number;
-  /** fill: it exists without records. resume: an earlier run has begun it, or has restored an older backup. */
+  /**
+   * - fill: the topic exists and is empty
+   * - resume: an earlier run restored part of the topic, or restored an older backup
+   */
   readonly action: "create" | "fill" | "resume" | "replace";
   readonly existing: Uuid | null;
-  /** Why the restore cannot go on in a partition. */
+  /** The reasons why the restore cannot resume, one for each affected partition. */
   readonly obstacles: readonly string[];
 }

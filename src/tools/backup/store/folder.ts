@@ -1,4 +1,4 @@
-/** A store in a folder: each object is a file that only its owner can read. */
+/** A backup store in a local directory. Each object is a file that only its owner can read. */
 import { errorCode, errorMessage } from "../../../platform/base/realm.js";
 import { isUnfinished, PrivateFolder } from "../../../platform/host/disk/private-folder.js";
 import { byKey, checkKey, getWhole, type Range, type Store, type StoredObject, StoreError } from "./store.js";

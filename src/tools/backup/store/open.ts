@@ -6,10 +6,10 @@ import type { StoreOptions } from "./options.js";
 import type { Store } from "./store.js";
 
 /**
- * Creates nothing, and connects to nothing: the first call does.
+ * Nothing is created and no connection is opened until the store is first used.
  *
- * @param location a folder, or `s3://bucket/prefix`
- * @param note is told of requests that are repeated
+ * @param location a directory, or `s3://bucket/prefix`
+ * @param note receives messages about retried requests
  * @throws UsageError
  */
 export async function openStore(
@@ -21,7 +21,8 @@ export async function openStore(
     const { openBucket } = await import("./s3/bucket.js");
     return openBucket(location, options, environment(), { note });
   }
-  // A mistyped URL must not become a folder named `s3:` in a container that is about to end. One letter is a drive.
+  // A mistyped URL must not create a directory named `s3:` in a short-lived container. A single letter is a Windows
+  // drive.
   if (location.trim() === "" || /^\s*([a-z][a-z\d+.-]+:[/\\]|s3(:|\/\/))/i.test(location))
     throw new UsageError(
       "the backup location must be a directory or s3://bucket/prefix; specify the server with --s3-endpoint",

@@ -1,4 +1,4 @@
-/** How to reach a store. */
+/** The connection options of a backup store. */
 import { quoted } from "../../../platform/format/shell.js";
 
 export interface StoreOptions {
@@ -9,7 +9,7 @@ export interface StoreOptions {
   readonly s3Profile?: string;
 }
 
-/** As they were typed. */
+/** Converts the options back to command-line arguments. */
 export function wordsOf({ s3Endpoint, s3Region, s3Addressing, s3Ca, s3Profile }: StoreOptions): readonly string[] {
   const given = { endpoint: s3Endpoint, region: s3Region, addressing: s3Addressing, ca: s3Ca, profile: s3Profile };
   return Object.entries(given).flatMap(([name, value]) => (value === undefined ? [] : [`--s3-${name}`, quoted(value)]));

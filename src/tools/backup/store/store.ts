@@ -1,44 +1,46 @@
 /**
- * Where backups are kept: objects with keys, in a folder or in a bucket.
+ * The interface of a backup store: objects with keys, in a directory or an S3 bucket.
  *
  *   openStore (open.ts) ──▶ folder.ts ──▶ platform/host/disk/private-folder.ts
  *                      └──▶ s3/bucket.ts ──▶ platform/host/http/client.ts
  *
- * A key is names joined by `/`, none of them empty, `.` or `..`. No key may be the folder of another: `a` and `a/b`.
- * Calls may run at once. A store retries by itself what is worth it, so a StoreError is final.
+ * A key consists of names joined by `/`, none of which is empty, `.` or `..`. No key may be the parent directory of
+ * another, like `a` and `a/b`. Calls may run concurrently. A store retries transient failures itself, so a StoreError
+ * is final.
  */
 import { UserError } from "../../../client/cluster/errors.js";
 
 export interface Store {
   /** For messages: an absolute path, or `s3://bucket/prefix`. */
   readonly location: string;
-  /** The options that it was opened with, quoted for a shell: for commands that messages name. */
+  /** The store's command-line options, shell-quoted, for the commands that messages suggest. */
   readonly optionWords?: readonly string[];
-  /** Whether what is removed stays as an old version. Known after the first put. */
+  /** Whether deleted objects remain as noncurrent versions. Known after the first `put`. */
   readonly keepsVersions?: boolean;
   /**
-   * Creates or replaces an object, whole or not at all, and durably. If `content` throws, nothing is stored and its
-   * error is passed on. The memory of a chunk may be reused once the next is asked for.
+   * Creates or replaces an object, atomically and durably. If `content` throws, nothing is stored and the error is
+   * rethrown. A chunk's memory may be reused once the next chunk is requested.
    */
   put(key: string, content: Uint8Array | AsyncIterable<Uint8Array>): Promise<void>;
   /** @returns null if there is no such object. @throws StoreError "too-large" above GET_MAX_BYTES */
   get(key: string, range?: Range): Promise<Uint8Array | null>;
-  /** In chunks of any size, which belong to the caller. @throws StoreError "missing" if there is no such object */
+  /** Reads an object in chunks of any size, which the caller owns. @throws StoreError "missing" if it does not exist */
   stream(key: string, range?: Range): AsyncIterable<Uint8Array>;
-  /** All objects whose key begins with `prefix`, at any depth, sorted by key. A folder that does not exist has none. */
+  /** Lists all objects whose key starts with `prefix`, at any depth, sorted by key. A missing directory is empty. */
   list(prefix: string): Promise<readonly StoredObject[]>;
   /** No error if there is no such object. */
   remove(key: string): Promise<void>;
   /**
-   * Removes what killed writers left of their puts, if older than `beforeMs`.
-   * @param isOurs decides by the key, where the store cannot tell our puts from those of other programs. @returns how many
+   * Removes the partial uploads of killed writers, if they are older than `beforeMs`.
+   * @param isOurs filters by key, if the store cannot distinguish Kontiki's uploads from those of other programs
+   * @returns the number of removed uploads
    */
   removeUnfinished(beforeMs: number, isOurs: (key: string) => boolean): Promise<number>;
   /** Closes idle connections. */
   close(): void;
 }
 
-/** Positions in an object; `end` is exclusive. What lies beyond the object's end is left out. */
+/** A byte range in an object. `end` is exclusive, and is capped at the object's size. */
 export interface Range {
   readonly start: number;
   readonly end: number;
@@ -47,9 +49,9 @@ export interface Range {
 export interface StoredObject {
   readonly key: string;
   readonly bytes: number;
-  /** By the store's clock. */
+  /** The modification time according to the store's clock. */
   readonly modifiedMs: number;
-  /** Its storage class, such as `GLACIER`, if that keeps it from being read until it is retrieved. */
+  /** The storage class, such as `GLACIER`, if the object is unreadable until it is retrieved. */
   readonly archivedIn?: string;
 }
 
@@ -79,12 +81,12 @@ export function isKey(key: string): boolean {
   return Buffer.byteLength(key) <= KEY_MAX_BYTES && key.split("/").every(isName);
 }
 
-/** Keys are also read from backups, and must not lead out of the store. @throws StoreError */
+/** Prevents path traversal, because keys are also read from manifests. @throws StoreError */
 export function checkKey(key: string): void {
   if (!isKey(key)) throw new StoreError("bad-key", `${JSON.stringify(key)} is not a valid name for a file of a backup`);
 }
 
-/** `get`, by a store's `stream`. */
+/** Implements `get` on top of a store's `stream`. */
 export async function getWhole(store: Store, key: string, range?: Range): Promise<Uint8Array | null> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;

@@ -1,4 +1,4 @@
-/** What a stopped node has that Kafka's files have not. It reads, and writes nothing. */
+/** Finds the records and metadata changes that a stopped node has gained since the takeover. Read-only. */
 import { decodeCheckpoint, HIGH_WATERMARKS } from "../../../broker/log/directory/checkpoint-file.js";
 import {
   CLEAN_SHUTDOWN,
@@ -25,9 +25,9 @@ import { FIRST_TERM } from "../steps/found-quorum.js";
 import type { LogEnd } from "../stored.js";
 
 export interface Written {
-  /** By topic: how many records its logs on this node have got. */
+  /** The number of records appended on this node since the takeover, by topic. */
   readonly topics: Readonly<Record<string, number>>;
-  /** False after a crash, when the journal may have more. */
+  /** False after a crash, because the journal may contain more records. */
   readonly isExact: boolean;
 }
 
@@ -57,7 +57,7 @@ export async function writtenSince(disk: Disk, folders: readonly string[], ends:
   return { topics: Object.fromEntries(topics), isExact };
 }
 
-/** Only the last segment is read, so markers of transactions in earlier ones count as records. */
+/** Only the last segment is read, so transaction markers in earlier segments are counted as records. */
 async function recordsFrom(reading: Reading, folder: string, from: number, committed: number): Promise<number> {
   const last = filesOf(folder, await listLog(reading.disk, folder), "log").at(-1);
   let end = last?.base ?? 0;
@@ -74,11 +74,11 @@ async function recordsFrom(reading: Reading, folder: string, from: number, commi
 export interface MetadataChanges {
   readonly created: readonly string[];
   readonly deleted: readonly string[];
-  /** Those that got more partitions. */
+  /** Topics whose partition count has increased. */
   readonly grown: readonly string[];
-  /** Names of what was added, changed or removed. */
+  /** The resources whose settings, ACLs, credentials or quotas have changed, by type. */
   readonly kept: Readonly<Partial<Record<KeptType, readonly string[]>>>;
-  /** False if the quorum's log no longer begins at the takeover. */
+  /** False if the metadata log no longer reaches back to the takeover. */
   readonly isExact: boolean;
 }
 
@@ -94,7 +94,7 @@ const KEPT: readonly KeptType[] = [
   "ip",
 ];
 
-/** @returns null for a node without a quorum's log: a broker, or a voter that has not received anything */
+/** @returns null if the node has no metadata log: it is a broker, or a voter that has not received anything */
 export async function metadataSince(world: World, quorum: string): Promise<MetadataChanges | null> {
   const folder = `${quorum}/log`;
   const snapshots = new SnapshotFiles(world, folder);
@@ -131,7 +131,7 @@ export function differences(before: MetadataImage, after: MetadataImage): Omit<M
       .filter((name) => text(before, type, name) !== text(after, type, name))
       .filter((name) => type !== "topic" || ![...created, ...deleted].includes(name))
       .filter((name) => type !== "broker" || name !== SCHEMA_IDS_ENTRY)
-      .filter((name) => type !== "user" || name !== ""); // a node keeps secrets of its own there
+      .filter((name) => type !== "user" || name !== ""); // the default user's entry holds internal secrets
     return [type, names] as const;
   });
   const changed = Object.fromEntries(kept.filter(([, names]) => names.length > 0));

@@ -1,6 +1,7 @@
 /**
- * `kontiki takeover finish`: removes Kafka's files by their names, and no others. Our segments are links or copies, so
- * the node may run meanwhile. The state `finishing` comes first: from then on there is no undo, and a crash is continued.
+ * `kontiki takeover finish`: deletes Kafka's files, and only files with known names. Kontiki's segments are hard links
+ * or copies, so the node may keep running. The state `finishing` is stored first. From then on, a rollback is
+ * impossible, and the command can resume after a crash.
  */
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
 import { isDeleted, parseFolderName } from "../../../broker/log/files/file-names.js";
@@ -22,22 +23,22 @@ export interface Finished {
   readonly folders: readonly string[];
   readonly files: number;
   readonly freedBytes: number;
-  /** Of segments that the node has too. They are freed when it deletes them. */
+  /** The size of hard-linked segments. That space is freed only when Kontiki deletes them too. */
   readonly sharedBytes: number;
-  /** Paths of what is not known as Kafka's, and stays. */
+  /** The paths of unrecognized files, which are not deleted. */
   readonly unknown: readonly string[];
-  /** What is in Kafka's files alone. */
+  /** Warnings about data that exists only in Kafka's files. */
   readonly warnings: readonly string[];
   readonly changed: boolean;
 }
 
-/** With those of a Kontiki on ZooKeeper. */
+/** The known files at the top of a log directory, including those of Kontiki in ZooKeeper mode. */
 const AT_TOP =
   /^(meta\.properties|bootstrap\.checkpoint|(recovery-point|log-start|replication|cleaner|compacted)-offset-checkpoint|\.kafka_cleanshutdown|\.lock|\.ballast|boot-id|kontiki-(directories|journal(-2|-room)?))(\.tmp)?$/;
 const IN_LOG =
   /^(\d{20}\.(log|index|timeindex|txnindex|txnsum|snapshot|producers)|\d{20}-\d{10}\.checkpoint|leader-epoch-checkpoint|partition\.metadata|quorum-state|remote_log_snapshot|compacted|suspect|lost)(\.(deleted|cleaned|swap|part|tmp))*$/;
 
-/** A `-stray` folder stays: Kafka had set it aside for a person to look at. */
+/** A `-stray` directory is kept, because Kafka set it aside for manual inspection. */
 const isLog = (name: string) =>
   parseFolderName(name) !== null || isDeleted(name) || /\.[0-9a-f]{32}-future$/.test(name);
 
@@ -76,7 +77,7 @@ export function finishTakeover(world: World, source: Source, options: EndingOpti
     };
     if (options.ask === null) return found;
     if (record.state === "finished") {
-      await writeRecord(disk, record); // a process that was killed may not have made it durable
+      await writeRecord(disk, record); // a killed process may not have flushed the record
       return found;
     }
     if (record.state === "done") await confirm(options.ask, removalLines(found));
@@ -101,7 +102,7 @@ export function removalLines({ folders, freedBytes, sharedBytes, warnings }: Fin
   ];
 }
 
-/** The cluster must have worked, and not just been written. */
+/** Requires that the takeover has completed, and that the node has actually run in the new cluster. */
 async function checkComplete(world: World, { record }: TakenNode): Promise<void> {
   const { state, folders } = record;
   if (state === "undoing")
@@ -122,7 +123,7 @@ async function checkComplete(world: World, { record }: TakenNode): Promise<void>
     );
 }
 
-/** The folders of its logs, and last Kafka's folder itself. */
+/** Lists the partition directories, followed by Kafka's log directory itself. */
 async function listKafkas(disk: Disk, record: TakenOver, from: string): Promise<readonly Listing[]> {
   const owner = await readKafkaOwner(disk, from);
   if (owner !== null && (owner.nodeId !== record.nodeId || (owner.clusterId ?? record.clusterId) !== record.clusterId))
@@ -154,7 +155,7 @@ async function listKafkas(disk: Disk, record: TakenOver, from: string): Promise<
   ];
 }
 
-/** @returns warnings @throws TakeoverRefused if a loss is not accepted, also in a dry run */
+/** @returns warnings @throws TakeoverRefused if a data loss was not accepted, even in a dry run */
 async function verify(world: World, node: TakenNode, options: EndingOptions): Promise<readonly string[]> {
   const findings = await lastCopies(world, node, options);
   const accepted = [...(node.record.settledLosses ?? []), ...(options.acceptLoss ?? [])];

@@ -1,9 +1,10 @@
 /**
- * Finds the records of which Kafka's files may be the last copy. Each of Kafka's logs is matched by topic id:
+ * Finds records that may exist only in Kafka's files. Each of Kafka's logs is matched by topic id:
  *
- *     the node has the replica          its offsets are compared; a later start and compacted gaps are ordinary
- *     the partition is on other nodes   it was reassigned
- *     the cluster lacks the topic id    it was deleted if it had been taken over, and is a loss otherwise
+ * - If this node has the replica, the offsets are compared. A later start offset and compaction gaps are normal.
+ * - If the partition is on other nodes, it was reassigned.
+ * - If the cluster lacks the topic id, the topic was deleted after the takeover, or was never migrated and would be
+ *   lost.
  */
 import { decodeCheckpoint, LOG_STARTS, type OffsetCheckpoint } from "../../../broker/log/directory/checkpoint-file.js";
 import { decodePartitionMetadata, folderName, PARTITION_METADATA } from "../../../broker/log/files/file-names.js";
@@ -52,7 +53,7 @@ export async function lastCopies(world: World, node: TakenNode, options: EndingO
 interface KafkaDirectory {
   readonly from: string;
   readonly stoppedMs: number;
-  /** Kafka has run there since the takeover. */
+  /** Whether Kafka has run on this directory since the takeover. */
   readonly hasRun: boolean;
 }
 
@@ -60,7 +61,7 @@ class LogCheck {
   readonly findings = new FindingsBuilder();
   readonly #reading: Reading;
   readonly #ends: ReadonlyMap<string, LogEnd>;
-  /** By log directory of the node. */
+  /** The log start offset checkpoints, by Kontiki log directory. */
   readonly #starts = new Map<string, OffsetCheckpoint | null>();
   #fetched: Promise<MetadataImage | null> | null = null;
 
@@ -119,7 +120,7 @@ class LogCheck {
     findings.noteFor(folderName(log.topic, log.partition), (names) => `${what}: ${names}`);
   }
 
-  /** A retention that is stored in the cluster is Kafka's own or a deliberate change, so only static ones are suspect. */
+  /** Considers only static retention settings, because a dynamic one came from Kafka or was changed deliberately. */
   async #overdueEnd(log: LogSurvey, stoppedMs: number): Promise<number> {
     const settings = this.options.config?.settings;
     if (settings === undefined) return log.start;
@@ -139,7 +140,7 @@ class LogCheck {
     return overdueEnd(log, rule, lastCheckMs(stoppedMs, settings.number("log.retention.check.interval.ms")), false);
   }
 
-  /** Segments below the log start offset stay on disk for a while, so their files do not show that they are served. */
+  /** Reads the checkpoint, because segments below the log start offset stay on disk for a while. */
   async #logStart(directory: string, name: string): Promise<number> {
     if (!this.#starts.has(directory))
       this.#starts.set(directory, decodeCheckpoint(await this.world.disk.readFile(`${directory}/${LOG_STARTS}`)));
@@ -154,7 +155,7 @@ class LogCheck {
     return null;
   }
 
-  /** The controllers are asked once, and only if needed: `finish` also works with the cluster stopped. */
+  /** Fetches the metadata once, and only if needed, because `finish` must also work with the cluster stopped. */
   async #image(): Promise<MetadataImage | null> {
     const voters = this.options.config?.voters ?? [];
     const image = voters.length === 0 ? null : await (this.#fetched ??= imageOf(this.world, voters, ANSWER_MS));

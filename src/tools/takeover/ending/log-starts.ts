@@ -1,6 +1,7 @@
 /**
- * A Kafka 3.x that fails to start on our directory empties its log-start-offset-checkpoint while it shuts down. Records
- * that DeleteRecords had removed would then be served again. The takeover has stored the offsets, so undo restores them.
+ * If Kafka 3.x fails to start because of the `kontiki` directory, it empties its log-start-offset-checkpoint while
+ * shutting down. Records that DeleteRecords had removed would then reappear. A rollback therefore restores the offsets
+ * that the takeover saved.
  */
 import { encodeCheckpoint, LOG_STARTS } from "../../../broker/log/directory/checkpoint-file.js";
 import { folderName } from "../../../broker/log/files/file-names.js";

@@ -1,4 +1,4 @@
-/** What an undo loses, in words. */
+/** Describes the data that a rollback to Kafka would lose. */
 import type { KeptType } from "../../../controller/metadata/image.js";
 import { counted } from "../../../platform/base/counted.js";
 import { someNames } from "../../../platform/format/lists.js";
@@ -7,14 +7,14 @@ import type { MetadataChanges, Written } from "./changes-since.js";
 
 export interface Loss {
   readonly nodeId: number;
-  /** Of the takeover. */
+  /** The time of the takeover. */
   readonly atMs: number;
   /** False if the takeover is not complete, so that no node can have run. */
   readonly hasRun: boolean;
   readonly isAlone: boolean;
   readonly written: Written;
   readonly metadata: MetadataChanges | null;
-  /** Folders of the node that were not Kafka's. They stay. */
+  /** Log directories that were added after the takeover. They are not deleted. */
   readonly added: readonly string[];
   /** Partitions whose log start offsets the undo writes back to Kafka's checkpoint. */
   readonly restoredStarts: readonly string[];
@@ -22,7 +22,7 @@ export interface Loss {
 
 const NAMES_SHOWN = 10;
 
-/** The nodes are stopped, so none can be asked. */
+/** The user must check the other nodes, because they are stopped and cannot be queried. */
 const ON_EVERY_NODE =
   'if "kontiki takeover finish" has run on any other node, Kafka\'s data is incomplete: continue only after "kontiki takeover undo --dry-run" has passed on every node';
 

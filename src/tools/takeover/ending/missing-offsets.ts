@@ -1,4 +1,6 @@
-/** Compares one of Kafka's logs with the node's replica of it, by offsets and leader epochs. The node may be running. */
+/**
+ * Compares one of Kafka's logs with the node's replica of it, by offsets and leader epochs. The node may be running.
+ */
 import { COMPACTED, EPOCH_CHECKPOINT } from "../../../broker/log/files/file-names.js";
 import { LeaderEpochCache } from "../../../broker/log/leader-epoch-cache.js";
 import { DiskFault } from "../../../platform/world/disk.js";
@@ -13,9 +15,9 @@ import type { LogSurvey } from "../types.js";
 const ATTEMPTS = 3;
 
 export interface Comparison {
-  /** The replica's first offset. Retention or DeleteRecords has removed what Kafka has below it. */
+  /** The replica's first offset. Retention or DeleteRecords has removed the earlier records. */
   readonly start: number;
-  /** The number of Kafka's offsets from there on that the replica lacks, or has reused for other records. */
+  /** The number of Kafka's offsets from `start` onward that the replica lacks, or has reused for other records. */
   readonly missing: number;
 }
 
@@ -63,8 +65,8 @@ async function compareOnce(reading: Reading, kafka: LogSurvey, folder: string): 
 }
 
 /**
- * A broker that was left out may have led in Kafka since, with a leader epoch that the new cluster has used too. Only
- * the batches can show that, and the last one differs if any does.
+ * A broker that was excluded from the takeover may have been a leader in Kafka since, with a leader epoch that the new
+ * cluster also used. Only the batches reveal that, and the last batch differs if any does.
  */
 export async function hasOtherBatch(reading: Reading, kafkas: string, ours: string, offset: number): Promise<boolean> {
   if (offset < Number(await readText(reading.disk, `${ours}/${COMPACTED}`))) return false;

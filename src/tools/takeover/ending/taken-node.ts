@@ -1,4 +1,4 @@
-/** What `undo` and `finish` both begin with: the node's record by its settings, which need not be valid, and a lock. */
+/** Shared by `undo` and `finish`: finds and locks the node's takeover record. The settings need not be valid. */
 import type { NodeConfig } from "../../../node/config.js";
 import type { SettingsSource } from "../../../node/load-settings.js";
 import {
@@ -19,28 +19,28 @@ import type { OnProgress } from "../types.js";
 export type Source = Pick<SettingsSource, "read" | "environment">;
 
 export interface EndingOptions {
-  /** Null: a dry run. */
+  /** The confirmation prompt, or null for a dry run. */
   readonly ask: Ask | null;
   readonly onProgress?: OnProgress;
-  /** Absent if the node's settings are invalid. The controllers cannot be asked then. */
+  /** Absent if the node's settings are invalid, in which case the controllers cannot be queried. */
   readonly config?: Pick<NodeConfig, "voters" | "roles" | "settings"> | undefined;
-  /** Names of losses that do not stop the command. */
+  /** The data losses that the user accepts with --accept-loss. */
   readonly acceptLoss?: readonly string[] | undefined;
 }
 
-/** How long the controllers may be silent when they are asked for the metadata. */
+/** The idle timeout for fetching the metadata from the controllers. */
 export const ANSWER_MS = 5_000;
 
 export interface TakenNode {
-  /** With the paths that its folders have now. */
+  /** The takeover record, updated with the directories' current paths. */
   readonly record: TakenOver;
-  /** Of the logs that were taken over; none if the node has not built. */
+  /** The offsets of the migrated logs. Empty if the node has not built its directories. */
   readonly ends: readonly LogEnd[];
-  /** Folders of the settings that were added after the takeover. */
+  /** Configured directories that were added after the takeover. */
   readonly added: readonly string[];
 }
 
-/** @returns null if no folder has a record. @throws TakeoverRefused if the settings leave out one of its folders */
+/** @returns null if no takeover record exists @throws TakeoverRefused if the settings omit a migrated directory */
 async function findNode(disk: Disk, source: Source): Promise<TakenNode | null> {
   const { data, metadata } = foldersIn(source.read().values, source.environment);
   const paths = [...new Set(metadata === null ? data : [...data, metadata])];
@@ -66,10 +66,10 @@ async function findNode(disk: Disk, source: Source): Promise<TakenNode | null> {
   return null;
 }
 
-/** A running node does not take it. It keeps an undo and a finish apart, which together would leave no copy. */
+/** Prevents a concurrent undo and finish, which would delete both copies. A running node does not take this lock. */
 const ENDING_LOCK = ".lock.takeover";
 
-/** Runs with the record as it is once the lock is held. @param work gets null if there is no record */
+/** Locks the directories and rereads the takeover record. @param work receives null if there is no record */
 export async function withNode<T>(
   disk: Disk,
   source: Source,

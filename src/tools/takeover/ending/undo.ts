@@ -1,8 +1,12 @@
 /**
- * `kontiki takeover undo`: removes our folders, so that Kafka starts as it was stopped. In this order, so that it can be
- * continued after a crash anywhere:
+ * `kontiki takeover undo`: deletes Kontiki's directories, so that Kafka can start from its state at shutdown. The order
+ * lets the command resume after a crash at any step:
  *
- *   the state `undoing` ─▶ all in our folders ─▶ the fences ─▶ the records, the first one last ─▶ the empty folders
+ * 1. Store the state `undoing`.
+ * 2. Delete the contents of Kontiki's directories.
+ * 3. Delete the fences: empty `kontiki` directories that prevent Kafka from starting.
+ * 4. Delete the takeover records, the first directory's last.
+ * 5. Delete the emptied directories.
  */
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
 import { folderName } from "../../../broker/log/files/file-names.js";
@@ -27,9 +31,9 @@ import { type Loss, lossLines } from "./loss-lines.js";
 import { ANSWER_MS, confirm, type EndingOptions, type Source, type TakenNode, withNode } from "./taken-node.js";
 
 export interface Undone {
-  /** Kafka's; none if nothing was taken over. */
+  /** Kafka's directories. Empty if nothing was taken over. */
   readonly folders: readonly string[];
-  /** Null where an earlier run has shown it, or there is none. */
+  /** Null if an earlier run already reported the loss, or if there is no takeover record. */
   readonly loss: Loss | null;
   readonly origin: TakenOver["origin"] | null;
   readonly changed: boolean;
@@ -68,7 +72,10 @@ export async function undoTakeover(world: World, source: Source, options: Ending
   return undone.result;
 }
 
-/** A running cluster counts on this node's replicas, and would not take it back. Another node may have finished, too. */
+/**
+ * A running cluster relies on this node's replicas, and would not let the node rejoin. Another node may also have run
+ * `finish`.
+ */
 async function checkClusterStopped(world: World, record: TakenOver, options: EndingOptions): Promise<void> {
   const { config, acceptLoss = [] } = options;
   if (config === undefined && record.state === "done" && record.isAlone !== true && !acceptLoss.includes(UNVERIFIED))
@@ -80,7 +87,7 @@ async function checkClusterStopped(world: World, record: TakenOver, options: End
   const lookout = new Lookout(world, voters);
   await lookout.look();
   if (lookout.found?.clusterId !== record.clusterId) return;
-  // A broker that the running cluster has left out must undo its earlier takeover before it can join.
+  // A broker that was excluded from the running cluster must undo its earlier takeover before it can join.
   const image = config?.roles.broker === true ? await imageOf(world, voters, ANSWER_MS) : null;
   if (image?.broker(nodeId(record.nodeId))?.directories.length === 0) return;
   refuse(
@@ -96,7 +103,7 @@ async function surveyKafkas(world: World, record: TakenOver, options: EndingOpti
   return surveys;
 }
 
-/** Those that a node or a takeover holds while it runs. */
+/** Acquires the locks that a running node or takeover would hold. */
 async function lockFolders(disk: Disk, { record, added }: TakenNode): Promise<readonly DiskLock[]> {
   const locks: DiskLock[] = [];
   const ours = [...new Set([...record.folders.map(({ into }) => into), ...added])];
@@ -147,7 +154,7 @@ async function lossOf(
   return { nodeId, atMs, hasRun, isAlone, written, metadata, added: used, restoredStarts };
 }
 
-/** @returns what is missing; null if Kafka's files have all that was taken over */
+/** @returns a description of the missing data, or null if Kafka's files still contain all migrated data */
 async function faultInKafkas(
   world: World,
   { folders, origin }: TakenOver,
@@ -171,14 +178,14 @@ async function faultInKafkas(
   if (!hasMetadata) return `${METADATA_FOLDER} is missing or corrupt`;
   const isWhole = ({ topic, partition, end, bytes }: LogEnd) => {
     const log = logs.get(folderName(topic, partition));
-    // A Kafka that has run has deleted by its own rules.
+    // If Kafka has run since the takeover, it may have deleted records legitimately.
     return hasRunSince || (log !== undefined && log.end >= end && log.bytes >= bytes);
   };
   const broken = ends.filter((log) => !isWhole(log)).map(({ topic, partition }) => folderName(topic, partition));
   return broken.length === 0 ? null : `records are missing in ${someNames(broken)}`;
 }
 
-/** What a folder of ours has before anything is built in it, and after all is removed. */
+/** The bookkeeping files that an otherwise empty Kontiki directory may contain. */
 const isFrame = (name: string) => /^(\.lock(\..*)?|takeover\.json(\.tmp)?|lost\+found)$/.test(name);
 
 const isEmpty = async (disk: Disk, folder: string) => (await disk.list(folder, (name) => !isFrame(name))).length === 0;
@@ -197,7 +204,7 @@ async function removeOurs(disk: Disk, record: TakenOver): Promise<void> {
     if (await disk.exists(into)) await unlinkDurably(disk, `${into}/${TAKEOVER_FILE}`);
 }
 
-/** Only an empty one. That it is gone is durable on return, also if a process that was killed has removed it. */
+/** Deletes the `kontiki` directory if it is empty. Always fsyncs the parent, in case a killed process deleted it. */
 export async function removeFence(disk: Disk, from: string): Promise<void> {
   if (await isEmpty(disk, ourFolderIn(from))) await disk.removeTree(ourFolderIn(from));
   await syncIfThere(disk, from);
@@ -207,7 +214,10 @@ async function syncIfThere(disk: Disk, folder: string): Promise<void> {
   if (await disk.exists(folder)) await disk.syncDirectory(folder);
 }
 
-/** A takeover that ended before its first record, or an undo behind its last, leaves empty folders that stop Kafka. */
+/**
+ * Removes empty `kontiki` directories that block Kafka. They remain if a takeover crashed before writing its first
+ * record, or an undo after deleting its last.
+ */
 async function withoutRecord(disk: Disk, source: Source, { ask }: EndingOptions): Promise<Undone> {
   const folders = [];
   const places = allFolders(await placesOf(disk, source.read().values, source.environment, null));

@@ -1,4 +1,4 @@
-/** Puts the replayed metadata into the words of a takeover, and finds what in it cannot be carried over. */
+/** Converts the replayed KRaft metadata to the takeover's types, and finds features that cannot be migrated. */
 import { readRule } from "../../../broker/server/api/access-rules.js";
 import type { ConfigType } from "../../../controller/metadata/image.js";
 import { counted } from "../../../platform/base/counted.js";
@@ -29,9 +29,9 @@ const RELEASES = [
 /** Kafka 4.3, whose metadata cache no longer distinguishes a leaderless partition from a deleted one. */
 const SKIPPED_MARKERS_LEVEL = 30;
 const LAST_LEVEL = 33;
-/** From this level on the host of an ACL may be a subnet (KIP-1276). Before, such a rule matches nobody, as here. */
+/** From this level, an ACL's host may be a subnet (KIP-1276). Below it, and in Kontiki, such an ACL matches nobody. */
 const SUBNET_LEVEL = 32;
-/** There was no migration, or it is finalized. */
+/** The ZooKeeper migration states that mean no migration, or a finalized one. */
 const SETTLED_MIGRATION: ReadonlySet<number> = new Set([0, 3]);
 
 const CONFIG_TYPES: ReadonlyMap<number, ConfigType> = new Map([
@@ -94,7 +94,7 @@ function topicOf(id: Uuid, { name, partitions }: KraftTopic): KafkaTopic {
 }
 
 function partitionOf(partition: KraftPartition): KafkaPartition {
-  // Kafka writes -1 among the last known ones for a partition that had no leader.
+  // Kafka writes -1 into the last known ELR of a partition that had no leader.
   const ids = (brokers: readonly number[] | null) => (brokers ?? []).filter((id) => id >= 0).map(nodeId);
   return {
     replicas: ids(partition.replicas),
@@ -128,7 +128,7 @@ function keptOf(state: KraftState, level: number): Findings & { readonly kept: r
   }
   for (const { entity, key, value } of state.quotas.values()) builder.quota(entity, key, value);
 
-  // No ACL is left out: without it a resource could be open to more clients than before.
+  // An unsupported ACL rejects the takeover, because dropping it could open a resource to more clients.
   const unsupported: string[] = [];
   for (const acl of state.acls.values()) {
     const rule = readRule({ ...acl, resourcePatternType: acl.patternType });

@@ -1,4 +1,4 @@
-/** What Kafka's metadata records add up to, replayed as its controller does. */
+/** The state that results from replaying Kafka's metadata records, as Kafka's controller does. */
 import { unreachable } from "../../../platform/base/assert.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Change, Fields, KraftRecord } from "./metadata-record.js";
@@ -43,10 +43,10 @@ export class KraftState {
   isEmpty = true;
 
   readonly #topicIds = new Map<string, Uuid>();
-  /** The records of an open transaction, which count only with its end (KIP-868). */
+  /** The records of an open metadata transaction, which are applied only when it ends (KIP-868). */
   #pending: Change[] | null = null;
 
-  /** @throws Unreadable if the record does not fit those before it */
+  /** @throws Unreadable if the record is inconsistent with earlier records */
   replay(record: KraftRecord): void {
     if (record.kind === "skipped") return;
     const pending = this.#pending;
@@ -115,7 +115,7 @@ export class KraftState {
     return topic;
   }
 
-  /** A migration from ZooKeeper that began again has written its topics twice. */
+  /** Ignores duplicates, because a restarted ZooKeeper migration writes its topics twice. */
   #addTopic({ name, topicId }: Fields<"topic">): void {
     if (this.#topicIds.get(name) === topicId) return;
     if (this.#topicIds.has(name) || this.topics.has(topicId)) throw damaged(`the topic ${name} is created twice`);
@@ -123,7 +123,7 @@ export class KraftState {
     this.topics.set(topicId, { name, partitions: new Map() });
   }
 
-  /** No record removes its settings, and a later topic of that name must not get them. */
+  /** Also removes the topic's settings: no record does so, and a recreated topic must not inherit them. */
   #removeTopic(id: Uuid): void {
     const { name } = this.#topic(id);
     this.topics.delete(id);
@@ -132,7 +132,10 @@ export class KraftState {
     this.configs.delete(`${TOPIC_RESOURCE}/${name}`);
   }
 
-  /** A change has no epochs. Each raises the partition epoch, and one that names a leader, even the same, the leader epoch. */
+  /**
+   * A change record has no epochs. It increments the partition epoch, and also the leader epoch if it specifies a
+   * leader, even the same one.
+   */
   #changePartition(change: Fields<"partition-change">): void {
     const { name, partitions } = this.#topic(change.topicId);
     const before = partitions.get(change.partitionId);
@@ -151,7 +154,7 @@ export class KraftState {
     });
   }
 
-  /** It counts as a change of those partitions alone that have something to clear. */
+  /** Increments the partition epoch only for partitions with an ELR or last known ELR to clear. */
   #clearElr(topicName: string): void {
     for (const { name, partitions } of this.topics.values()) {
       if (topicName !== "" && name !== topicName) continue;
@@ -182,7 +185,7 @@ function quotaKey({ entity, key }: Fields<"quota">): string {
   return JSON.stringify([key, ...entity.map((part) => JSON.stringify([part.entityType, part.entityName])).sort()]);
 }
 
-/** A view would keep the whole piece of the file in memory. */
+/** Copies the bytes, because a view would keep the whole read buffer in memory. */
 function withOwnBytes(credential: Fields<"credential">): Fields<"credential"> {
   const { salt, storedKey, serverKey } = credential;
   return {

@@ -1,9 +1,9 @@
 /**
- * Replays the segments of Kafka's metadata log behind a snapshot. The committed offset is stored nowhere, so the log
- * counts to its end, as it would for Kafka's next leader.
+ * Replays the segments of Kafka's metadata log that follow a snapshot. The committed offset is not stored, so the log
+ * is replayed to its end, as Kafka's next leader would do.
  *
- * No checksum covers a batch's base offset and epoch. They are verified by two rules of the quorum: offsets have no
- * gaps, and an epoch begins with the record of a new leader.
+ * No checksum covers a batch's base offset and epoch. They are verified with two KRaft invariants: offsets have no
+ * gaps, and each epoch begins with a leader change record.
  */
 import { findIntactBatch } from "../../../broker/log/recover/batch-scan.js";
 import { READ_MAX_BYTES } from "../../../broker/log/read/log-reads.js";
@@ -22,7 +22,7 @@ export interface Replayed extends Snapshot, LogEnd {
   readonly notes: readonly string[];
 }
 
-/** @param names the files in `folder`. @param snapshot its state is changed. @throws Unreadable */
+/** @param names the files in `folder` @param snapshot its state is modified in place @throws Unreadable */
 export async function replayLog(
   disk: Disk,
   folder: string,
@@ -39,11 +39,11 @@ export async function replayLog(
     if (base > replay.next) throw gap(Math.max(replay.next, snapshot.end), base);
     if (base < replay.next) throw damaged(`${name} overlaps the segment before it`);
     const tornBytes = await replaySegment(disk, folder, name, replay);
-    // What is cut off an earlier segment shows as a gap before the next.
+    // A truncated earlier segment is detected as a gap before the next segment.
     if (tornBytes > 0 && base === bases.at(-1))
       notes.push(`${folder}/${name} ends in ${counted(tornBytes, "byte")} of an unfinished write, which is ignored`);
   }
-  // Kafka names a snapshot of producers by the log's end when it stops or rolls, and removes it when it truncates.
+  // Kafka names a producer snapshot after the log end offset at a shutdown or roll, and deletes it on truncation.
   const reached = basesOf(names, "snapshot").at(-1) ?? 0;
   if (reached > Math.max(replay.next, snapshot.end)) throw gap(Math.max(replay.next, snapshot.end), reached);
   return { state: replay.state, voters: replay.voters, ...replay.applied, notes };
@@ -56,7 +56,7 @@ function basesOf(names: readonly string[], suffix: string): readonly number[] {
     .sort((a, b) => a - b);
 }
 
-/** @returns how many bytes at its end are no batch */
+/** @returns the number of trailing bytes that are not a valid batch */
 async function replaySegment(disk: Disk, folder: string, name: string, replay: Replay): Promise<number> {
   const file = disk.open(`${folder}/${name}`, { readOnly: true });
   try {
@@ -73,7 +73,7 @@ async function replaySegment(disk: Disk, folder: string, name: string, replay: R
       if (found === null) return to - position;
       if (found.header.baseOffset > replay.snapshot.end)
         throw damaged(`${name} has an invalid batch at position ${position}, followed by valid batches`);
-      replay.skipTo(found.header.baseOffset); // the snapshot has what is damaged
+      replay.skipTo(found.header.baseOffset); // the snapshot covers the corrupt range
       from = found.position;
     }
   } finally {
@@ -85,9 +85,9 @@ class Replay {
   readonly state: KraftState;
   voters: KraftVoters;
   applied: LogEnd;
-  /** That of the batch before; null at the start. */
+  /** The epoch of the previous batch, or null at the start. */
   #epoch: number | null = null;
-  /** A follower that got a snapshot has stopped before it dropped its own log, which had diverged. */
+  /** Set if a follower fetched a snapshot but stopped before deleting its own diverged log. */
   #isSuperseded = false;
 
   /** @param next the offset of the next batch */

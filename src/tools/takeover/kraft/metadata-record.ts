@@ -1,4 +1,6 @@
-/** Decodes the records of Kafka's metadata log. A value is three unsigned varints (frame, type, version), then fields. */
+/**
+ * Decodes the records of Kafka's metadata log. A value is three unsigned varints (frame, type, version), then fields.
+ */
 import { CONTROL_TYPES } from "../../../protocol/records/control.js";
 import type { RecordView } from "../../../protocol/records/record.js";
 import * as kraft from "../../../protocol/wire/internal/kraft-metadata.js";
@@ -29,11 +31,12 @@ const READ = {
 } as const;
 type Kind = keyof typeof READ;
 
-const KINDS: ReadonlyMap<number, Kind> = new Map(Object.entries(READ).map(([kind, [type]]) => [type, kind as Kind])); // its keys
+// `kind` is a key of `READ`, so the cast is safe.
+const KINDS: ReadonlyMap<number, Kind> = new Map(Object.entries(READ).map(([kind, [type]]) => [type, kind as Kind]));
 
 type Plain = "begin" | "end" | "abort" | "skipped";
 
-/** Types whose fields do not matter here, with their last versions. Nodes register anew. */
+/** Record types whose fields are not needed, with their latest versions. Nodes register again after the takeover. */
 const UNREAD: ReadonlyMap<number, readonly [kind: Plain, lastVersion: number]> = new Map([
   [7, ["skipped", 0]], // FenceBroker
   [8, ["skipped", 0]], // UnfenceBroker

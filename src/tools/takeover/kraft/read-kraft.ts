@@ -1,10 +1,10 @@
 /**
- * Reads one node's copy of the metadata of a Kafka 3.3 to 4.4 with KRaft. It writes nothing, and Kafka may be running.
+ * Reads one node's copy of the KRaft metadata of Kafka 3.3 to 4.4. It is read-only, and Kafka may be running.
  *
- *   newest whole snapshot ─▶ the log behind it ─▶ KraftState ─▶ KafkaCluster
- *   snapshot.ts              metadata-log.ts      kraft-state.ts  describe-state.ts
+ *   newest complete snapshot ─▶ subsequent log ─▶ KraftState ─▶ KafkaCluster
+ *   snapshot.ts                 metadata-log.ts   kraft-state.ts  describe-state.ts
  *
- * Memory holds the state and one piece of a file.
+ * Only the state and one read buffer are held in memory.
  */
 import { META_PROPERTIES, metaValues } from "../../../broker/log/directory/meta-properties.js";
 import { nodeId } from "../../../platform/base/ids.js";
@@ -27,9 +27,9 @@ const BOOTSTRAP = "bootstrap.checkpoint";
 const ATTEMPTS = 3;
 
 /**
- * A copy that cannot be read to its end gives one refusal, no topics, and the rank [-1, -1n].
+ * If the metadata cannot be read completely, returns one rejection, no topics, and the rank [-1, -1n].
  * @param folder Kafka's `metadata.log.dir`, or the first of its `log.dirs`
- * @param listener voters are named by their address at this listener, or else at their first
+ * @param listener selects each voter's endpoint; the fallback is the voter's first endpoint
  */
 export async function readKraft(
   { disk }: Pick<World, "disk">,
@@ -93,7 +93,7 @@ async function replayFolder(disk: Disk, folder: string): Promise<Replayed> {
     throw missing("the directory has no log segment or snapshot");
 
   const { snapshot, skipped } = await newestWhole(disk, path, snapshots);
-  // The snapshot of offset 0 is what formatting wrote. The first leader copies its records into the log.
+  // Storage formatting writes the snapshot at offset 0. The first leader copies its records into the log.
   const start = snapshot.end === 0 ? { ...snapshot, state: new KraftState() } : snapshot;
   const replayed = await replayLog(disk, path, names, start);
   const [newest] = skipped;
@@ -124,7 +124,7 @@ async function newestWhole<Named extends LogEnd & { readonly name: string }>(
   return { snapshot: { state: new KraftState(), voters: [], end: 0, epoch: 0 }, skipped: snapshots };
 }
 
-/** Before Kafka 4.4 the first feature levels and users lie beside the log. */
+/** Before Kafka 4.4, the initial feature levels and users are stored in `bootstrap.checkpoint`. */
 async function bootstrapState(disk: Disk, folder: string): Promise<KraftState> {
   if (!(await disk.exists(`${folder}/${BOOTSTRAP}`))) return new KraftState();
   const whole = await readSnapshot(disk, `${folder}/${BOOTSTRAP}`);

@@ -1,4 +1,4 @@
-/** A snapshot of Kafka's metadata: batches between a header and a footer. `bootstrap.checkpoint` is one too. */
+/** Reads a KRaft snapshot: batches between a header and a footer. `bootstrap.checkpoint` has the same format. */
 import type { Disk } from "../../../platform/world/disk.js";
 import { eachRecord } from "../../../protocol/records/record.js";
 import { KraftState } from "./kraft-state.js";
@@ -16,7 +16,7 @@ export interface Snapshot {
   readonly voters: KraftVoters;
 }
 
-/** The newest first. Files that end in `.part` or `.deleted` are none. */
+/** Returns the snapshots, newest first. Files that end in `.part` or `.deleted` are ignored. */
 export function snapshotsAmong(names: readonly string[]): readonly (LogEnd & { readonly name: string })[] {
   return names
     .filter((name) => /^\d{20}-\d{10}\.checkpoint$/.test(name))
@@ -24,7 +24,7 @@ export function snapshotsAmong(names: readonly string[]): readonly (LogEnd & { r
     .sort((a, b) => b.end - a.end || b.epoch - a.epoch);
 }
 
-/** @returns null unless it is whole. @throws Unreadable */
+/** @returns null if the snapshot is incomplete @throws Unreadable */
 export async function readSnapshot(disk: Disk, path: string): Promise<Snapshot | null> {
   const state = new KraftState();
   const read = { voters: [] as KraftVoters, next: 0, hasGap: false, last: "" };

@@ -1,9 +1,9 @@
-/** Why a copy of Kafka's metadata cannot be read to its end, each with the way round. */
+/** Errors for KRaft metadata that cannot be read completely, each with a workaround. */
 import type { Refusal } from "../types.js";
 
 export const USE_COPY = 'migrate this cluster with "kontiki copy" while Kafka is running';
 
-/** The message is a clause; `readKraft` puts the folder before it. */
+/** The message is a sentence fragment, which `readKraft` prefixes with the directory. */
 export class Unreadable extends Error implements Refusal {
   override readonly name = "Unreadable";
   constructor(

@@ -1,14 +1,14 @@
-/** Reads a file of batches piece by piece. Unlike a broker's scan it hands over each batch whole, however large. */
+/** Reads a file of batches in chunks. Unlike a broker's scan, it returns each batch in full, even a large one. */
 import { HEADER_BYTES, isIntact, MAGIC, readBatchHeader, type BatchHeader } from "../../../protocol/records/batch.js";
 import type { DiskFile } from "../../../platform/world/disk.js";
 
 const PIECE_BYTES = 1024 * 1024;
-/** Kafka's quorum writes at most 8 MiB, so a larger length is damage, and nothing is allocated for it. */
+/** KRaft batches are at most 8 MiB, so a length above this limit is corrupt and no buffer is allocated for it. */
 const BATCH_MAX_BYTES = 64 * 1024 * 1024;
 
 /**
- * Visits the intact batches from the position `from` on. Their bytes are not overwritten later.
- * @returns the position of the first bytes that are no intact batch, or `to`
+ * Visits the intact batches starting at position `from`. Their buffers are never reused.
+ * @returns the position of the first invalid batch, or `to`
  */
 export async function visitBatches(
   file: DiskFile,
@@ -16,7 +16,7 @@ export async function visitBatches(
   visit: (header: BatchHeader, batch: Uint8Array) => void,
 ): Promise<number> {
   let position = from;
-  let held: Buffer = Buffer.alloc(0); // from `position` on
+  let held: Buffer = Buffer.alloc(0); // the buffered bytes, starting at `position`
   const read = async (bytes: number): Promise<boolean> => {
     const piece = Buffer.allocUnsafe(Math.min(Math.max(bytes, PIECE_BYTES), to - position));
     held = piece.subarray(0, await file.read(position, piece));

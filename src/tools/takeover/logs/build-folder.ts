@@ -1,7 +1,8 @@
 /**
- * Builds our folder beside one of Kafka's, as a node of ours leaves it after a clean stop. Kafka's files are read and
- * linked, never changed. All is written first and synced afterwards, so that the file system can commit it together.
- * The clean-shutdown file comes last; a build that is repeated begins by removing it, and then the logs.
+ * Builds a Kontiki log directory from one of Kafka's, in the state that a clean shutdown would leave. Kafka's files are
+ * read and hard-linked, but never modified. All files are written before any is fsynced, so that the file system can
+ * commit them together. The clean-shutdown file is written last. A repeated build deletes that file first, and then the
+ * logs.
  */
 import {
   encodeCheckpoint,
@@ -34,7 +35,7 @@ const LOGS_AT_ONCE = 8;
 const SYNCS_AT_ONCE = 32;
 
 export interface BuildOptions {
-  /** Its parent exists. What else it has, such as the quorum's folder, stays. */
+  /** The destination, whose parent must exist. Its other contents, such as the quorum directory, are kept. */
   readonly into: string;
   readonly nodeId: NodeId;
   readonly directoryId: Uuid;
@@ -49,7 +50,7 @@ export interface BuiltFolder {
   readonly copiedBytes: number;
 }
 
-/** Durable when it resolves. @throws TakeoverRefused, DiskFault: it may be called again */
+/** The directory is durable on return. @throws TakeoverRefused or DiskFault, after which the call may be retried */
 export async function buildFolder(
   { disk }: Pick<World, "disk">,
   found: SurveyedFolder,
@@ -95,7 +96,7 @@ export async function buildFolder(
   return { directoryId, notes, linkedBytes: counts.linked, copiedBytes: counts.copied };
 }
 
-/** Tries one segment. A single partition on another file system, or with another owner, does not decide for all. */
+/** Tests hard links with one segment, skipping segments that are on another file system or have another owner. */
 async function hasLinks(disk: Disk, { logs }: SurveyedFolder, into: string): Promise<boolean> {
   for (const { file } of logs.flatMap(({ segments }) => segments))
     if ((await disk.mayLink?.(file.path, into)) !== false) return canLink(disk, file.path, into);
@@ -110,7 +111,7 @@ async function checkUnchanged(disk: Disk, { survey, fingerprint }: SurveyedFolde
   if ((await fingerprintOf(disk, survey.path)) !== fingerprint) refuse([changedFolder(survey.path)]);
 }
 
-/** Removes what an earlier build has left, and only what Kafka's folder has too. */
+/** Deletes the logs of an earlier build. Fails if the directory has a partition that Kafka's directory lacks. */
 async function clear(disk: Disk, found: SurveyedFolder, into: string): Promise<void> {
   const names = (await disk.list(into)).map(({ name }) => name);
   const folders = names.filter((name) => parseFolderName(name) !== null);

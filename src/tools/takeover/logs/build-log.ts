@@ -1,4 +1,7 @@
-/** Writes the folder of one log to the page cache, with an empty segment at its end: no append goes to a file of Kafka's. */
+/**
+ * Writes one partition's directory, without fsync. The log ends with a new empty segment, so that no append modifies
+ * Kafka's files.
+ */
 import {
   segmentName,
   COMPACTED,
@@ -52,7 +55,7 @@ export async function buildLog(
     const path = `${folder}/${segmentName(base, "log")}`;
     const isLinked = mayLink(segment, committed) && (await disk.link?.(file.path, path)) === true;
     if (!isLinked) await copySegment(building, segment, path);
-    written.push(path); // Kafka may not have synced it
+    written.push(path); // Kafka may not have fsynced the segment
     const known = segment.indexes === "kafka" ? await copyOfIndexes(disk, file, base) : segment.indexes;
     const indexes = known ?? (await indexAgain(building, segment));
     for (const { name, bytes } of indexFiles(base, indexes, segment.aborted)) write(name, bytes);
@@ -60,13 +63,14 @@ export async function buildLog(
   }
   write(segmentName(log.survey.end + markers.length, "log"), new Uint8Array(0));
   for (const { name, bytes } of withMarkerSegment(log, markers, building.unopened)) write(name, bytes);
-  // Only committed records are compacted. A mark at the end would make a follower empty its log for any truncation.
+  // Only committed records are compacted. A compaction mark at the log end would force a follower to discard its whole
+  // log on any truncation.
   const mark = log.compactedTo > 0 || topic.isCompacted ? Math.max(log.compactedTo, log.highWatermark) : 0;
   if (mark > 0) write(COMPACTED, encodeMark(mark));
   return written;
 }
 
-/** Retention goes by the file's time where records have none, or one in the future. */
+/** Preserves the modification time, which retention uses if record timestamps are missing or in the future. */
 async function copySegment(building: Building, segment: FoundSegment, path: string): Promise<void> {
   const { disk, buffers } = building;
   const { file, bytes } = segment;
@@ -82,7 +86,7 @@ async function copySegment(building: Building, segment: FoundSegment, path: stri
   await disk.setModified?.(path, file.modifiedMs);
 }
 
-/** Replication needs epochs that never fall. A batch's checksum does not cover its epoch. */
+/** Replication requires leader epochs that never decrease. A batch's checksum does not cover its epoch. */
 async function lowerEpochs(reading: Reading, { file, bytes, epochFalls }: FoundSegment, copy: DiskFile): Promise<void> {
   if (epochFalls === undefined) return;
   const field = Buffer.alloc(4);
@@ -119,7 +123,10 @@ async function indexAgain(building: Building, { base, file, bytes }: FoundSegmen
   return indexer.finish();
 }
 
-/** Whether a link from this file into that folder works, and shows in a listing: by that a node knows not to change it. */
+/**
+ * Whether a hard link into the directory succeeds, and is reported as a link in listings. A node relies on that flag to
+ * avoid modifying Kafka's files.
+ */
 export async function canLink(disk: Disk, file: string, into: string): Promise<boolean> {
   const name = "link-probe.tmp";
   await disk.unlink(`${into}/${name}`);

@@ -10,7 +10,7 @@ import {
 } from "../../../broker/transactions/transaction.js";
 import type { ExpectedMarker, PendingMarker } from "../types.js";
 
-/** The survey reports this many markers. Those that Kafka skips during its shutdown are among the most recent. */
+/** The maximum number of markers that a scan reports. Markers that Kafka skips at shutdown are among the newest. */
 export const MARKERS_MAX = 10_000;
 
 const producerKey = (producerId: bigint, { topic, partition }: TopicPartition) => `${producerId} ${topic} ${partition}`;

@@ -1,6 +1,6 @@
 /**
- * Reads the records of a coordinator's topic with the coordinators' own decoders. They skip what they cannot read, so
- * that state would be gone without an error. Only the newest record of a key counts.
+ * Checks that Kontiki's coordinators can decode the records of their internal topics. Coordinators skip unreadable
+ * records, so that state would be lost silently. Only the newest record of each key matters.
  */
 import { decodeGroupRecord } from "../../../broker/groups/group-records.js";
 import { OffsetRecords } from "../../../broker/groups/offset-records.js";
@@ -21,11 +21,14 @@ import { WARNING } from "../warnings.js";
 import { CompletedTransactions } from "./completed-transactions.js";
 
 const SHARE_STATE_DECODERS = [decodeSnapshot, decodeUpdate] as const;
-/** The topics of a share group in Kafka 4.0, and of a streams group in 4.1: a copy of the metadata, which later releases dropped. */
+/**
+ * Record types with the topic metadata of share groups (Kafka 4.0) and streams groups (4.1). They duplicate the cluster
+ * metadata, and later releases dropped them.
+ */
 const DISPENSABLE_TYPES: ReadonlySet<number> = new Set([9, 18]);
 
 interface Unread {
-  /** -1 where even that is unreadable. */
+  /** The record type, or -1 if it is unreadable. */
   readonly type: number;
   /** The group or transactional id, with which every known key begins. */
   readonly owner: string | null;
@@ -38,7 +41,7 @@ export class CoordinatorRecords implements Replayer {
   readonly #completed = new CompletedTransactions();
   #offsets: OffsetRecords | null = null;
 
-  /** Null for a topic of no coordinator. */
+  /** Returns null if the topic does not belong to a coordinator. */
   static of(topic: string): CoordinatorRecords | null {
     return [OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC].includes(topic)
       ? new CoordinatorRecords(topic)
@@ -69,7 +72,7 @@ export class CoordinatorRecords implements Replayer {
   }
 
   replayMarker(): void {
-    // An offset that was never committed may count its group once too often, which only the report shows.
+    // Markers are ignored. An aborted offset commit may inflate the group count, which only affects the report.
   }
 
   findings(log: string): Findings {

@@ -1,4 +1,7 @@
-/** The leader epochs of a log. Kafka's file also knows epochs whose batches were compacted away, but it has no checksum. */
+/**
+ * Derives a log's leader epochs from its batches. Kafka's checkpoint also lists epochs whose batches were compacted
+ * away, but has no checksum.
+ */
 import { LeaderEpochCache, type EpochStart } from "../../../broker/log/leader-epoch-cache.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 
@@ -8,7 +11,7 @@ export class EpochRuns {
   readonly falls: EpochStart[] = [];
   readonly #runs: { readonly epoch: number; readonly first: number; last: number }[] = [];
 
-  /** Of the last batch; -1 without one. */
+  /** The epoch of the last batch, or -1 if there is none. */
   get last(): number {
     return this.#runs.at(-1)?.epoch ?? -1;
   }
@@ -25,7 +28,7 @@ export class EpochRuns {
     else if (epoch >= 0) this.#runs.push({ epoch, first, last });
   }
 
-  /** Kafka's list where every batch agrees with it, or else that of the batches. */
+  /** Returns Kafka's checkpoint if every batch agrees with it, or else the epochs found in the batches. */
   settle(
     kafkas: LeaderEpochCache | null,
     { start, end }: { readonly start: number; readonly end: number },

@@ -1,6 +1,7 @@
 /**
- * Checks what a quick survey takes from Kafka's files against consecutive batches. Compaction and retention remove
- * batches that the transaction index still covers, so it is checked by its effect on the batches that are left.
+ * Verifies the indexes and checkpoints that a quick scan trusts against the actual batches. Compaction and retention
+ * remove batches that the transaction index still covers, so that index is checked by its effect on the remaining
+ * batches.
  */
 import type { LeaderEpochCache } from "../../../broker/log/leader-epoch-cache.js";
 import type { AbortedTransaction, Marker } from "../../../broker/log/producers/transactions.js";
@@ -17,7 +18,7 @@ export class IndexAudit {
   /** The first file that a batch of the current segment has contradicted. */
   wrongFile: WrongFile | null = null;
   #claims: Claims | null = null;
-  /** The entries whose marker has not been seen, by its offset. */
+  /** Transaction index entries whose abort marker has not been seen yet, by the marker's offset. */
   #unmatched = new Map<number, AbortedTransaction>();
   /** The first remaining record of each open transaction, in ascending order. */
   readonly #open = new Map<bigint, number>();
@@ -46,7 +47,7 @@ export class IndexAudit {
     if (!this.#isEpochListed(header)) this.wrongFile ??= "leader epoch checkpoint";
   }
 
-  /** All batches of the segment were added. */
+  /** Call after adding all batches of the segment. */
   end(): WrongFile | null {
     return this.wrongFile ?? (this.#unmatched.size > 0 ? "transaction index" : null);
   }

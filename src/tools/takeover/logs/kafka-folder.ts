@@ -1,4 +1,4 @@
-/** What one of Kafka's `log.dirs` says without a batch being read: its owner, its checkpoints and its files. */
+/** Reads the owner, checkpoints and file listing of one of Kafka's log directories, without reading any batches. */
 import { createHash } from "node:crypto";
 import {
   CLEANED,
@@ -23,7 +23,7 @@ export interface KafkaOwner {
   readonly nodeId: NodeId | null;
 }
 
-/** By `meta.properties` of version 0 or 1; null without that file. */
+/** Reads `meta.properties` version 0 or 1. Returns null if the file does not exist. */
 export async function readKafkaOwner(disk: Disk, path: string): Promise<KafkaOwner | null> {
   const bytes = await disk.readFile(`${path}/${META_PROPERTIES}`);
   if (bytes === null) return null;
@@ -33,7 +33,7 @@ export async function readKafkaOwner(disk: Disk, path: string): Promise<KafkaOwn
   return { clusterId: values.get("cluster.id") ?? null, nodeId: isId ? nodeId(Number(id)) : null };
 }
 
-/** On Windows Kafka ends its lines with two characters. */
+/** On Windows, Kafka writes CR LF line endings. */
 export function withPlainLines(bytes: Uint8Array): Buffer {
   return Buffer.from(Buffer.from(bytes).toString("utf8").replaceAll("\r\n", "\n"));
 }
@@ -43,7 +43,7 @@ export interface KafkaCheckpoints {
   readonly starts: OffsetCheckpoint;
   readonly highWatermarks: OffsetCheckpoint;
   readonly cleaned: OffsetCheckpoint;
-  /** Names of the unreadable files that decide where a log begins or may be cut. */
+  /** The names of unreadable checkpoints that determine where a log starts or may be truncated. */
   readonly unreadable: readonly string[];
 }
 
@@ -65,9 +65,9 @@ export async function readKafkaCheckpoints(disk: Disk, path: string): Promise<Ka
 
 export interface FolderListing {
   readonly entries: readonly DiskEntry[];
-  /** The files of each partition's folder, without the indexes. */
+  /** The files in each partition's directory, excluding indexes. */
   readonly logs: ReadonlyMap<string, readonly DiskEntry[]>;
-  /** Changes when Kafka has run, or when any of its segments has changed. Links to them do not change it. */
+  /** Changes if Kafka has run or any segment has changed. Creating hard links does not change it. */
   readonly fingerprint: string;
 }
 

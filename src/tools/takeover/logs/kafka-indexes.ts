@@ -29,7 +29,7 @@ export class KafkaIndexes {
     this.#count = offsets.size() / OFFSET_ENTRY_BYTES;
   }
 
-  /** 1 is the last entry. Null before the first. */
+  /** A distance of 1 is the last entry. Returns null if the index has fewer than `distance` entries. */
   async entryFromEnd(distance: number): Promise<OffsetEntry | null> {
     return distance > this.#count ? null : this.#entry(this.#count - distance);
   }

@@ -1,12 +1,13 @@
 /**
- * One pass over the batches of a log of Kafka's, which finds its end and all that our folder derives from them.
+ * A single pass over the batches of a Kafka log, which finds the log end and derives Kontiki's auxiliary files.
  *
  *   first segment            segment of the recovery point   recovery point        end
- *   ├────────────────────────┼───────────────────────────────┼─────────────────────┤ · · · torn tail: left out
+ *   ├────────────────────────┼───────────────────────────────┼─────────────────────┤ · · · torn tail: omitted
  *   headers only             with checksums after a crash, as in Kafka's recovery
- *   a bad batch is a refusal ────────────────────────────────┤ a bad batch ends the log
+ *   a bad batch rejects the takeover ────────────────────────┤ a bad batch ends the log
  *
- * A quick walk skims the segments that Kafka would not recover. A full walk reads them, and checks what a skim finds.
+ * A quick scan reads only the ends and indexes of segments that Kafka would not recover. A full scan reads those
+ * segments entirely, and verifies the quick scan's results.
  */
 import type { DerivedFile } from "../../../broker/log/files/derived-files.js";
 import type { PooledFile } from "../../../broker/log/files/file-pool.js";
@@ -30,20 +31,20 @@ import { skimSegment, type SkimmedSegment } from "./skim-segment.js";
 export const SEGMENT_OFFSETS_MAX = 0x7fffffff;
 /** The time index cannot hold the few timestamps that are rounded up to this. */
 const TIMESTAMP_END = 2 ** 63;
-/** A producer may retry batches of a segment that fewer bytes follow. */
+/** A producer may still retry a segment's batches if fewer than this many bytes follow the segment. */
 const NEAR_END_BYTES = 8 * 1024 * 1024;
 
 /** A segment that has batches. */
 export interface FoundSegment {
   readonly file: SegmentFile;
-  /** In our folder. */
+  /** The segment's base offset in Kontiki's directory. */
   readonly base: number;
-  /** Behind its last batch. */
+  /** The offset after the last batch. */
   readonly next: number;
-  /** Of its batches; the file may be longer. */
+  /** The size of the valid batches. The file may be longer. */
   readonly bytes: number;
   readonly newestMs: number;
-  /** Null if they were not kept: the build reads the segment again. "kafka": it copies Kafka's. */
+  /** With "kafka", the build copies Kafka's indexes. With null, it rereads the segment to create them. */
   readonly indexes: IndexBytes | "kafka" | null;
   /** Later batches with a lower leader epoch. The build copies the segment, and lowers its epochs to theirs. */
   readonly epochFalls?: readonly EpochStart[];
@@ -56,10 +57,10 @@ export interface SurveyOptions {
   readonly isRunning?: boolean;
 }
 
-/** What the walks of one folder share. */
+/** State that is shared by the scans of all logs in one log directory. */
 export interface Walking extends Reading, SurveyOptions {
   readonly unopened: PooledFile;
-  /** Memory that is left for indexes. */
+  /** The remaining memory budget for indexes. */
   indexBytes: number;
   onRead(bytes: number): void;
 }
@@ -82,17 +83,17 @@ export class LogWalk {
   readonly segments: FoundSegment[] = [];
   readonly epochs = new EpochRuns();
   readonly notes: string[] = [];
-  /** Producers at the base of each segment in which a follower may have to truncate. */
+  /** Producer snapshots at the base offset of each segment that a follower may have to truncate. */
   snapshots: readonly DerivedFile[] = [];
-  /** What has ended the walk. */
+  /** The error that ended the scan, if any. */
   refusal: Refusal | null = null;
   readonly wrongIndexes: Refusal[] = [];
-  /** The causes of both, without advice. */
+  /** The causes of `refusal` and `wrongIndexes`, without remedies. */
   readonly problems: string[] = [];
-  /** The size of the segments that a quick walk has to read. */
+  /** The total size of the segments that even a quick scan must read entirely. */
   scanBytes = 0;
   readonly #audit: IndexAudit;
-  /** Behind the last gap in the offsets; 0 without one. */
+  /** The offset after the last gap in the log, or 0 if there is no gap. */
   gapsEnd = 0;
 
   constructor(
@@ -218,7 +219,9 @@ export class LogWalk {
     if (offset > this.end) this.end = this.gapsEnd = offset;
   }
 
-  /** No checksum covers offset and leader epoch, and Kafka's recovery does not end a log for them. */
+  /**
+   * Validates the offsets and leader epoch. No checksum covers them, and Kafka's recovery does not truncate for them.
+   */
   #judge(
     { baseOffset, lastOffset, leaderEpoch, maxTimestamp }: BatchHeader,
     file: SegmentFile,

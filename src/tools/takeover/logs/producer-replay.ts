@@ -1,6 +1,7 @@
 /**
- * The producers of a log, while its batches pass. Kafka's snapshots overrule the batches before them: only they know
- * who has expired, and whose batches were deleted or compacted. The batches add the last five of each producer.
+ * Rebuilds a log's producer state from its batches. Kafka's snapshots override the preceding batches, because only
+ * snapshots reflect expired producers and deleted or compacted batches. The log supplies each producer's last five
+ * batches.
  */
 import { snapshotFiles, type DerivedFile } from "../../../broker/log/files/derived-files.js";
 import { readSmallFile } from "../../../broker/log/files/small-files.js";
@@ -18,9 +19,9 @@ export const UNKNOWN_MS = 0;
 export class ProducerReplay {
   highestId = -1n;
   #producers = new Producers();
-  /** Kafka's snapshots that were not passed yet, the newest first. */
+  /** Kafka's snapshots that the replay has not reached yet, newest first. */
   readonly #ahead: SegmentFile[];
-  /** Behind the last batch. */
+  /** The offset after the last added batch. */
   #next: number;
 
   constructor(
@@ -49,11 +50,12 @@ export class ProducerReplay {
     if (header.producerId > this.highestId) this.highestId = header.producerId;
     if (!header.control) return this.#producers.apply(header, null, UNKNOWN_MS);
     const aborted = this.#producers.apply(header, marker, UNKNOWN_MS);
-    this.#producers.transactions.unstableFrom(this.log.highWatermark); // forgets those that hold back no reader
+    // Drops transactions that no longer hold back the last stable offset.
+    this.#producers.transactions.unstableFrom(this.log.highWatermark);
     return aborted;
   }
 
-  /** All batches below `offset` were added. */
+  /** Applies Kafka's snapshots up to `offset`. All batches below it must have been added. */
   advanceTo(offset: number): void {
     for (
       let snapshot = this.#ahead.at(-1);
@@ -67,7 +69,7 @@ export class ProducerReplay {
     }
   }
 
-  /** Our snapshot at `offset`. The one at the log's first offset is needed only if it has a producer. */
+  /** Encodes a producer snapshot at `offset`. An empty snapshot at the log's first offset is omitted. */
   filesAt(offset: number): readonly DerivedFile[] {
     this.advanceTo(offset);
     return offset === this.log.first && this.#producers.size === 0 ? [] : snapshotFiles(offset, this.#producers);

@@ -1,4 +1,4 @@
-/** Reads a segment of Kafka's in large pieces. It opens the file for reading only. */
+/** Reads the batches of a Kafka segment in large chunks. The file is opened read-only. */
 import { crc32 } from "node:zlib";
 import { readMarker, type Marker } from "../../../broker/log/producers/transactions.js";
 import { BufferPool } from "../../../platform/base/buffer-pool.js";
@@ -14,7 +14,7 @@ import {
 } from "../../../protocol/records/batch.js";
 
 const PIECE_BYTES = 1024 * 1024;
-/** A sparse read takes this much after a smaller batch, and only the header after a larger one. */
+/** A sparse scan reads this many bytes after a batch below this size, and only a header after a larger batch. */
 const SPARSE_BYTES = 4096;
 /** Offset, length, checksum, format, attributes, and the lengths of key and value. */
 const OLD_MESSAGE_MIN_BYTES = 26;
@@ -30,16 +30,18 @@ export function readingOf(disk: Disk): Reading {
 }
 
 export interface BatchesEnd {
-  /** Behind the last batch that was visited. */
+  /** The file position after the last visited batch. */
   readonly position: number;
-  /** "zeros": nothing else follows, as in a preallocated file. "stopped": by the visitor. */
+  /**
+   * "zeros" means that only zeros follow, as in a preallocated file. "stopped" means that the visitor returned false.
+   */
   readonly reason: "end" | "zeros" | "broken" | "old-format" | "stopped";
 }
 
 export interface BatchVisitor {
-  /** Whether every batch is checked. Control batches always are. */
+  /** Whether to verify every batch's checksum. Control batches are always verified. */
   readonly checksums: boolean;
-  /** `bytes` has a checked batch whole, from `at` on, during the call. Return false to stop before this batch. */
+  /** A verified batch is fully present in `bytes` at `at`, but only during the call. Return false to stop before it. */
   visit(header: BatchHeader, bytes: Buffer, at: number): boolean;
 }
 
@@ -52,7 +54,7 @@ export function markerOf(header: BatchHeader, bytes: Buffer, at: number): Marker
   return header.control ? readMarker(bytes, at, header.bytes) : null;
 }
 
-/** With `sparseFrom` it begins at that position, skips the records, and reports every bad batch as "broken". */
+/** With `sparseFrom`, starts at that position, skips the records, and reports every bad batch as "broken". */
 export async function readBatches(
   { disk, buffers }: Reading,
   segment: { readonly path: string; readonly bytes: number; readonly sparseFrom?: number },
@@ -113,7 +115,7 @@ async function visitAll(window: Window, visitor: BatchVisitor, sparseFrom?: numb
   }
 }
 
-/** Only its checksum tells a message of format 0 or 1 from a torn write. */
+/** Only the checksum distinguishes a message in format 0 or 1 from a torn write. */
 async function isOldMessage(window: Window, position: number): Promise<boolean> {
   if (!(await window.load(position, OLD_MESSAGE_MIN_BYTES))) return false;
   const bytes = sizeAt(window.bytes);
@@ -148,7 +150,7 @@ class Window {
     return position >= this.at && position + count <= this.at + this.bytes.length;
   }
 
-  /** Moves it to `position`. @returns whether it has `count` bytes from there on */
+  /** Moves the window to `position`. @returns whether `count` bytes are available there */
   async load(position: number, count: number): Promise<boolean> {
     if (position + count > this.end) return false;
     const wanted = Math.min(Math.max(count, this.aheadBytes), this.end - position);

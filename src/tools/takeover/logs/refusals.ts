@@ -1,9 +1,9 @@
-/** What in Kafka's folders stops a takeover, and the way round each. */
+/** The errors in Kafka's log directories that prevent a takeover, each with a workaround. */
 import type { Refusal } from "../types.js";
 
 const RESTART = "Start the original broker, wait until its replicas are in sync, shut it down cleanly, and try again";
 
-/** It names no partition, so that a topic is refused once. */
+/** The message omits the partition, so that each topic is reported only once. */
 export function oldFormat(topic: string): Refusal {
   return {
     code: "old-message-format",
@@ -50,7 +50,7 @@ export function unreadableCheckpoint(path: string): Refusal {
   };
 }
 
-/** It does not advise a start of Kafka without that file: in KRaft mode Kafka takes such a log for a stray. */
+/** Does not suggest starting Kafka without the file, because in KRaft mode Kafka would treat the log as stray. */
 export function unreadableTopicId(path: string): Refusal {
   return {
     code: "unreadable-file",
@@ -58,7 +58,7 @@ export function unreadableTopicId(path: string): Refusal {
   };
 }
 
-/** Only Kontiki leaves a journal or a marker. */
+/** Applies to Kontiki in ZooKeeper mode, because only Kontiki leaves a journal or a repair marker. */
 export function unrecovered(path: string): Refusal {
   return { code: "not-recovered", message: `${path} shows that the node has records to recover or repair. ${RESTART}` };
 }

@@ -1,4 +1,4 @@
-/** Which segments are linked, and whether the rest has room. */
+/** Decides which segments are hard-linked, and checks that there is enough disk space for the rest. */
 import { DEFAULT_RESERVE, reserveBytesOf } from "../../../broker/log/directory/room.js";
 import { ENTRY_BYTES } from "../../../broker/log/producers/transactions.js";
 import { sizeText } from "../../../platform/format/sizes.js";
@@ -13,7 +13,7 @@ import type { SurveyedFolder } from "./survey-folder.js";
 import type { FoundLog } from "./survey-log.js";
 
 const BLOCK_BYTES = 4096;
-/** The folder itself, its topic id and its mark. */
+/** The partition's directory, its topic id file and its compaction mark. */
 const BLOCKS_OF_A_LOG = 3;
 const BLOCKS_OF_A_SEGMENT = 4;
 const INDEX_ENTRIES_BYTES = 20;
@@ -23,7 +23,7 @@ const FILES_OF_A_LOG = 6;
 const FILES_OF_A_NODE = 64;
 const LOGS_AT_ONCE = 8;
 
-/** No follower truncates below the high watermark, unless an election was unclean. Then the node copies the file first. */
+/** Followers truncate below the high watermark only after an unclean election, and then copy the linked file first. */
 export function mayLink(segment: FoundSegment, committed: number): boolean {
   return segment.next <= committed && segment.bytes === segment.file.bytes && segment.epochFalls === undefined;
 }
@@ -71,7 +71,7 @@ export async function diskNeeds(
   return needs;
 }
 
-/** Writes nothing, so it may miss that a file system has no hard links: the build tries one, and checks again. */
+/** Writes nothing, so it may not detect a file system without hard links. The build tests a link and checks again. */
 export function expectedNeeds(disk: Disk, found: SurveyedFolder, into: string): Promise<DiskNeeds> {
   const logs = found.logs.map((log) => ({ log, committed: disk.link === undefined ? -1 : log.linkedTo }));
   return diskNeeds(disk, logs, into);

@@ -1,6 +1,6 @@
 /**
- * Which files are a log's segments, as Kafka's next start would settle it. A compaction writes `X.log.cleaned`, renames
- * it to `X.log.swap`, renames the old segments to `.deleted`, and gives the new one its name.
+ * Determines a log's segment files, as Kafka's next startup would. Compaction writes `X.log.cleaned`, renames it to
+ * `X.log.swap`, renames the old segments to `.deleted`, and finally renames the new segment to `X.log`.
  */
 import { parseSegmentName } from "../../../broker/log/files/file-names.js";
 import type { DiskEntry } from "../../../platform/world/disk.js";
@@ -20,14 +20,14 @@ export function filesOf(folder: string, entries: readonly DiskEntry[], suffix: s
   });
 }
 
-/** Oldest first. A damaged swap file is among them, where the reading of the log finds it. */
+/** Returns the segments oldest first. A corrupt swap file is included, and is detected when the log is read. */
 export async function segmentFiles(
   reading: Reading,
   folder: string,
   entries: readonly DiskEntry[],
 ): Promise<readonly (SegmentFile & { readonly isSwap?: true })[]> {
   let segments: readonly (SegmentFile & { readonly isSwap?: true })[] = filesOf(folder, entries, "log");
-  // A segment that is split gets its swap files from the last to the first: they count only when all are there.
+  // A segment split creates its swap files from last to first. They are valid only once all of them exist.
   const unfinished = filesOf(folder, entries, "log.cleaned")[0]?.base ?? Infinity;
   for (const swap of filesOf(folder, entries, "log.swap").filter(({ base }) => base < unfinished)) {
     let last = swap.base;

@@ -1,4 +1,4 @@
-/** A segment's indexes as a node of ours would have written them. */
+/** Builds a segment's indexes as a Kontiki broker would have written them. */
 import type { DerivedFile } from "../../../broker/log/files/derived-files.js";
 import { segmentName } from "../../../broker/log/files/file-names.js";
 import { FilePool, type PooledFile } from "../../../broker/log/files/file-pool.js";
@@ -23,7 +23,7 @@ export function indexFiles(base: number, indexes: IndexBytes, aborted: readonly 
   return [...files, file("txnindex", entries), file("txnsum", abortedChecksum(entries))];
 }
 
-/** A Segment wants a file, which indexing never opens. */
+/** A placeholder for the file that `Segment` requires. Indexing never opens it. */
 export function unopenedFile(disk: Disk): PooledFile {
   return new FilePool(disk, { openFilesMax: 1 }).existing("", 0);
 }

@@ -1,6 +1,6 @@
 /**
- * Runs `work` for each item, at most `limit` at once. After a failure no more is begun, and it is thrown only when the
- * others have ended: nothing writes behind the back of whoever tries again.
+ * Runs `work` for each item, with at most `limit` concurrent calls. After a failure, no new call starts. The error is
+ * thrown only after the running calls have finished, so that they cannot interfere with a retry.
  */
 export async function sideBySide<Item, Result>(
   items: readonly Item[],

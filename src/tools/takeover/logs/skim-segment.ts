@@ -1,10 +1,10 @@
 /**
- * Describes a synced segment by the files that Kafka itself trusts at a start, and by a few batch headers that have to
- * agree with them. If anything is missing or inconsistent, the caller reads the whole segment.
+ * Describes a flushed segment from the files that Kafka itself trusts at startup, checked against a few batch headers.
+ * If anything is missing or inconsistent, the caller reads the whole segment.
  *
- *   .log        first header · · · · not read: index-audit.ts checks it · · · · last headers
- *   .index      leads to the last headers         .timeindex  has the largest timestamp
- *   .txnindex   has the aborted transactions      .snapshot   at the segment's end, has the producers
+ *   .log        first header · · · · not read (a full scan checks it with index-audit.ts) · · · · last headers
+ *   .index      locates the last headers          .timeindex  has the largest timestamp
+ *   .txnindex   has the aborted transactions      .snapshot   has the producer state at the segment's end
  */
 import { segmentName } from "../../../broker/log/files/file-names.js";
 import type { LeaderEpochCache } from "../../../broker/log/leader-epoch-cache.js";
@@ -43,13 +43,13 @@ export interface SkimContext {
   readonly start: number;
   readonly highWatermark: number;
   readonly epochs: LeaderEpochCache;
-  /** The base of the next segment; Infinity without one. */
+  /** The base offset of the next segment, or Infinity for the last segment. */
   readonly following: number;
   /** The segment may have batches whose acknowledgement was lost when Kafka stopped. */
   readonly isNearEnd: boolean;
 }
 
-/** Null if the segment has to be read. */
+/** Returns null if the whole segment must be read. */
 export async function skimSegment(
   reading: Reading,
   file: SegmentFile,
@@ -169,8 +169,8 @@ class Skim {
 }
 
 /**
- * Whether the tail has what Kafka's snapshot lacks: the batches that producers may retry, and the beginning of each
- * transaction whose marker is not below the high watermark.
+ * Whether the tail contains what Kafka's producer snapshot lacks: the batches that producers may retry, and the start
+ * of each transaction whose marker is at or above the high watermark.
  */
 function isEnough(tail: readonly SeenBatch[], producers: Producers, context: SkimContext): boolean {
   const all = [...producers.describe()];

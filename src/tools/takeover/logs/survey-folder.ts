@@ -1,7 +1,7 @@
 /**
- * Surveys one of Kafka's `log.dirs`, and writes nothing.
+ * Scans one of Kafka's log directories. Read-only.
  *
- *   kafka-folder.ts ─▶ for each partition: segment-files.ts ─▶ log-walk.ts ─▶ survey-log.ts ─▶ build-folder.ts
+ *   kafka-folder.ts ─▶ per partition: segment-files.ts ─▶ log-walk.ts ─▶ survey-log.ts ─▶ build-folder.ts
  */
 import { HIGH_WATERMARKS } from "../../../broker/log/directory/checkpoint-file.js";
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
@@ -28,18 +28,20 @@ import { sideBySide } from "./side-by-side.js";
 import { surveyLog, type FoundLog, type LogPlace } from "./survey-log.js";
 
 const LOGS_AT_ONCE = 8;
-/** The indexes of at least 50 GB of segments. The build reads the other segments once more. */
+/** Enough memory for the indexes of at least 50 GB of segments. The build rereads any further segments. */
 const INDEXES_MAX_BYTES = 256 * 1024 * 1024;
-/** A running Kafka replaces and deletes segments while they are read. Quick attempts leave it less time for that. */
+/**
+ * A running Kafka replaces and deletes segments during the scan. Later attempts are quick scans, to narrow that race.
+ */
 const ATTEMPTS = { full: 3, all: 12 } as const;
 
 export interface SurveyedFolder {
-  /** This part travels. */
+  /** The part that is sent to the coordinator. */
   readonly survey: FolderSurvey;
   /** See `fingerprintOf`. */
   readonly fingerprint: string;
   readonly logs: readonly FoundLog[];
-  /** The `-future` folders: copies of logs that were being moved here. */
+  /** The `-future` directories of replicas that were being moved into this log directory. */
   readonly futures: readonly string[];
 }
 
@@ -105,7 +107,10 @@ export async function surveyFolder(
   return { survey, fingerprint, logs, futures: names.filter((name) => FUTURE.test(name)) };
 }
 
-/** A refusal counts only if the segments are still the listed ones. Null if they keep changing; empty if the log is gone. */
+/**
+ * Retries after an error unless the segments are unchanged. Returns null if they keep changing, or an empty list if the
+ * log was deleted.
+ */
 async function surveyPatiently(
   walking: Walking,
   place: LogPlace,
@@ -153,7 +158,7 @@ function withoutOwner(path: string): Refusal {
 
 const FUTURE = /^(.+)\.[0-9a-f]{32}-future$/;
 
-/** What only all folders of a node show together: a move between them that has left no other copy. */
+/** Checks across all of a node's log directories for a future replica that is the partition's only local copy. */
 export function refusalsAcross(folders: readonly SurveyedFolder[]): readonly Refusal[] {
   const held = new Set(folders.flatMap(({ survey }) => survey.logs.map((log) => folderName(log.topic, log.partition))));
   return folders.flatMap(({ survey, futures }) =>

@@ -1,4 +1,4 @@
-/** Surveys the folder of one partition, and keeps what the build needs so that it reads no batch again. */
+/** Scans one partition's directory, and keeps the data that the build needs, so that no batch is read twice. */
 import type { DerivedFile } from "../../../broker/log/files/derived-files.js";
 import {
   COMPACTED,
@@ -28,20 +28,20 @@ import { filesOf, segmentFiles } from "./segment-files.js";
 
 export interface FoundLog extends Findings {
   readonly survey: LogSurvey;
-  /** Oldest first, without empty ones: our recovery takes those for lost. */
+  /** Oldest first. Empty segments are omitted, because Kontiki's recovery treats them as data loss. */
   readonly segments: readonly FoundSegment[];
-  /** By the checkpoint, within the log. */
+  /** From the checkpoint, clamped to the log's offset range. */
   readonly highWatermark: number;
   /** Segments up to this offset are linked, even if the partition has several replicas. */
   readonly linkedTo: number;
-  /** What is wrong with its batches or indexes. Each is also among the refusals. */
+  /** Problems with the log's batches or indexes. Each is also reported in `refusals`. */
   readonly problems: readonly string[];
-  /** The size of the segments that a quick survey has to read. */
+  /** The total size of the segments that even a quick scan must read entirely. */
   readonly scanBytes: number;
   readonly hasGaps: boolean;
-  /** Behind the last gap, or what the cleaner has reached; 0 for a log that shows no compaction. */
+  /** The end of the last gap or the cleaner's checkpoint, whichever is higher. 0 if the log was never compacted. */
   readonly compactedTo: number;
-  /** Leader epochs, producer snapshots and markers, as our folder has them. */
+  /** The leader epoch checkpoint, producer snapshots and marker files for Kontiki's directory. */
   readonly files: readonly DerivedFile[];
 }
 
@@ -95,7 +95,7 @@ export async function surveyLog(walking: Walking, place: LogPlace, entries: read
   );
   await walk.run(files);
 
-  // Like Kafka, a log that ends below its start begins anew there.
+  // As in Kafka, a log that ends below its log start offset becomes an empty log at that offset.
   const isVoid = walk.end < start;
   const end = Math.max(walk.end, start);
   const { falls } = walk.epochs;
@@ -162,8 +162,8 @@ export async function surveyLog(walking: Walking, place: LogPlace, entries: read
 }
 
 /**
- * Kafka's cleaner may leave the first segment empty. The next one then takes its base: otherwise the log's start would
- * rise, and a group whose offset lies below it would be reset.
+ * Kafka's cleaner may leave the first segment empty. The next segment then takes over its base offset. Otherwise the
+ * log start offset would rise, and a group with a lower committed offset would be reset.
  */
 function fromStart(segments: readonly FoundSegment[], start: number): readonly FoundSegment[] {
   const [first, ...rest] = segments;

@@ -1,6 +1,6 @@
 /**
- * The brokers' defaults are in no metadata, and the node's may differ from Kafka's: by its file, or by Kafka's version.
- * Where they do, Kafka's value is stored, which overrides every file.
+ * Broker defaults are not in the metadata, and a node's may differ from Kafka's because of its configuration file or
+ * Kafka's version. In that case, Kafka's value is stored as a dynamic setting, which overrides all files.
  */
 import { firstSettings, MIN_ISR } from "../../../controller/coordination/decide/configs.js";
 import { brokerSetting } from "../../../controller/metadata/broker-settings.js";
@@ -16,7 +16,7 @@ import { STORABLE } from "./survey-settings.js";
 
 export const UNCLEAN = "unclean.leader.election.enable";
 
-/** @param stored what the first image will have; the nodes' side of `nodes` goes by it */
+/** @param stored the dynamic settings of the first metadata image; each `Compared.node` reflects changes to it */
 export function keepKafkasDefaults(
   origin: Origin,
   nodes: readonly Compared[],
@@ -40,7 +40,8 @@ export function keepKafkasDefaults(
     for (const broker of differing()) store(String(broker.survey.nodeId), name, wanted(broker));
   }
 
-  // Controllers go by these two, so there is one value for all. With the lowest minimum, what was writable stays so.
+  // Controllers use these two settings, so each needs one cluster-wide value. The lowest min.insync.replicas keeps
+  // every writable partition writable.
   const least = Math.min(...(brokers.length > 0 ? brokers : nodes).map(({ kafka }) => Number(kafka.value(MIN_ISR))));
   const electors = nodes.filter(({ survey }) => (origin === "kraft" ? survey.wasVoter : survey.roles.broker));
   const isUnclean = (electors.length > 0 ? electors : nodes).every(({ kafka }) => kafka.value(UNCLEAN) === "true");
@@ -54,7 +55,7 @@ export function keepKafkasDefaults(
   }
 
   const first = firstSettings({ setting: () => String(least) });
-  // A Kontiki that lacks one of the others is older, and goes on as it did.
+  // A Kontiki cluster without one of the other initial settings predates it, and keeps its old behavior.
   for (const [name, value] of first)
     if (name === MIN_ISR || origin !== "kontiki-zookeeper") stored.set("broker", "", name, value);
   if (lines.size > 0)
@@ -63,7 +64,7 @@ export function keepKafkasDefaults(
     );
 }
 
-/** Deleting a segment that is linked to Kafka's frees nothing, so under pressure one after the other would go. */
+/** Disables deletion under disk pressure: deleting a hard-linked segment frees no space, so all would be deleted. */
 export function keepUnderPressure(nodes: readonly Compared[], stored: Stored, findings: FindingsBuilder): void {
   let wasDeleting = false;
   for (const { type, name, values } of stored.all())

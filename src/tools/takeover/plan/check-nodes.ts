@@ -1,4 +1,4 @@
-/** The nodes have to be those of one cluster, each with its own folders, and enough of them have to take part. */
+/** Checks that all nodes belong to one cluster, that each has its own directories, and that enough participate. */
 import { groupBy } from "../../../platform/base/group-by.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import { named } from "../../../platform/format/lists.js";
@@ -7,7 +7,7 @@ import type { FindingsBuilder } from "./findings.js";
 import { ascending, brokersWithReplicas, hasCopy } from "./metadata-copy.js";
 import { missingNodes } from "./missing-nodes.js";
 
-/** What a node can tell by itself. */
+/** The checks that need only one node's scan results. */
 export function checkNode(cluster: KafkaCluster, survey: NodeSurvey, findings: FindingsBuilder): void {
   const { nodeId, folders } = survey;
   const copy = hasCopy(survey) ? survey.cluster : cluster;
@@ -35,7 +35,7 @@ export function checkNode(cluster: KafkaCluster, survey: NodeSurvey, findings: F
     );
 }
 
-/** What only shows when all surveys have come. */
+/** The checks that need the scan results of all nodes. */
 export function checkAttendance(
   cluster: KafkaCluster,
   surveys: readonly NodeSurvey[],

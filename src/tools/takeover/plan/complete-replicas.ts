@@ -1,6 +1,7 @@
 /**
  * Compares the contents of a partition's replicas. Replication only appends, so a replica that lacks a segment would
- * rejoin the ISR with its gap and lead later. Such a replica starts empty instead, provided that a complete one can lead.
+ * rejoin the ISR with its gap and lead later. Such a replica starts empty instead, provided that a complete one can
+ * lead.
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import { lostRecords } from "../losses.js";
@@ -17,7 +18,7 @@ export interface Cleanup {
 
 type Range = readonly [from: number, end: number];
 
-/** @param isr the replicas that may lead, judging by their log ends */
+/** @param isr the replicas that may lead, based on their log end offsets */
 export function completeReplicas(
   { partition, logs, isr }: { partition: KafkaPartition; logs: readonly FoundLog[]; isr: readonly NodeId[] },
   { isCompacted, keptSinceMs }: Cleanup,

@@ -1,7 +1,7 @@
 /**
- * The door of `plan/`: all surveys go in, and the plan or the refusals come out. It is pure.
+ * The entry point of `plan/`: computes the plan, or the rejections, from all nodes' scan results. Performs no I/O.
  *
- *   which copy of the metadata counts ─▶ the nodes agree ─▶ settings ─▶ logs by topic ─▶ who may lead ─▶ retention ─▶ losses
+ *   choose metadata copy ─▶ check nodes ─▶ settings ─▶ match logs to topics ─▶ initial ISRs ─▶ retention ─▶ losses
  */
 import { counted } from "../../../platform/base/counted.js";
 import type { NodeId } from "../../../platform/base/ids.js";
@@ -20,23 +20,23 @@ import { planTopic } from "./plan-topic.js";
 import { clusterReport } from "./report.js";
 
 export interface PlanOptions {
-  /** Nodes that are gone. */
+  /** Dead nodes that are excluded with --without. */
   readonly without: readonly NodeId[];
   readonly nowMs: number;
   readonly acceptLoss?: readonly string[] | undefined;
-  /** There is only one node's survey, so nothing is said about the others. */
+  /** A dry run scans only one node, so checks that involve other nodes are skipped. */
   readonly isDryRun?: boolean;
 }
 
 export interface PlanDecision {
-  /** Null with a refusal, and in a dry run. */
+  /** Null if the takeover is rejected, and in a dry run. */
   readonly plan: TakeoverPlan | null;
-  /** Those of the surveys, of their folders and of their metadata too. */
+  /** Includes the rejections from each node's scan, directories and metadata. */
   readonly refusals: readonly Refusal[];
   readonly report: TakeoverReport;
 }
 
-/** A client can write any producer id. No cluster has handed out one this high, and the ids above it must not run out. */
+/** Higher producer ids are ignored: no cluster allocates them, but a client could write one and exhaust the ids. */
 const PRODUCER_ID_MAX = 2n ** 62n;
 
 export function decidePlan(given: readonly NodeSurvey[], options: PlanOptions): PlanDecision {
@@ -72,7 +72,7 @@ export function decidePlan(given: readonly NodeSurvey[], options: PlanOptions): 
   const report = { refusals, notes, isDryRun, cluster: clusterReport(cluster, surveys, found, retention) };
   if (isDryRun || refusals.length > 0) return { plan: null, refusals, report };
   const brokers = surveys.filter(({ roles }) => roles.broker).map(({ nodeId }) => nodeId);
-  // `finish` asks again about missing records, since more of them may be missing by then.
+  // `finish` requires accepting missing records again, because more may be missing by then.
   const settled = [...findings.losses, ...findings.explained].filter(({ cause }) => cause !== "incomplete-leader");
   const plan: TakeoverPlan = {
     origin: cluster.origin,
@@ -107,7 +107,7 @@ function findingsOf(surveys: readonly NodeSurvey[], counting: KafkaCluster | nul
   for (const { cluster } of surveys)
     if (cluster !== null) findings.include(cluster === counting ? cluster : { refusals: cluster.refusals, notes: [] });
   for (const survey of surveys) {
-    // The nodes' folders often have the same path.
+    // Prefix the node id, because different nodes often use the same paths.
     const here = (text: string) => (surveys.length > 1 ? `node ${survey.nodeId}: ${text}` : text);
     const isOfMetadata = (message: string) => survey.cluster?.refusals.some((one) => one.message === message) === true;
     for (const { refusals, notes } of [survey, ...survey.folders]) {
@@ -118,7 +118,7 @@ function findingsOf(surveys: readonly NodeSurvey[], counting: KafkaCluster | nul
   return findings;
 }
 
-/** What a survey has refused, it may have left out. That is not reported again as a missing log. */
+/** A scan with errors may have skipped logs, which must not be reported again as missing. */
 function hasAllLogs({ roles, refusals, folders }: NodeSurvey): boolean {
   return (
     roles.broker && (folders.length > 0 || refusals.length === 0) && folders.every((one) => one.refusals.length === 0)

@@ -1,4 +1,4 @@
-/** Kafka's dynamic settings, checked as if a client had set them here. No message shows a value that may be a secret. */
+/** Validates Kafka's dynamic settings as if a client had set them in Kontiki. Messages never show secret values. */
 import { wrongTopicSetting } from "../../../controller/coordination/decide/configs.js";
 import { brokerSetting } from "../../../controller/metadata/broker-settings.js";
 import { clientMetricsSetting } from "../../../controller/metadata/client-metrics-settings.js";
@@ -31,11 +31,11 @@ interface Check {
   readonly surveys: readonly NodeSurvey[];
   readonly findings: FindingsBuilder;
   readonly leftOut: LeftOut[];
-  /** Kafka 4 ignores the one limit on timestamps that earlier versions have stored. */
+  /** Whether `message.timestamp.difference.max.ms` applies. Kafka 4 ignores a value that an earlier version stored. */
   readonly hasOneTimestampLimit: boolean;
 }
 
-/** ACLs, users and quotas were checked when they were read, and so was all that a Kontiki has stored. */
+/** Skips ACLs, users and quotas, which were validated when read, and settings that Kontiki itself stored. */
 export function checkedKept(
   cluster: KafkaCluster,
   surveys: readonly NodeSurvey[],
@@ -102,7 +102,7 @@ function ofBroker(entry: Kept, key: string, given: string, check: Check): string
   };
   if (OF_LISTENERS.test(key)) return demandInFile(entry, key, given.trim(), check);
   if (SECRET_LOGINS.test(key)) return refuseStoredLogins(entry, key, check);
-  // It is carried over as the two limits that have replaced it.
+  // This setting is migrated as the separate "before" and "after" limits that replaced it.
   if (key === `log.${TIMESTAMP_DIFFERENCE}`) return null;
   const setting = brokerSetting(key);
   if (setting?.update === "read-only" || /^(listener\.name\.|ssl\.|sasl\.)/.test(key))
@@ -117,7 +117,7 @@ function ofBroker(entry: Kept, key: string, given: string, check: Check): string
   return value;
 }
 
-/** As `copy` does for the topic's setting that this one is the default of. */
+/** Raises a broker default to the minimum of the corresponding topic setting, as `kontiki copy` does. */
 export function raisedToLeast(key: string, value: string): string {
   const ofTopics = TOPIC_SETTINGS.find(({ synonyms }) => synonyms[0]?.name === key);
   const least = LEAST.get(ofTopics?.name ?? "") ?? -Infinity;
@@ -125,7 +125,7 @@ export function raisedToLeast(key: string, value: string): string {
 }
 
 function demandInFile({ name }: Kept, key: string, value: string, { surveys, findings }: Check): null {
-  // Operators reload a store by setting a listener's location to the path that the file has without the prefix.
+  // Operators reload a key store by setting the listener-prefixed location to the file's unprefixed value.
   const general = key.endsWith("ssl.client.auth") ? key : key.replace(/^listener\.name\.[^.]+\./, "");
   const isIn = (file: Values) => (file[key] ?? file[general]) === value;
   for (const { nodeId, roles, settings } of surveys) {
@@ -141,7 +141,7 @@ function demandInFile({ name }: Kept, key: string, value: string, { surveys, fin
   return null;
 }
 
-/** With the file's value alone, a password that was withdrawn would work again. */
+/** Falling back to the configuration file's value would make a revoked password valid again. */
 function refuseStoredLogins({ name }: Kept, key: string, { findings }: Check): null {
   findings.refuseFor(
     name === "" ? "all brokers" : `broker ${name}`,
@@ -159,7 +159,7 @@ function ofOther(entry: Kept, key: string, value: string, check: Check): string 
     check.leftOut.push({ key, of: entry.type, why: whyUnknown(key) });
     return null;
   }
-  // A group's value outside the broker's bounds counts as the nearest one inside.
+  // A group setting outside the broker's bounds is clamped, so the bounds are not checked.
   const wrong = entry.type === "group" ? wrongGroupSetting(key, value, () => null) : invalidReason(setting, value);
   refuseWrong(entry, key, wrong, check);
   return value;

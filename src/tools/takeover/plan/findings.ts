@@ -1,4 +1,4 @@
-/** Collects what the parts of the plan find. A cause is said once, with all the topics or nodes that it concerns. */
+/** Collects the errors and notes of the planning steps. Each cause is reported once, with all affected names. */
 import { someNames } from "../../../platform/format/lists.js";
 import type { Loss } from "../losses.js";
 import type { Findings, Refusal } from "../types.js";
@@ -28,7 +28,7 @@ export class FindingsBuilder {
     this.#add(code, () => message, "");
   }
 
-  /** Calls with the same sentence make one refusal. */
+  /** Calls with the same sentence are merged into one rejection. */
   refuseFor(name: string, code: string, sentence: Sentence): void {
     this.#add(code, sentence, name);
   }
@@ -65,5 +65,5 @@ export class FindingsBuilder {
   }
 }
 
-/** The way round most faults of a stopped Kafka: it mends them itself. */
+/** The workaround for most problems in a stopped Kafka, which repairs them itself when it runs. */
 export const RUN_KAFKA_AGAIN = "start Kafka again, wait until all replicas are in sync, and shut Kafka down cleanly";

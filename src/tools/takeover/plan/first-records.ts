@@ -1,7 +1,7 @@
 /**
- * The first image of a cluster that is taken over. It is that of a cluster whose brokers have all stopped: each is
- * registered with its new folders and fenced, and no partition has a leader. So the usual rules hold from the start,
- * and a broker that comes with another disk loses its claim to lead.
+ * Builds the first metadata image after a takeover. It describes a cluster whose brokers have all stopped: each is
+ * fenced and registered with its new log directories, and no partition has a leader. The normal rules therefore apply
+ * from the start, and a broker that starts with a different disk is no longer eligible to lead.
  */
 import { FEATURE_LEVEL, type MetadataRecord } from "../../../controller/metadata/records.js";
 import { SECURITY_TYPES, type KeptType, type SecurityType } from "../../../controller/metadata/image.js";
@@ -13,9 +13,9 @@ import { FIRST_BROKER_EPOCH, type Kept, type NodeBuilt, type PlannedPartition, t
 const SECRET_BYTES = 24;
 
 /**
- * One batch, for the empty image.
- * @param built of the nodes that took part. Any other broker has no known disk
- * @param random draws the brokers' secrets: whoever knew one could fetch as that replica, past all ACLs
+ * Returns one batch of records to apply to the empty image.
+ * @param built the results of the participating nodes; other brokers get no directory ids
+ * @param random generates the brokers' secrets, each of which allows fetching as that replica, bypassing all ACLs
  */
 export function firstRecords(
   plan: TakeoverPlan,
@@ -54,9 +54,9 @@ export function firstRecords(
 }
 
 /**
- * A fenced broker stays in an ISR only as its last member, so several equal replicas are stored as the ELR: any of them
- * may lead, and the others join when they have fetched. An ELR beside an ISR would be wrong, since with
- * min.insync.replicas=1 it would stay eligible while the leader commits alone.
+ * A fenced broker stays in an ISR only as its last member, so several identical replicas are stored as the ELR: any of
+ * them may lead, and the others join after fetching. Combining an ELR with a non-empty ISR would be unsafe, because
+ * with min.insync.replicas=1 its members would stay eligible while the leader commits alone.
  */
 function rowOf(
   { replicas, isr, leaderEpoch, partitionEpoch }: PlannedPartition,

@@ -1,6 +1,7 @@
 /**
- * What the first retention check will delete. Nothing on Kafka's volume tells its settings, so the given ones may be
- * incomplete. The logs can show that: Kafka would not have kept segments long past their retention.
+ * Predicts what the first retention check will delete. Kafka's volume does not record its static settings, so the
+ * supplied settings may be incomplete. The logs can reveal that, because Kafka would not have kept segments long past
+ * their retention.
  */
 import { expiredSegments } from "../../../broker/log/delete/retention.js";
 import { retentionOf } from "../../copy/settings.js";
@@ -11,7 +12,7 @@ import type { FoundLog, FoundTopic } from "./found-logs.js";
 import type { Compared } from "./in-force.js";
 import type { PlannedSettings } from "./plan-settings.js";
 
-/** What has expired within this time, and one of Kafka's checks, may have done so since Kafka stopped. */
+/** A segment that expired within this time plus one check interval may have expired after Kafka stopped. */
 const STOPPED_FOR_MS = 3_600_000;
 /** Kafka stops its retention checks a little before it writes its last checkpoint. */
 const SHUTDOWN_MS = 60_000;
@@ -46,7 +47,7 @@ export function firstRetention(
       const intervalMs = Number(on.kafka.value("log.retention.check.interval.ms"));
       const own = logs.filter(({ nodeId }) => nodeId === on.survey.nodeId);
       for (const log of own) {
-        // Kafka no longer served what only a stale replica has.
+        // Kafka no longer served records that only a stale replica still has.
         const leader = mayLead(log) ? log : (topic.logs.get(log.partition)?.find(mayLead) ?? log);
         const start = Math.max(log.start, leader.start);
         const [deleted, dueInKafka] = [expiredEnd(log, node, nowMs), expiredEnd(log, kafka, nowMs)];
@@ -54,7 +55,7 @@ export function firstRetention(
         report.expired.add(log, bytesBetween(log, log.start, deleted));
         report.overdue.add(log, bytesBetween(log, start, overdue));
         report.beyondKafka.add(log, bytesBetween(log, dueInKafka, deleted));
-        // No record is deleted for a default that nobody has confirmed, however long ago Kafka stopped.
+        // An unconfirmed default retention must not delete records, however long ago Kafka stopped.
         const old = expiredEnd(log, { ...node, bytes: Infinity }, nowMs - STOPPED_FOR_MS - intervalMs);
         if (isDefault && mayLead(log) && old > start)
           findings.lose(lostRecords("retention-not-given", log, deleted - start));
@@ -67,7 +68,9 @@ export function firstRetention(
   return { expired: report.expired.sum(), overdue: report.overdue.sum(), beyondKafka: report.beyondKafka.sum() };
 }
 
-/** With the given default policy, Kafka's cleaner would have reached a segment that was closed long before it stopped. */
+/**
+ * If Kafka's default policy had been compaction, its cleaner would have reached segments closed long before shutdown.
+ */
 function checkCompaction(
   uncleaned: readonly FoundLog[],
   settings: PlannedSettings,
@@ -90,11 +93,14 @@ export function lastCheckMs(stoppedMs: number, intervalMs: number): number {
 }
 
 /**
- * The end of the segments that a check at `checkMs` would have deleted under this rule. They exist, so Kafka had another.
- * @param isStored the metadata has the time limit, so old timestamps in a recently written segment are no evidence
+ * Returns the end offset of the segments that a retention check at `checkMs` would have deleted under this rule. They
+ * still exist, so Kafka must have used a different rule.
+ * @param isStored whether the time limit is in the metadata; if so, old timestamps in a recently written segment are
+ *   not evidence
  */
 export function overdueEnd(log: LogSurvey, rule: Rule, checkMs: number, isStored: boolean): number {
-  // The size that a later written segment had then is unknown. It counts as one byte, since an empty one never expires.
+  // For a segment modified after `checkMs`, its size at that time is unknown. Assume one byte, because an empty segment
+  // never expires.
   const then = log.segments.map((segment) =>
     (segment.modifiedMs ?? segment.newestMs) < checkMs
       ? segment
@@ -122,7 +128,7 @@ function bytesBetween({ segments, end }: LogSurvey, from: number, to: number): n
   }, 0);
 }
 
-/** Counts each partition once, by the replica that loses most. */
+/** Counts each partition once, with its largest loss on any replica. */
 class Tally {
   readonly #bytes = new Map<string, number>();
   readonly #topics = new Set<string>();

@@ -1,4 +1,4 @@
-/** Matches the logs on the disks to the topics of the metadata. A log that the metadata cannot explain casts doubt on it. */
+/** Matches the logs on disk to the topics in the metadata. An unexplained log suggests that the metadata is stale. */
 import { groupBy } from "../../../platform/base/group-by.js";
 import type { NodeId, Uuid } from "../../../platform/base/ids.js";
 import { lostRecords } from "../losses.js";
@@ -16,7 +16,7 @@ export interface FoundLog extends LogSurvey {
 
 export interface FoundTopic extends KafkaTopic {
   readonly id: Uuid;
-  /** By partition: the logs of its replicas. These are taken over, and no others. */
+  /** The logs of the assigned replicas, by partition. Only these logs are migrated. */
   readonly logs: ReadonlyMap<number, readonly FoundLog[]>;
 }
 
@@ -54,7 +54,7 @@ function matchTopic(
   findings: FindingsBuilder,
 ): FoundTopic {
   const isReplica = (log: FoundLog) => topic.partitions[log.partition]?.replicas.includes(log.nodeId) === true;
-  // Tools from before 2.8 erase a topic's id in ZooKeeper when they rewrite its node. The folders still have it.
+  // Tools before Kafka 2.8 erase a topic's id when they rewrite its znode. The partition directories still have it.
   const stored = new Set(logs.filter(isReplica).flatMap(({ topicId }) => topicId ?? []));
   const id = topic.id ?? [...stored][0] ?? derivedTopicId(clusterId, topic.name);
   if (topic.id === null && stored.size > 1)
@@ -74,7 +74,7 @@ function matchTopic(
         (names) =>
           `a broker has two logs for the same partition, which would also prevent Kafka from starting: ${names}. Move the older log out of log.dirs`,
       );
-  // Kafka elects its last known member. In a Kontiki, that is the replica which has lost records.
+  // Kafka elects a last known ELR member. In Kontiki, such a replica has lost records, so the list is ignored.
   const partitions =
     origin === "kontiki-zookeeper" ? topic.partitions.map((row) => ({ ...row, lastKnownElr: [] })) : topic.partitions;
   return { ...topic, id, partitions, logs: groupBy(own, ({ partition }) => partition) };

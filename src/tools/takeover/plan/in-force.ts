@@ -1,4 +1,4 @@
-/** The value of a broker's setting that is in force, in Kafka of some version or in a node. */
+/** Resolves the effective value of a broker setting, in a given Kafka version or in Kontiki. */
 import { brokerSetting } from "../../../controller/metadata/broker-settings.js";
 import { normalised } from "../../../controller/metadata/setting-value.js";
 import { withoutUnit } from "../../../platform/format/amounts.js";
@@ -11,7 +11,7 @@ const RETENTION_UNITS = [
   ["log.retention.hours", 3_600_000],
 ] as const;
 
-/** Settings by type and name, as the metadata has them. */
+/** The dynamic settings in the metadata, by resource type and name. */
 export class Stored {
   readonly #entries = new Map<string, Kept>();
 
@@ -34,7 +34,7 @@ export class Stored {
   }
 }
 
-/** The settings of one broker: its own stored ones, the cluster's, its file, and the defaults (KIP-226). */
+/** One broker's settings, by precedence: per-broker dynamic, cluster-wide dynamic, static, default (KIP-226). */
 export class InForce {
   readonly #layers: () => readonly Values[];
 
@@ -53,7 +53,7 @@ export class InForce {
   }
 
   static ofKafka(stored: Stored, { nodeId, settings }: NodeSurvey, { origin, version }: KafkaCluster): InForce {
-    // ZooKeeper does not tell the version, but it is below 4.
+    // ZooKeeper does not record Kafka's version, but it is below 4.
     const known = /^(\d+)\.(\d+)/.exec(version ?? settings.kafka["inter.broker.protocol.version"] ?? "");
     const [major, minor] = known === null ? [3, 9] : [Number(known[1]), Number(known[2])];
     const isBefore = (a: number, b: number) => origin !== "kontiki-zookeeper" && (major - a || minor - b) < 0;
@@ -65,7 +65,7 @@ export class InForce {
     return this.given(name) ?? this.#standard(name);
   }
 
-  /** Null where only a default speaks. */
+  /** Returns the explicitly configured value, or null if only the default applies. */
   given(name: string): string | null {
     const own = this.#find(name);
     if (name !== "log.retention.ms") return own;
@@ -76,7 +76,7 @@ export class InForce {
 
   #standard(name: string): string {
     if (name === "log.retention.ms") return String(Number(this.#standard("log.retention.hours")) * 3_600_000);
-    // Kafka 4 refuses records from more than an hour ahead, and has dropped the one limit for both directions.
+    // Kafka 4 rejects timestamps more than an hour ahead, and has dropped the combined limit for both directions.
     if (TIMESTAMP_LIMIT.test(name) && this.isBefore(4, 0))
       return this.#find("log.message.timestamp.difference.max.ms") ?? NO_LIMIT;
     // Until KIP-854, producers were remembered for as long as transactional ids.
@@ -88,14 +88,14 @@ export class InForce {
   #find(name: string): string | null {
     const setting = brokerSetting(name);
     const layers = this.#layers();
-    // Neither Kafka nor a node goes by a stored value of what is read at the start.
+    // Both Kafka and Kontiki ignore a dynamic value for a read-only setting.
     const found = (setting?.update === "read-only" ? layers.slice(-1) : layers).find((layer) => name in layer)?.[name];
     if (found === undefined) return null;
     return setting === null ? found : normalised(setting, withoutUnit(name, found));
   }
 }
 
-/** One node, before and after. */
+/** One node's effective settings in Kafka and after the takeover. */
 export interface Compared {
   readonly survey: NodeSurvey;
   readonly kafka: InForce;

@@ -1,4 +1,4 @@
-/** Several nodes have a copy of Kafka's metadata, and copies differ. This decides which one counts. */
+/** Chooses the authoritative copy among the nodes' differing copies of Kafka's metadata. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import { named } from "../../../platform/format/lists.js";
 import type { KafkaCluster, NodeSurvey } from "../types.js";
@@ -7,8 +7,8 @@ import { type FindingsBuilder, RUN_KAFKA_AGAIN } from "./findings.js";
 type Holder = NodeSurvey & { readonly cluster: KafkaCluster };
 
 /**
- * The committed offset of a KRaft log is stored nowhere. Among a majority of voters the highest copy has all that was
- * committed, and Kafka's next leader would commit the rest of it. Until a voter has come, any copy has to do.
+ * A KRaft log's committed offset is not stored. Among a majority of voters, the most up-to-date copy has all committed
+ * records, and Kafka's next leader would commit the rest of it. Until a voter has reported, any node's copy is used.
  */
 export function countingCopy(surveys: readonly NodeSurvey[]): KafkaCluster | null {
   const holders = surveys.filter(hasCopy);
@@ -17,14 +17,14 @@ export function countingCopy(surveys: readonly NodeSurvey[]): KafkaCluster | nul
   return best?.cluster ?? null;
 }
 
-/** None with ZooKeeper. The log names those of a dynamic quorum, and the settings those of a static one. */
+/** A dynamic quorum's voters come from the log, and a static quorum's from the settings. Empty with ZooKeeper. */
 export function kafkaVoters(cluster: KafkaCluster, surveys: readonly NodeSurvey[]): readonly NodeId[] {
   if (cluster.origin !== "kraft") return [];
   const ids = cluster.voters.length > 0 ? cluster.voters.map(({ id }) => id) : surveys.flatMap(({ voters }) => voters);
   return ascending(ids);
 }
 
-/** Refuses unless the copy is known to have all that Kafka has committed. */
+/** Rejects the takeover unless the chosen copy is known to contain all committed metadata. */
 export function checkCopy(cluster: KafkaCluster, surveys: readonly NodeSurvey[], findings: FindingsBuilder): void {
   if (cluster.origin !== "kraft" || surveys.some((survey) => survey.cluster !== null && !hasCopy(survey))) return;
   const voters = kafkaVoters(cluster, surveys);
@@ -47,12 +47,12 @@ export function brokersWithReplicas(cluster: KafkaCluster): readonly NodeId[] {
   return ascending(cluster.topics.flatMap(({ partitions }) => partitions.flatMap(({ replicas }) => replicas)));
 }
 
-/** Each id once. */
+/** Sorts and deduplicates the ids. */
 export function ascending(ids: readonly NodeId[]): readonly NodeId[] {
   return [...new Set(ids)].sort((a, b) => a - b);
 }
 
-/** A copy that cannot be read has a rank below all, and its own refusal. */
+/** An unreadable copy has a negative rank, and is reported with its own error. */
 export function hasCopy(survey: NodeSurvey): survey is Holder {
   return survey.cluster !== null && survey.cluster.rank[0] >= 0;
 }

@@ -3,8 +3,8 @@ import type { NodeSurvey } from "../types.js";
 import { ascending, brokersWithReplicas, countingCopy, kafkaVoters } from "./metadata-copy.js";
 
 /**
- * The voters, and the brokers that have replicas, whose survey has not come and that are not left out: ascending. A
- * survey may bring newer metadata, so this is asked again after each.
+ * Returns the voters and brokers with replicas that have not sent their scan results and are not excluded, in ascending
+ * order. Each result may contain newer metadata, so the list is recomputed after each.
  */
 export function missingNodes(
   surveys: readonly NodeSurvey[],

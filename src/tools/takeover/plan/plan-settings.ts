@@ -1,4 +1,4 @@
-/** All that the first image keeps by name and value, and the settings of topics that follow from it. */
+/** The dynamic settings, ACLs, users and quotas of the first metadata image, and the resulting topic settings. */
 import { MIN_ISR } from "../../../controller/coordination/decide/configs.js";
 import { listOf } from "../../../controller/metadata/setting-value.js";
 import { internalTopicSettings } from "../../../controller/metadata/topic-name.js";
@@ -36,7 +36,7 @@ export class PlannedSettings {
     return this.#stored.node.all();
   }
 
-  /** A topic's setting on one node. `isOwn`: the metadata has it for this topic, so no file can change it. */
+  /** A topic's effective setting on one node. `isOwn` marks a topic override, which static settings cannot change. */
   ofTopic(side: "kafka" | "node", on: Compared, topic: string, name: string): { value: string; isOwn: boolean } {
     const own = this.#stored[side].of("topic", topic)[name] ?? internalTopicSettings(topic).get(name);
     if (own !== undefined) return { value: own.trim(), isOwn: true };

@@ -1,4 +1,4 @@
-/** A topic as the new cluster starts with it, or the reasons why it cannot be taken over. */
+/** Plans a topic's initial state in the new cluster, or reports why the topic cannot be migrated. */
 import { REPLICAS_MAX } from "../../../controller/metadata/partition-columns.js";
 import { topicNameFault } from "../../../controller/metadata/topic-name.js";
 import { named } from "../../../platform/format/lists.js";
@@ -9,7 +9,7 @@ import { type FindingsBuilder, RUN_KAFKA_AGAIN } from "./findings.js";
 import type { FoundTopic } from "./found-logs.js";
 import { type Attendance, type Doubt, settlePartition } from "./settle-partition.js";
 
-/** Of the settings in force. */
+/** Derived from the topic's effective settings. */
 export interface TopicPolicy extends Cleanup {
   readonly minIsr: number;
   readonly electsUnclean: boolean;
@@ -39,7 +39,7 @@ export function planTopic(
     const name = `${topic.name}-${index}`;
     const logs = topic.logs.get(index) ?? [];
     const { replicas, leaderEpoch, partitionEpoch } = partition;
-    // A replica that is still being added has no log yet, and the move is refused already.
+    // A replica that is being added may have no log yet, and `checkShape` has already rejected the reassignment.
     const settled = partition.isMoving ? null : settlePartition(partition, logs, attendance);
     if (settled?.ok === false)
       findings.refuseFor(name, settled.doubt, (names) =>

@@ -1,4 +1,4 @@
-/** What a takeover has found, as data and as the lines that `kontiki takeover` prints. */
+/** Builds the takeover report, as data and as the lines that `kontiki takeover` prints. */
 import { counted } from "../../../platform/base/counted.js";
 import { named, someNames } from "../../../platform/format/lists.js";
 import { sizeText } from "../../../platform/format/sizes.js";
@@ -52,7 +52,7 @@ export function clusterReport(
   };
 }
 
-/** Without the refusals, which go where errors go. */
+/** Excludes the rejections, which are printed as errors. */
 export function reportLines({ cluster, notes, refusals, isDryRun }: TakeoverReport): string[] {
   if (cluster === null) return [...notes];
   const { origin, version, clusterId, groups } = cluster;

@@ -14,12 +14,12 @@ export type Settled =
   | { readonly ok: false; readonly doubt: Doubt; readonly brokers: readonly NodeId[] };
 
 export interface Attendance {
-  /** The brokers whose folders were surveyed. A dry run has only one. */
+  /** The brokers whose directories were scanned. A dry run has only one. */
   readonly present: readonly NodeId[];
   readonly without: readonly NodeId[];
 }
 
-/** @param logs those of its replicas that are present */
+/** @param logs the partition's logs on the participating brokers */
 export function settlePartition(
   partition: KafkaPartition,
   logs: readonly FoundLog[],
@@ -29,7 +29,7 @@ export function settlePartition(
   const candidates = candidatesOf(partition, logs);
   const remaining = (candidates.length > 0 ? candidates : partition.replicas).filter((id) => !without.includes(id));
   if (remaining.length === 0) return refuse("only-left-out", candidates.length > 0 ? candidates : partition.replicas);
-  // Kafka has never elected a leader for a partition that was created in its last moment.
+  // A partition that was created just before the shutdown may never have had a leader.
   if (candidates.length === 0)
     return logs.some(hasRecords) ? refuse("no-candidate", partition.replicas) : { ok: true, isr: remaining };
 
@@ -39,7 +39,7 @@ export function settlePartition(
   if (lacking.length > 0 && !isNew) return refuse("missing-log", lacking);
   if (remaining.some((id) => !present.includes(id))) return { ok: true, isr: remaining };
 
-  // Kafka acknowledges from memory, so after a power failure the broker that is gone may have had the only whole log.
+  // Kafka acknowledges before fsync, so after a power failure the excluded broker may have the only complete log.
   const gone = candidates.filter((id) => without.includes(id));
   if (gone.length > 0 && !own.some(({ stoppedCleanly }) => stoppedCleanly)) return refuse("left-out-after-crash", gone);
   const best = longest(own);
@@ -50,8 +50,8 @@ export function settlePartition(
 }
 
 /**
- * Kafka's ISR. A member that comes back from a crash leaves it, and then the ELR counts (KIP-966); where both are empty,
- * Kafka elects the last known leader.
+ * The candidates are Kafka's ISR. A member that restarts after a crash leaves the ISR, so the ELR also counts unless a
+ * member shut down cleanly (KIP-966). If both are empty, Kafka elects the last known leader.
  */
 function candidatesOf({ replicas, isr, elr, lastKnownElr }: KafkaPartition, logs: readonly FoundLog[]): NodeId[] {
   const isWhole = logs.some(({ nodeId, stoppedCleanly }) => stoppedCleanly && isr.includes(nodeId));
@@ -59,7 +59,10 @@ function candidatesOf({ replicas, isr, elr, lastKnownElr }: KafkaPartition, logs
   return replicas.filter((id) => (eligible.length > 0 ? eligible : lastKnownElr).includes(id));
 }
 
-/** Those with the highest (last epoch, end). A log that retention has emptied has no epoch, but its end still counts. */
+/**
+ * Returns the logs with the highest (last epoch, end offset). A log that retention has emptied has no epoch, but its
+ * end offset still counts.
+ */
 function longest(logs: readonly FoundLog[]): readonly FoundLog[] {
   const lastEpoch = Math.max(...logs.map((log) => log.lastEpoch));
   const latest = furthest(logs.filter((log) => log.lastEpoch === lastEpoch));

@@ -1,4 +1,7 @@
-/** What a node reads from its file alone cannot be stored for it. Where that would do harm, the line to add is named. */
+/**
+ * Compares read-only settings, which cannot be preserved dynamically. A harmful difference is an error that names the
+ * line to add.
+ */
 import { readSuperUsers } from "../../../protocol/security/principal.js";
 import type { FindingsBuilder } from "./findings.js";
 import type { Compared } from "./in-force.js";
@@ -52,7 +55,7 @@ function checkRights(broker: Compared, hasAcls: boolean, findings: FindingsBuild
     findings.noteFor(user, (users) => `super users that Kafka did not have: ${users}`);
 }
 
-/** A new cluster is refused this when its first broker registers. The first image has brokers already. */
+/** A new cluster checks this when its first broker registers, but the takeover's first image already has brokers. */
 export function checkExposure({ survey }: Compared, findings: FindingsBuilder): void {
   if (survey.settings.isExposed === true)
     findings.refuseFor(

@@ -13,16 +13,18 @@ const OF_TOPICS: readonly string[] = [
   "unclean.leader.election.enable",
 ];
 
-/** These can be stored in the metadata, where they override a node's file. Each by the name that can be stored. */
+/** Broker settings that can be set dynamically to override a node's file, each under its dynamic name. */
 export const STORABLE: readonly string[] = [
   ...TOPIC_SETTINGS.filter(({ name }) => OF_TOPICS.includes(name)).flatMap(({ synonyms }) => synonyms[0]?.name ?? []),
   "producer.id.expiration.ms",
 ];
 
-/** How the node's value may relate to Kafka's. With "any", a difference is only noted. */
+/** How the node's value may differ from Kafka's. With "any", a difference only produces a note. */
 export type Tolerance = "same" | "at-least" | "at-most" | "any";
 
-/** These are read from a node's file alone. The partitions of an internal topic that exists are counted, not set. */
+/**
+ * Read-only settings. The partition counts of internal topics are omitted, because an existing topic's count is used.
+ */
 export const READ_AT_START: ReadonlyMap<string, Tolerance> = new Map([
   ["auto.create.topics.enable", "same"],
   ["default.replication.factor", "any"],
@@ -41,11 +43,11 @@ export const READ_AT_START: ReadonlyMap<string, Tolerance> = new Map([
   ["transactional.id.expiration.ms", "at-least"],
 ]);
 
-/** Kafka changes these while it runs, and a node does not. They decide where clients connect, and who is let in. */
+/** Listener settings that are dynamic in Kafka but not in Kontiki. They control addresses and authentication. */
 export const OF_LISTENERS =
   /^(advertised\.listeners|listeners|listener\.security\.protocol\.map|(listener\.name\..+\.)?(ssl\.(client\.auth|(key|trust)store\.location|enabled\.protocols|cipher\.suites|endpoint\.identification\.algorithm)|sasl\.enabled\.mechanisms|principal\.builder\.class))$/;
 
-/** These decide who is let in too, but are secrets, which cannot be compared with the node's. */
+/** Authentication settings that are secret, and therefore cannot be compared with the node's values. */
 export const SECRET_LOGINS =
   /(^|\.)(sasl\.jaas\.config|ssl\.truststore\.certificates|ssl\.keystore\.(key|certificate\.chain))$/;
 
@@ -64,7 +66,7 @@ const SURVEYED: ReadonlySet<string> = new Set([
   "super.users",
 ]);
 
-/** Both are as they were given, without defaults. Only names from the lists above leave the node, so no secret does. */
+/** Both inputs are explicit settings, without defaults. Only listed names are kept, so no secret leaves the node. */
 export function surveySettings(kafkaSettings: Values, nodeSettings: Values): SettingsSurvey {
   const exposure = exposureOf((name) => nodeSettings[name]?.trim() ?? null);
   return {

@@ -1,4 +1,4 @@
-/** Finds certificates that Kafka could use and a node cannot, before Kafka is stopped. */
+/** Finds certificates that Kafka accepts but Kontiki does not, before Kafka is stopped. */
 import type { NodeConfig } from "../../../node/config.js";
 import { EXPIRES_SOON_MS, noHandshake, trustStoreWarnings } from "../../../node/security/certificate-defects.js";
 import { PARTIAL_CHAINS, withoutIssuer } from "../../../node/security/tls-material.js";
@@ -11,7 +11,7 @@ import { WARNING } from "../warnings.js";
 export interface CertificateCheck {
   /** A single node makes no TLS connection to itself. */
   readonly hasPeers: boolean;
-  /** False for a dry run under other host names than the node will have, as in the chart. */
+  /** False if a dry run has a different host name than the node will have, as in the Helm chart. */
   readonly checksNames: boolean;
   readonly nowMs: number;
 }

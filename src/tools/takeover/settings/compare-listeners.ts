@@ -1,11 +1,11 @@
-/** Where a node has settings of its own, as in the chart: Kafka's clients must be asked for as much as before. */
+/** If a node has separate settings, as in the Helm chart, checks that its listeners are as secure as Kafka's. */
 import type { ListenerConfig } from "../../../node/config.js";
 import { Settings } from "../../../node/settings.js";
 import type { Findings, Refusal } from "../types.js";
 import { WARNING } from "../warnings.js";
 import type { Given } from "./places.js";
 
-/** Kafka's file is not validated: a chart's has placeholders for addresses and passwords. */
+/** Kafka's file is not validated, because a Helm chart's version has placeholders for addresses and passwords. */
 export function compareListeners(kafka: Given, listeners: readonly ListenerConfig[]): Findings {
   const settings = new Settings(kafka);
   const upper = (text: string | null | undefined) => (text ?? "").trim().toUpperCase();

@@ -5,7 +5,7 @@ import type { Given } from "./places.js";
 
 /** Confluent's start script leaves these in the file that it generates. */
 const OF_START_SCRIPTS = /^ssl\.(key|keystore|truststore)\.(filename|credentials)$/;
-/** A typo still stops the takeover in a setting that was added for it, or that is meant to keep clients out. */
+/** A typo still stops the takeover if it is in a Kontiki-specific setting or an access control setting. */
 const NEVER_IGNORED = /^(kontiki|authorizer)\.|^ssl\.client\.auth$|\.expected\./;
 
 /** @returns a note for each name to remove */

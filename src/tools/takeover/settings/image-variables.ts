@@ -23,7 +23,7 @@ const BITNAMI_RENAMED = {
   KAFKA_BROKER_PASSWORD: "KAFKA_CLIENT_PASSWORDS",
 };
 
-/** Kafka cannot have run on these directories without reading them, so their prefix identifies the image. */
+/** Kafka must have read these variables to run at all, so their prefix identifies the container image. */
 const ESSENTIAL: readonly string[] = ["ZOOKEEPER_CONNECT", "PROCESS_ROLES", "CONTROLLER_LISTENER_NAMES", "LOG_DIRS"];
 
 export function checkImageVariables(

@@ -70,14 +70,14 @@ async function checkNewPorts(
     } catch (error) {
       if (!(error instanceof NetworkFault)) throw error;
       const message = `${what} cannot listen at ${addressText(at)} (${error.message})`;
-      // A dry run in a second container cannot bind the address of Kafka's.
+      // A dry run in a separate container cannot bind the address of Kafka's container.
       if (error.message.includes("EADDRNOTAVAIL")) findings.note(`not verified: ${message}`);
       else findings.refuse("port-taken", message);
     }
   }
 }
 
-/** Kafka accepts any trusted certificate between nodes. Here it must have the node's own principal or a super user's. */
+/** Kafka accepts any trusted certificate between nodes. Kontiki requires the node's own principal or a super user. */
 async function checkIdentity(
   network: Network,
   voter: Voter,

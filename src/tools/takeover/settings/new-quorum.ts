@@ -1,4 +1,4 @@
-/** The settings of a quorum, for a node whose own have none: a broker on ZooKeeper, or one whose image has added them. */
+/** Generates missing quorum settings, for a ZooKeeper-mode broker or a node whose container image used to add them. */
 import { listOf } from "../../../controller/metadata/setting-value.js";
 import { isLoopback, readListeners, type NamedAddress } from "../../../node/addresses.js";
 import { Settings } from "../../../node/settings.js";
@@ -16,11 +16,11 @@ export const votersText = (voters: readonly Voter[]): string =>
   voters.map((voter) => `${voter.id}@${addressText(voter)}`).join(",");
 
 /**
- * The controllers' listener is as secure as the one between brokers.
+ * The controller listener is as secure as the inter-broker listener.
  *
- * @param given  with the listeners that Kafka had
- * @param plane  Kafka's `control.plane.listener.name`. No client is served there: it becomes the controllers' listener
- *               if this voter has its port, and is closed otherwise
+ * @param given the settings, including Kafka's listeners
+ * @param plane Kafka's `control.plane.listener.name`, which serves no clients. It becomes the controller listener if
+ *   this voter uses its port, and is closed otherwise.
  * @throws TakeoverRefused, SettingsError
  */
 export function quorumOverlay(given: Given, nodeId: number, voters: readonly Voter[], plane: string | null): Overlay {
@@ -60,7 +60,7 @@ export function quorumOverlay(given: Given, nodeId: number, voters: readonly Vot
     [VOTERS]: votersText(voters),
     listeners: [...added, ...settings.list("listeners")].join(","),
     [MAP]: [...mapped, ...settings.list(MAP)].join(","),
-    ...(isAlone && isNew && protocol === "PLAINTEXT" && { [ACCEPTS]: "PLAINTEXT" }), // it is on loopback
+    ...(isAlone && isNew && protocol === "PLAINTEXT" && { [ACCEPTS]: "PLAINTEXT" }), // safe on loopback
   };
 }
 
@@ -79,11 +79,14 @@ function interBroker(settings: Settings, listeners: readonly NamedAddress[]): Na
   return listeners.find((one) => one.name === name) ?? listeners[0];
 }
 
-/** Below the ports that systems hand out, and apart from those that are usual beside Kafka. */
+/** Below the ephemeral port range, and away from the ports that are commonly used alongside Kafka. */
 const FIRST_PORT = 12_000;
 const PORTS_TRIED = 1_000;
 
-/** Ports for the controller of a lone broker, none of which is in its settings. Brokers of one machine begin at different ones. */
+/**
+ * Candidate controller ports for a single broker, excluding the ports in its settings. Brokers on the same machine
+ * start at different ports.
+ */
 export function lonePorts(given: Given): readonly number[] {
   const addresses = [...given].filter(([name]) => /listeners?$|\.connect$|port$/.test(name));
   const taken = new Set(addresses.flatMap(([, value]) => value.match(/\d+/g) ?? []).map(Number));

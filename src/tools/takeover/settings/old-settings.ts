@@ -1,4 +1,4 @@
-/** Settings of Kafka 2.8 to 4.x that a node with a quorum does not have, and what stands for them. */
+/** Handles settings of Kafka 2.8 to 4.x that Kontiki's Raft mode does not have, and maps them to replacements. */
 import { hostText } from "../../../platform/world/address.js";
 import type { Overlay } from "../../../node/taken-over.js";
 import type { Findings, Origin } from "../types.js";
@@ -7,11 +7,11 @@ import type { Given } from "./places.js";
 
 const DIFFERENCE = "log.message.timestamp.difference.max.ms";
 
-/** They were about ZooKeeper or upgrades, or `withoutOldSettings` carries them over. */
+/** Settings to drop silently: they concern ZooKeeper or upgrades, or `withoutOldSettings` translates them. */
 const NEEDLESS =
   /^((kontiki\.)?zookeeper\..*|kontiki\.coordination|password\.encoder\..*|control\.plane\.listener\.name|broker\.id\.generation\.enable|reserved\.broker\.max\.id|inter\.broker\.protocol\.version|controlled\.shutdown\.(max\.retries|retry\.backoff\.ms)|auto\.include\.jmx\.reporter|offsets\.commit\.required\.acks|leader\.imbalance\.per\.broker\.percentage|group\.coordinator\.new\.enable|group\.share\.(enable|max\.groups)|eligible\.leader\.replicas\.enable|unstable\.metadata\.versions\.enable|(advertised\.)?(host\.name|port)|log\.message\.timestamp\.difference\.max\.ms)$/;
 
-/** Clients may notice that these are gone. */
+/** Removed settings whose absence clients may notice. */
 const MISSED: ReadonlyMap<string, string> = new Map([
   ["log.message.format.version", "all records are written in format 2"],
   ["log.message.downconversion.enable", "records are never converted for old clients"],
@@ -52,7 +52,7 @@ export function withoutOldSettings(given: Given, origin: Origin): Findings & { r
 
 const ADDRESS_SETTINGS: readonly string[] = ["host.name", "port", "advertised.host.name", "advertised.port"];
 
-/** The listeners that Kafka 2 derives from those settings, if they differ from the listeners of Kafka 3. */
+/** The listeners that Kafka 2 derives from `ADDRESS_SETTINGS`, if they differ from the listeners of Kafka 3. */
 function oldAddresses(text: (name: string) => string | null): Readonly<Record<string, string>> {
   const [host = null, port = null, shownHost = null, shownPort = null] = ADDRESS_SETTINGS.map(text);
   const listener = (at: string | null, atPort: string | null) => `PLAINTEXT://${hostText(at ?? "")}:${atPort ?? 9092}`;

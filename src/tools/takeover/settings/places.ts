@@ -1,4 +1,4 @@
-/** Where Kafka's folders are by a node's settings, which of ours take their places, and whose they are. */
+/** Finds Kafka's directories from a node's settings, their owner, and the Kontiki directories that replace them. */
 import { isKafkas } from "../../../broker/log/directory/folder-owner.js";
 import { META_PROPERTIES, metaValues } from "../../../broker/log/directory/meta-properties.js";
 import { listOf } from "../../../controller/metadata/setting-value.js";
@@ -16,7 +16,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 const FROM = "kontiki.takeover.from";
 
-/** @param kafka Kafka's settings, where they are not the node's own. @throws SettingsError */
+/** @param kafka Kafka's settings, if they are separate from the node's @throws SettingsError */
 export async function placesOf(disk: Disk, own: Given, environment: Environment, kafka: Given | null): Promise<Places> {
   const { data, metadata } = foldersIn(own, environment);
   const [first] = data;
@@ -56,7 +56,7 @@ export interface Owner {
   readonly hasMetadataLog: boolean;
 }
 
-/** By the first `meta.properties`; null if no folder has one. */
+/** Reads the first `meta.properties` found. Returns null if no directory has one. */
 export async function ownerOf(disk: Disk, places: Places): Promise<Owner | null> {
   for (const { from: path } of allFolders(places)) {
     const meta = await readText(disk, `${path}/${META_PROPERTIES}`);
@@ -77,7 +77,10 @@ export async function ownerOf(disk: Disk, places: Places): Promise<Owner | null>
   return null;
 }
 
-/** The folders know best: an image may have had settings of its own, and a user may have prepared some for the quorum. */
+/**
+ * The directories take precedence over the settings: a container image may have added settings, and the user may
+ * already have added quorum settings.
+ */
 export function originOf(owner: Owner | null, kafka: Given): Origin {
   const has = (name: string) => (kafka.get(name) ?? "").trim() !== "";
   // A broker that was migrated to KRaft keeps the meta.properties that it had on ZooKeeper.

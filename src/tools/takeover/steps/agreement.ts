@@ -1,17 +1,20 @@
-/** A plan together with what it was decided on. Every node stores it before it builds. */
+/** A plan together with the inputs that it was computed from. Every node stores it before building. */
 import { createHash } from "node:crypto";
 import { uuidFromBytes, type NodeId, type Uuid } from "../../../platform/base/ids.js";
 import type { TakeoverPlan, Voter } from "../types.js";
 
 export interface Agreement {
-  /** Drawn for each decision. The directory ids are derived from it, so they show which plan a cluster came from. */
+  /** Random for each plan. Directory ids are derived from it, so they identify the plan that created a cluster. */
   readonly id: Uuid;
-  /** Higher than that of each earlier plan that one of its nodes knew, and than the wall clock: an undo forgets plans. */
+  /**
+   * Higher than in any earlier plan that a participant knows. Also above the wall-clock time, because a rollback
+   * deletes plans.
+   */
   readonly attempt: number;
   readonly founder: NodeId;
-  /** Also those that are left out. */
+  /** Includes excluded voters. */
   readonly voters: readonly Voter[];
-  /** Those that take part, by id. If the survey of one has another digest now, the plan is stale. */
+  /** The participants, sorted by id. The plan is stale if the digest of any node's scan has changed. */
   readonly nodes: readonly Participant[];
   readonly plan: TakeoverPlan;
 }
@@ -21,16 +24,16 @@ export interface Participant {
   readonly digest: string;
 }
 
-/** Whether it was decided on exactly these nodes, as they are now. */
+/** Whether the plan was computed from exactly these nodes in their current state. */
 export function isDecidedOn({ nodes }: Agreement, present: readonly Participant[]): boolean {
   const isPresent = ({ id, digest }: Participant) => present.some((node) => node.id === id && node.digest === digest);
   return nodes.length === present.length && nodes.every(isPresent);
 }
 
-/** @param folder its place in `log.dirs`, or the quorum's */
+/** @param folder the directory's index in `log.dirs`, or "quorum" */
 export function directoryIdOf(agreementId: Uuid, node: NodeId, folder: number | "quorum"): Uuid {
   const bytes = createHash("sha256").update(`${agreementId}/${node}/${folder}`).digest().subarray(0, 16);
-  bytes[0] = (bytes.readUInt8(0) & 0x7f) | 0x01; // as a drawn one, it is not reserved and begins with no dash
+  bytes[0] = (bytes.readUInt8(0) & 0x7f) | 0x01; // like a random id: not reserved, and no leading dash
   return uuidFromBytes(bytes);
 }
 

@@ -1,4 +1,4 @@
-/** Decides whom the founder waits for, and what it refuses beyond what `decidePlan` does. */
+/** Decides which nodes the coordinator waits for, and adds checks beyond those of `decidePlan`. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import { brokersWithReplicas, countingCopy } from "../plan/metadata-copy.js";
 import { missingNodes } from "../plan/missing-nodes.js";
@@ -8,7 +8,7 @@ import type { Agreement } from "./agreement.js";
 export interface Expected {
   readonly voters: readonly Voter[];
   readonly without: readonly NodeId[];
-  /** Its nodes are awaited too, so that a restart does not lead to another plan. */
+  /** The stored plan's nodes are awaited too, so that a restart does not produce a different plan. */
   readonly agreement: Agreement | null;
 }
 
@@ -19,7 +19,7 @@ export function awaitedNodes(surveys: readonly NodeSurvey[], { voters, without, 
   return [...all].filter((id) => !without.includes(id) && !hasCome(id)).sort((a, b) => a - b);
 }
 
-/** New controllers do not know the brokers of a cluster on ZooKeeper before the first of those has come. */
+/** New controllers for a ZooKeeper-mode cluster cannot know its brokers until the first broker has connected. */
 export function awaitsFirstBroker(surveys: readonly NodeSurvey[]): boolean {
   return surveys.every(({ cluster }) => cluster === null) && !surveys.some(isBrokerAndVoter);
 }

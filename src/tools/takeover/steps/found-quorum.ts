@@ -1,9 +1,9 @@
 /**
- * The quorum's folders of a cluster that is taken over. They are those of an ordinary quorum: the founder looks like a
- * voter that has compacted its log, and the others like voters that have not received anything yet.
+ * Writes the quorum directories of a migrated cluster, in the ordinary format. The coordinator looks like a voter that
+ * has compacted its log, and the others like voters that have not received anything yet.
  *
- * Only the founder knows the members, so only it can be elected, and the others get the image as one snapshot. Since
- * all have the cluster's id, none can bootstrap another cluster.
+ * Only the coordinator knows the membership, so only it can be elected, and the others receive the metadata as one
+ * snapshot. All voters have the cluster id, so none can bootstrap another cluster.
  */
 import { checkImage } from "../../../controller/metadata/check-image.js";
 import { ClusterImage } from "../../../controller/metadata/cluster-image.js";
@@ -20,29 +20,30 @@ import { firstRecords } from "../plan/first-records.js";
 import type { NodeBuilt } from "../types.js";
 import { directoryIdOf, type Agreement } from "./agreement.js";
 
-/** Only the snapshot of a takeover has it: the first election raises the term. */
+/** The term of the takeover's snapshot. The first election raises the term, so no later snapshot has it. */
 export const FIRST_TERM = 1;
 
-/** For a voter that is not the founder. */
+/** Initializes the quorum directory of a voter other than the coordinator. */
 export async function joinQuorum(world: World, folder: string, agreement: Agreement, nodeId: NodeId): Promise<void> {
   await beginFolder(world, folder, 0);
   await identify(world, folder, agreement, nodeId);
 }
 
-/** The commit point of a takeover is the identity, which is written last. Before that, this may be run again. */
+/** Writing the identity file, the last step, is the takeover's commit point. Until then, this call can be repeated. */
 export async function foundQuorum(
   world: World,
   folder: string,
   agreement: Agreement,
   built: readonly NodeBuilt[],
 ): Promise<void> {
-  // A voter that was given up for dead may come back with the log of an earlier takeover. That has the same cluster id
-  // and terms, so Raft would continue it. No quorum writes an entry each millisecond: it ends below, and is replaced.
+  // An excluded voter may return with the log of an earlier takeover, which Raft would continue because it has the same
+  // cluster id and terms. The snapshot's index is therefore a millisecond timestamp. No quorum writes one entry per
+  // millisecond, so the old log ends below that index and is replaced.
   const point = { index: agreement.attempt, term: FIRST_TERM };
   const records = firstRecords(agreement.plan, built, world.random);
   const image = replay(ClusterImage.empty, records, BigInt(point.index));
   checkImage(image, false);
-  // A voter that is left out is a member too. When it comes, it is treated as one whose disk was replaced.
+  // An excluded voter is a member too. When it returns, it is treated like a voter with a replaced disk.
   const voters = agreement.voters.map((voter) => ({
     ...voter,
     directoryId: directoryIdOf(agreement.id, voter.id, "quorum"),
@@ -55,7 +56,7 @@ export async function foundQuorum(
   await identify(world, folder, agreement, agreement.founder);
 }
 
-/** Whether `foundQuorum` has passed its commit point in this folder. If so, that is durable on return. */
+/** Whether `foundQuorum` has passed its commit point in this directory. If so, the commit is durable on return. */
 export async function isFounded(world: World, folder: string, agreement: Agreement): Promise<boolean> {
   const identity = await readIdentity(world, folder);
   if (identity?.directoryId !== directoryIdOf(agreement.id, agreement.founder, "quorum")) return false;

@@ -1,9 +1,11 @@
 /**
- * The founder's side of a takeover. It gathers the surveys, decides, hands the plan out, and founds the cluster once
- * every node has built. Its own node takes part as any other, over a line without the network.
+ * The coordinator of a takeover. It collects the nodes' scan results, computes and distributes the plan, and bootstraps
+ * the cluster once every node has built its directories. The coordinator's own node participates like any other, over
+ * an in-process connection.
  *
- * Only the plan is stored. All else lives with a node's line, so a node that comes back is asked for everything again.
- * The plan stays as long as each survey is the one that it was decided on; until the commit a new one may replace it.
+ * Only the plan is persisted. All other state is tied to a node's connection, so a node that reconnects must send
+ * everything again. The plan remains valid while all scan results are unchanged. Until the cluster is bootstrapped, a
+ * new plan may replace it.
  */
 import type { NodeId, Uuid } from "../../../platform/base/ids.js";
 import { named } from "../../../platform/format/lists.js";
@@ -20,11 +22,11 @@ import { takePart } from "./member.js";
 import { noData, ofNode, refusalsOf, refuseIfAny } from "./refusals.js";
 import type { Lookout } from "./running-cluster.js";
 
-/** Further lines are closed at once. */
+/** Connections beyond this limit are closed immediately. */
 const LINES_MAX = 1_024;
 const LOOK_MS = 500;
 
-/** A node that has sent its survey. The ids are those of agreements. */
+/** A node that has sent its scan results. The UUIDs identify an `Agreement`. */
 interface Seat extends Surveyed {
   readonly line: Line;
   waiting: string;
@@ -39,15 +41,15 @@ type End = Extract<Message, { kind: "founded" | "refused" }>;
 export class Gathering {
   readonly #lines = new Set<Line>();
   readonly #seats = new Map<NodeId, Seat>();
-  /** Open lines whose seat another has taken, with its node. Nothing is decided until they end. */
+  /** Open connections that a newer one from the same node id has replaced. No plan is made until they close. */
   readonly #replaced = new Map<Line, NodeId>();
-  /** The nodes that have been seen, and those of them that know the end. */
+  /** The nodes that must be told the outcome, and the nodes that have acknowledged it. */
   readonly #seen = new Set<NodeId>();
   readonly #informed = new Set<NodeId>();
   readonly #changed: Signal;
   #agreement: Agreement | null;
   #end: End | null = null;
-  /** The confirmation that was asked for last. It is void once a node has come or gone. */
+  /** The latest confirmation round. It becomes invalid when a node connects or disconnects. */
   #round = { number: 0, isValid: false };
   #changes = 0;
   #lookedMs = -Infinity;
@@ -64,7 +66,7 @@ export class Gathering {
     this.#agreement = stored?.founder === node.setup.nodeId ? stored : null;
   }
 
-  /** Ends when this node is done, or the cluster is found running. @throws TakeoverRefused */
+  /** Returns when this node's takeover is complete, or the cluster is already running. @throws TakeoverRefused */
   async run(): Promise<void> {
     const { node } = this;
     const agreement = this.#agreement;
@@ -79,7 +81,7 @@ export class Gathering {
       own.catch((error: unknown) => (error instanceof TakeoverRefused ? undefined : this.#close()));
       const gathered = this.#gather().finally(() => this.#close());
       await Promise.allSettled([own, gathered]);
-      await own; // this node's own error comes first
+      await own; // this node's own error takes precedence
       await gathered;
     }
     if (this.#end?.kind === "refused") throw new TakeoverRefused(this.#end.refusals);
@@ -103,7 +105,7 @@ export class Gathering {
     const seats = [...this.#seats.values()].sort((a, b) => a.survey.nodeId - b.survey.nodeId);
     const missing = this.#awaited();
     if (missing.length > 0) {
-      // The addresses of brokers that are no voters are unknown, so they cannot be probed.
+      // Only voters can be probed, because the addresses of other brokers are unknown.
       const hasVoter = this.node.setup.voters.some(({ id }) => missing.includes(id));
       const hint = hasVoter ? this.lookout.occupiedText(missing) : ". If Kafka is still running there, stop it first";
       return this.#waitFor(`waiting for the takeover on ${named("node", missing)}${hint}`);
@@ -118,7 +120,7 @@ export class Gathering {
     const present = seats.map(({ survey, digest }) => ({ id: survey.nodeId, digest }));
     if (agreement === null || !isDecidedOn(agreement, present)) return this.#decide(seats, present);
 
-    // The others get the plan only when it is durable here.
+    // Other nodes receive the plan only after the coordinator has stored it durably.
     for (const seat of own.stored === agreement.id ? seats : [own]) {
       if (seat.sent !== agreement.id) seat.line.send({ kind: "plan", agreement });
       seat.sent = agreement.id;
@@ -127,7 +129,7 @@ export class Gathering {
     if (building.length > 0)
       return this.#say(`waiting for ${named("node", building)} to build the new log directories`, building);
 
-    // A node may have built long ago, and its line may be dead without a sign. So each is asked once more.
+    // A node may have finished long ago, and its connection may have failed silently, so each must confirm.
     if (!this.#round.isValid) {
       this.#round = { number: this.#round.number + 1, isValid: true };
       for (const { line } of seats) line.send({ kind: "confirm", round: this.#round.number });
@@ -139,7 +141,7 @@ export class Gathering {
   async #decide(seats: readonly Seat[], nodes: Agreement["nodes"]): Promise<void> {
     const { world, setup, options } = this.node;
     const changes = this.#changes;
-    await this.lookout.look(); // a voter that is left out may be running after all
+    await this.lookout.look(); // an excluded voter may be running after all
     if (changes !== this.#changes || this.lookout.found !== null) return;
 
     const surveys = seats.map(({ survey }) => survey);
@@ -161,7 +163,7 @@ export class Gathering {
     this.#onChange();
   }
 
-  /** From here on no refusal counts any more: the cluster may be founded whatever happens next. */
+  /** Bootstraps the cluster. Later rejections are ignored, because the bootstrap may already have taken effect. */
   async #found(agreement: Agreement, seats: readonly Seat[]): Promise<void> {
     const built = seats.flatMap((seat) => seat.built?.report ?? []);
     this.#isFounding = true;
@@ -203,13 +205,13 @@ export class Gathering {
     this.#onChange();
   }
 
-  /** Stays until every node knows the end, but not for long: one that has missed it learns it by its next run. */
+  /** Waits briefly for all nodes to acknowledge the outcome. A node that misses it learns it on its next run. */
   async #inform(): Promise<void> {
     const { world, setup, notes } = this.node;
     const hasFounded = this.#end?.kind === "founded";
     const all = hasFounded ? (this.#agreement?.nodes ?? []).map(({ id }) => id) : [...this.#seen];
     const uninformed = () => all.filter((id) => id !== setup.nodeId && !this.#informed.has(id));
-    // While Kafka runs, the listener's port may be its own.
+    // A running Kafka may be using the listener's port.
     const mayListen = this.#end?.kind !== "refused" || !this.#end.refusals.some(({ code }) => code === "kafka-running");
     if (uninformed().length > 0 && mayListen) await this.#listen();
     const untilMs = world.clock.nowMs() + TELL_MS;
@@ -221,7 +223,7 @@ export class Gathering {
     );
   }
 
-  // ---- Lines
+  // ---- Connections
 
   async #listen(): Promise<void> {
     if (this.#isListening) return;
@@ -259,7 +261,10 @@ export class Gathering {
     this.#onChange();
   }
 
-  /** The line that had this seat is most likely that of a process that has died. If not, its node refuses. */
+  /**
+   * Registers a node. An earlier connection with the same node id probably belongs to a dead process. If that process
+   * is alive, it rejects the takeover.
+   */
   #seat(line: Line, surveyed: Surveyed): Seat {
     const { nodeId } = surveyed.survey;
     const seat = { ...surveyed, line, waiting: "", sent: null, stored: null, built: null, confirmed: 0 };

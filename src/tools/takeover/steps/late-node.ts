@@ -1,13 +1,14 @@
 /**
- * A node that is to be taken over finds the cluster running as Kontiki.
+ * Handles a node that starts its takeover while the cluster is already running Kontiki.
  *
- *     it has built by the plan that founded it     it is done
- *     it is empty                                  it joins, as any new node or replaced disk
- *     it was left out                              it joins with empty folders, and Kafka's files stay
- *     it was taken over, and that was undone       it is refused
+ * - If the node built its directories from the plan that bootstrapped the cluster, its takeover is complete.
+ * - An empty node joins, like any new node or replaced disk.
+ * - An excluded node joins with empty directories, and Kafka's files are kept.
+ * - A node that was taken over and then rolled back is rejected.
  *
- * A plan leaves a broker out only if others have all its committed records. Its logs are not taken over later: Kafka
- * may have run on it since, and records of its own in one of our epochs would never be truncated.
+ * A plan excludes a broker only if other brokers have all its committed records. Its logs are not migrated later,
+ * because Kafka may have run on it since, and divergent records with one of Kontiki's leader epochs would never be
+ * truncated.
  */
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import type { Hello } from "../../../controller/raft/wire.js";
@@ -39,7 +40,7 @@ export async function joinRunning(
 
   if (source.kind === "empty") {
     await node.begin(hello.clusterId, null);
-    await node.finish("finished"); // there is nothing of Kafka's to free
+    await node.finish("finished"); // there are no Kafka files to delete
     return "joined";
   }
   if ((image?.broker(setup.nodeId)?.directories.length ?? 0) > 0) {

@@ -1,11 +1,12 @@
 /**
- * What the founder and another node say to each other, and the line that carries it.
+ * The messages between the takeover's coordinator and a node, and the connection that carries them.
  *
- *     founder   greeting          plan                 confirm             founded
- *     node               survey          stored, built          confirmed           done
+ *     coordinator   greeting          plan                 confirm             founded
+ *     node                   survey          stored, built          confirmed           done
  *
- * The founder speaks first, so that a survey, which has credentials, goes to nothing else. Either side may refuse at
- * any time. What a node has said counts only while its line is open.
+ * The coordinator identifies itself first, so that the scan results, which contain credentials, are not sent to the
+ * wrong process. Either side may reject the takeover at any time. A node's messages are valid only while its connection
+ * is open.
  */
 import { decodeCall, encodeCall, WireError } from "../../../controller/coordination/calls/envelope.js";
 import { sealed, unsealed } from "../../../controller/raft/store/store-format.js";
@@ -17,19 +18,19 @@ import type { Agreement } from "./agreement.js";
 
 export const METHOD = "kontiki.takeover.v1.Takeover/Gather";
 export const PART_BYTES = 1 << 20;
-/** A survey takes about 50 bytes for a segment, 150 for a log and 100 for a partition of the cluster. */
+/** A node's scan results take about 50 bytes per segment, 150 per log, and 100 per partition in the cluster. */
 const MESSAGE_MAX_BYTES = 256 << 20;
-/** How long a node that has refused stays to tell the others. */
+/** How long a node waits to deliver its rejection or the outcome to other nodes. */
 export const TELL_MS = 5_000;
 
 export interface Greeting {
   readonly kind: "greeting";
   readonly nodeId: NodeId;
   readonly build: string;
-  /** Null if the founder has no folder of Kafka's. */
+  /** Null if the coordinator has no Kafka directory. */
   readonly clusterId: string | null;
   readonly without: readonly NodeId[];
-  /** The plan by which it has founded the cluster already. */
+  /** The id of the plan with which the coordinator has already bootstrapped the cluster, if any. */
   readonly founded: Uuid | null;
 }
 
@@ -51,26 +52,26 @@ export type Message =
   | { readonly kind: "built"; readonly agreementId: Uuid; readonly built: NodeBuilt }
   | { readonly kind: "confirm" | "confirmed"; readonly round: number }
   | { readonly kind: "founded"; readonly agreementId: Uuid }
-  /** The node knows the end, whichever it is. */
+  /** The node acknowledges the outcome, whether success or rejection. */
   | { readonly kind: "done"; readonly nodeId: NodeId }
-  /** Another line has come with this node's id. A node that still hears this has a double. */
+  /** Another connection has claimed this node's id. If the node is alive to receive this, the id is duplicated. */
   | { readonly kind: "replaced"; readonly by: string }
   | { readonly kind: "refused"; readonly nodeId: NodeId; readonly refusals: readonly Refusal[] };
 
 export class Line {
-  /** Null while it is open. */
+  /** Why the connection ended, or null while it is open. */
   end: RpcEnd | null = null;
   readonly #received: Message[] = [];
   #wake: () => void = () => undefined;
 
   private constructor(
-    /** The host at the other side. */
+    /** The peer's host. */
     readonly remote: string,
     readonly send: (message: Message) => void,
     private readonly hangUp: () => void,
   ) {}
 
-  /** Whatever is not a message of ours closes the line. */
+  /** Wraps an RPC stream. Any invalid message closes the connection. */
   static over(stream: RpcStream, maxBytes = MESSAGE_MAX_BYTES): Line {
     const send = (message: Message) => {
       for (const part of inParts(message, maxBytes)) stream.send(part);
@@ -93,7 +94,7 @@ export class Line {
     return line;
   }
 
-  /** Between the founder and its own node, without the network. */
+  /** Creates an in-process connection between the coordinator and its own node. */
   static pair(): readonly [Line, Line] {
     const towards = (other: () => Line) =>
       new Line(
@@ -105,19 +106,19 @@ export class Line {
     return ends;
   }
 
-  /** For one caller at a time. @returns null once the line has ended and all was read */
+  /** Supports one caller at a time. @returns null once the connection has closed and all messages are read */
   async next(): Promise<Message | null> {
     while (this.#received.length === 0 && this.end === null)
       await new Promise<void>((resolve) => (this.#wake = resolve));
     return this.#received.shift() ?? null;
   }
 
-  /** Drops what still comes. */
+  /** Waits for the connection to close, discarding incoming messages. */
   async ended(): Promise<void> {
     while ((await this.next()) !== null);
   }
 
-  /** What was sent before still arrives. */
+  /** Messages that were already sent are still delivered. */
   close(): void {
     if (this.end !== null) return;
     this.#ended("closed");
@@ -151,12 +152,12 @@ function* inParts(message: Message, maxBytes: number): Generator<Uint8Array> {
   }
 }
 
-/** With a checksum, for lines and files. */
+/** Serializes a value with a checksum, for connections and files. */
 export function pack<T extends { readonly kind: string }>(value: T): Uint8Array {
   return sealed(encodeCall(0, value));
 }
 
-/** @returns null if `pack` has not made these bytes */
+/** @returns null if the bytes are not valid output of `pack` */
 export function unpack<T extends { readonly kind: string }>(bytes: Uint8Array): T | null {
   const body = unsealed(bytes);
   try {

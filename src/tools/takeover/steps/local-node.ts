@@ -1,11 +1,12 @@
 /**
- * The steps that a takeover stores on one node. After a crash anywhere, they can be taken again from the first.
+ * The steps in which a takeover writes to one node's disk. After a crash, they can be repeated from the start.
  *
- *     begin    our folders with their locks, takeover.json, the fences, the plan; what was built before is removed
- *     build    the logs, and the quorum's folder of a voter that is not the founder
- *     finish   takeover.json says that the node may start
+ * - begin: creates and locks Kontiki's directories, writes takeover.json, fences out Kafka, stores the plan, and
+ *   deletes any earlier build.
+ * - build: writes the logs, and the quorum directory of a voter other than the coordinator.
+ * - finish: records in takeover.json that the node may start.
  *
- * Nothing is written before `begin`, which comes only with a plan.
+ * Nothing is written before `begin`, which runs only once there is a plan or a running cluster to join.
  */
 import { listOf } from "../../../controller/metadata/setting-value.js";
 import { readIdentity } from "../../../controller/raft/store/identity.js";
@@ -26,7 +27,7 @@ import type { TakeoverOptions } from "./options.js";
 import { refuse, refuseIfAny } from "./refusals.js";
 import { surveyNode, type LocalSurvey, type Source } from "./survey-node.js";
 
-/** For whoever starts Kafka by habit, and is told by it that our folder should not be there. */
+/** Warns anyone who starts Kafka by mistake and sees its error about the unexpected `kontiki` directory. */
 const WARNING_FILE = "DO-NOT-DELETE.txt";
 const WARNING = `This directory contains the data of a Kontiki node, which has taken over from Apache Kafka. It may be the only copy.
 This directory intentionally prevents Kafka from starting. To roll back to Kafka, run "kontiki takeover undo".
@@ -39,7 +40,7 @@ export class LocalNode {
   #survey: Promise<LocalSurvey> | null = null;
   #waiting = "";
 
-  /** @param record of a takeover that is not done; null if none has begun */
+  /** @param record the record of an unfinished takeover, or null if none has started */
   constructor(
     readonly world: World,
     readonly setup: TakeoverSetup,
@@ -52,7 +53,7 @@ export class LocalNode {
     return `${this.setup.metadata.into}/quorum`;
   }
 
-  /** The agreement by which this node has built. */
+  /** The plan from which this node has built its directories, if any. */
   get builtBy(): Agreement | null {
     return this.stored?.built == null ? null : this.stored.agreement;
   }
@@ -61,16 +62,16 @@ export class LocalNode {
     return this.record?.state === "done";
   }
 
-  /** Takes up what an earlier run has left. */
+  /** Loads the state of an interrupted run. */
   async resume(): Promise<void> {
     if (this.record === null) return;
     await this.#lock();
-    // What was renamed just before a kill is visible now, but may not be durable.
+    // A file that was renamed just before a crash is visible now, but may not be durable.
     for (const folder of this.#locks.keys()) await this.world.disk.syncDirectory(folder);
     this.stored = await readPlan(this.world.disk, homeOf(this.setup));
   }
 
-  /** It is made once, when it is first needed. @throws TakeoverRefused for what concerns this node alone */
+  /** Scans the node on first use, and caches the result. @throws TakeoverRefused for problems on this node */
   async survey(): Promise<LocalSurvey> {
     const { world, setup, options, source } = this;
     const local = await (this.#survey ??= surveyNode(world, setup, { ...options, source }));
@@ -100,7 +101,7 @@ export class LocalNode {
     return built;
   }
 
-  /** The last look before the cluster is founded. */
+  /** The final check, before the cluster is bootstrapped, that Kafka is stopped and its files are unchanged. */
   async confirm(): Promise<void> {
     const { world, setup, source } = this;
     if (source.kind === "kafka") refuseIfAny((await stillRunning(world, withoutControllerListeners(setup))).refusals);
@@ -114,7 +115,7 @@ export class LocalNode {
     refuse("kafka-ran", message);
   }
 
-  /** Once the cluster is founded by the plan that this node has built by. */
+  /** Call once the cluster has been bootstrapped with the plan that this node built from. */
   async complete(): Promise<void> {
     await this.checkFoundedFiles();
     await this.finish("done");
@@ -128,7 +129,10 @@ export class LocalNode {
     refuse("kafka-ran", message);
   }
 
-  /** Leaves our folders locked, fenced and empty. @param stored null for a node that joins without a plan */
+  /**
+   * Locks and empties Kontiki's directories, and blocks Kafka from starting.
+   * @param stored null if the node joins without a plan
+   */
   async begin(clusterId: string, stored: StoredPlan | null): Promise<void> {
     const { world, setup } = this;
     const { disk } = world;
@@ -144,7 +148,7 @@ export class LocalNode {
     await writeRecord(disk, this.record);
     for (const { from } of this.source.kind === "kafka" ? allFolders(setup) : [])
       await makeDirectoryDurably(disk, ourFolderIn(from));
-    await this.#keep(stored); // before the folders are emptied, so that no earlier plan counts as built
+    await this.#keep(stored); // before emptying the directories, so that no earlier plan counts as built
 
     this.notes.length = 0;
     for (const { into } of allFolders(setup)) {
@@ -154,7 +158,7 @@ export class LocalNode {
     }
   }
 
-  /** @returns the ids of the new folders */
+  /** @returns the ids of the new log directories */
   async #buildLogs({ id, plan }: Agreement): Promise<readonly Uuid[]> {
     const { world, setup, options } = this;
     const { nodeId } = setup;
@@ -205,7 +209,7 @@ export class LocalNode {
     this.stored = stored;
   }
 
-  /** The locks of a running broker. */
+  /** Acquires the same locks as a running broker. */
   async #lock(): Promise<void> {
     const { disk } = this.world;
     for (const { into } of allFolders(this.setup).filter(({ into }) => !this.#locks.has(into))) {
@@ -221,7 +225,7 @@ export class LocalNode {
   }
 }
 
-/** The folder that has the plan. */
+/** The directory in which the plan is stored. */
 export function homeOf(setup: TakeoverSetup): string {
   return (setup.folders[0] ?? setup.metadata).into;
 }
@@ -230,7 +234,7 @@ function isOwnFile(name: string): boolean {
   return [".lock", TAKEOVER_FILE, PLAN_FILE, "lost+found"].some((own) => name === own || name.startsWith(`${own}.`));
 }
 
-/** Our folders are emptied before they are built, so they may have nothing but what a takeover has put there. */
+/** The build empties Kontiki's directories, so they must contain only files that a takeover wrote. */
 export async function occupiedFolders(
   world: World,
   setup: TakeoverSetup,
@@ -248,7 +252,7 @@ export async function occupiedFolders(
   return refusals;
 }
 
-/** By now the takeover itself may listen there. Its port may also be that of another listener of Kafka's. */
+/** Excludes controller listeners and any listener on the voter's port, where the takeover may now be listening. */
 export function withoutControllerListeners(setup: TakeoverSetup): TakeoverSetup {
   const { listeners, "controller.listener.names": names = "" } = setup.kafkaSettings;
   if (listeners === undefined) return setup;

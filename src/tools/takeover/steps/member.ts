@@ -1,4 +1,4 @@
-/** The part of each node in a takeover, the founder's own included: it does what the founder says. See line.ts. */
+/** Each node's side of a takeover, including the coordinator's own node: it follows the coordinator. See line.ts. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import { missingNodesText } from "../../../platform/world/missing-nodes.js";
 import { within } from "../../../platform/world/within.js";
@@ -13,10 +13,10 @@ import type { Lookout } from "./running-cluster.js";
 const RETRY_MS = 200;
 const GREETING_MAX_MS = 10_000;
 
-/** How a line has ended: the node is done, is to wait for the running cluster, or has to dial again. */
+/** The result of a connection: the node is done, must wait for the cluster to start, or must reconnect. */
 type Ending = "founded" | "late" | "broken";
 
-/** Dials until the node is done, or the cluster is found running. @throws TakeoverRefused */
+/** Reconnects until the takeover is complete, or the cluster is found to be running. @throws TakeoverRefused */
 export async function followFounder(node: LocalNode, founder: Voter, lookout: Lookout): Promise<void> {
   const { clock, rpc } = node.world;
   const refusals = node.builtBy === null ? await refusalsOf(node.survey()) : [];
@@ -41,8 +41,8 @@ export async function followFounder(node: LocalNode, founder: Voter, lookout: Lo
 }
 
 /**
- * One conversation with the founder. The line is closed afterwards.
- * @param onFounded runs before the founder hears that this node is done
+ * Runs one session with the coordinator, and then closes the connection.
+ * @param onFounded runs before this node reports completion to the coordinator
  * @throws TakeoverRefused
  */
 export async function takePart(
@@ -55,7 +55,7 @@ export async function takePart(
   const { nodeId } = node.setup;
   const sayLast = async (message: Message) => {
     line.send(message);
-    await within(clock, TELL_MS, line.ended(), null); // or this process might end before the message has left
+    await within(clock, TELL_MS, line.ended(), null); // otherwise the process might exit before the message is sent
   };
   try {
     const greeting = await within(clock, GREETING_MAX_MS, line.next(), null);
@@ -74,7 +74,7 @@ export async function takePart(
   }
 }
 
-/** @returns the founder's refusals, if it has any. @throws TakeoverRefused with this node's own */
+/** @returns the coordinator's rejections, if any @throws TakeoverRefused with this node's own rejections */
 async function converse(
   node: LocalNode,
   line: Line,

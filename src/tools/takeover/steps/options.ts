@@ -1,27 +1,27 @@
-/** What the caller of a takeover gives beside the node's setup, and what it gets back. */
+/** The options and the result of a takeover. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { OnProgress, TakeoverReport, Values } from "../types.js";
 
 export interface TakeoverOptions {
-  /** Dead nodes, for which nobody waits. The founder's list counts; others need it only to know the founder. */
+  /** Dead nodes to exclude. The coordinator's list applies, and other nodes use theirs only to find the coordinator. */
   readonly without: readonly NodeId[];
-  /** Names of losses (losses.ts). The lists of all nodes count. */
+  /** The names of accepted data losses (losses.ts). The lists of all nodes are merged. */
   readonly acceptLoss?: readonly string[];
   /** Kontiki's version, which all nodes must share. */
   readonly build: string;
-  /** As they are given, after the overlay. */
+  /** The node's explicit settings, after applying `TakeoverSetup.overlay`. */
   readonly nodeSettings: Values;
-  /** Makes `world.rpc` listen at the controller's listener. Only a founder that needs other nodes calls it, once. */
+  /** Makes `world.rpc` listen on the controller listener. Called once, by a coordinator that needs other nodes. */
   readonly listen?: () => Promise<void>;
   readonly onProgress?: OnProgress;
-  /** Gets a sentence that names who is awaited, whenever that changes. */
+  /** Receives a description of what the takeover is waiting for, whenever that changes. */
   readonly onWaiting?: (text: string) => void;
 }
 
 export interface TakeoverOutcome {
   /**
-   * "joined": the cluster runs as Kontiki already, and this node was empty or left out.
-   * "nothing": its folders are those of a node of Kontiki that was not taken over.
+   * - joined: the cluster was already running Kontiki, and this node was empty or excluded
+   * - nothing: the directories belong to a Kontiki node that was not created by a takeover
    */
   readonly did: "taken-over" | "already" | "joined" | "nothing";
   readonly report: TakeoverReport | null;

@@ -1,4 +1,4 @@
-/** The refusals that several steps share. */
+/** Takeover errors that several steps share. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import { TakeoverRefused, type Refusal, type TakeoverSetup } from "../types.js";
 
@@ -10,7 +10,7 @@ export function refuseIfAny(refusals: readonly Refusal[]): void {
   if (refusals.length > 0) throw new TakeoverRefused(refusals);
 }
 
-/** Those with which the work fails; none if it succeeds. */
+/** Returns the rejections that `work` fails with, or an empty list if it succeeds. */
 export async function refusalsOf(work: Promise<unknown>): Promise<readonly Refusal[]> {
   try {
     await work;
@@ -26,7 +26,7 @@ export function refuseOtherCluster(own: string, voter: NodeId, theirs: string): 
   return refuse("other-cluster", message);
 }
 
-/** As another node shows them. */
+/** Prefixes the messages with the node id, for display on other nodes. */
 export function ofNode(id: NodeId, refusals: readonly Refusal[]): readonly Refusal[] {
   return refusals.map(({ code, message }) => ({ code, message: `node ${id}: ${message}` }));
 }

@@ -1,4 +1,4 @@
-/** Finds out whether the voters run as Kontiki's nodes already. It only asks, and tells them nothing. */
+/** Detects whether the voters are already running Kontiki. The probes do not change their state. */
 import type { ClusterImage } from "../../../controller/metadata/cluster-image.js";
 import { FeedClient } from "../../../controller/quorum/feed-client.js";
 import { decodeEnvelope, METHOD, WireError, type Hello } from "../../../controller/raft/wire.js";
@@ -13,7 +13,7 @@ import type { Voter } from "../types.js";
 const HELLO_MAX_MS = 5_000;
 
 export class Lookout {
-  /** Of a voter that runs, and belongs to a cluster. */
+  /** The handshake of a running voter that belongs to a cluster, once one is found. */
   found: Hello | null = null;
   /** Voters whose port accepts connections. */
   readonly #occupied = new Set<NodeId>();
@@ -27,8 +27,8 @@ export class Lookout {
   ) {}
 
   /**
-   * Ends a sentence about awaited nodes. Their takeover does not answer, so another program has a port that is open.
-   * Each call starts a probe whose result a later call reports.
+   * Returns a hint about awaited nodes whose port is open although their takeover does not respond, which means that
+   * another program is using the port. Each call starts a probe whose result a later call reports.
    */
   occupiedText(awaited: readonly NodeId[]): string {
     const dial = async (voter: Voter) => {
@@ -45,7 +45,7 @@ export class Lookout {
     return `. Kafka is probably still running on ${named("node", ids)}, whose controller port is open: stop Kafka on every node`;
   }
 
-  /** Asks each voter once, unless that is under way. */
+  /** Probes each voter once, unless a probe is already in progress. */
   look(): Promise<void> {
     const ask = async (voter: Voter) => {
       const hello = await helloOf(this.world, voter);
@@ -55,7 +55,7 @@ export class Lookout {
   }
 }
 
-/** A running voter greets whoever opens a stream of Raft. */
+/** A running voter sends its handshake to any client that opens a Raft stream. */
 async function helloOf({ rpc, clock }: World, voter: Voter): Promise<Hello | null> {
   const stream = rpc.open(voter, METHOD);
   const greeted = new Promise<Hello | null>((resolve) => {
@@ -78,7 +78,7 @@ function helloIn(bytes: Uint8Array): Hello | null {
   }
 }
 
-/** The metadata of the running cluster, from the first of these that has any. @returns null after `maxMs` without progress */
+/** Fetches the cluster's metadata from the first voter that has any. @returns null after `maxMs` without progress */
 export async function imageOf(world: World, voters: readonly Voter[], maxMs: number): Promise<ClusterImage | null> {
   let resolve: (image: ClusterImage) => void = () => undefined;
   const arrived = new Promise<ClusterImage>((given) => (resolve = given));

@@ -1,4 +1,4 @@
-/** Reads all that one node has of Kafka: its folders and its copy of the metadata. It writes nothing. */
+/** Scans one node's Kafka log directories and its copy of the metadata. Read-only. */
 import { createHash } from "node:crypto";
 import { isKafkas, ownerOf } from "../../../broker/log/directory/folder-owner.js";
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
@@ -30,9 +30,9 @@ import { withoutChangedTopics } from "./changed-topics.js";
 import { pack } from "./line.js";
 import type { TakeoverOptions } from "./options.js";
 
-/** What a look at the top of Kafka's folders shows. */
+/** The result of inspecting the top level of Kafka's directories. */
 export interface Source {
-  /** "ours": a node of Kontiki that needs no takeover has run there. */
+  /** "ours" means that the directories belong to a Kontiki node that needs no takeover. */
   readonly kind: "kafka" | "empty" | "ours";
   readonly clusterId: string | null;
   readonly refusals: readonly Refusal[];
@@ -42,7 +42,7 @@ export interface LocalSurvey {
   readonly survey: NodeSurvey;
   /** `filesStamp` before anything was read. */
   readonly stamp: string;
-  /** Of all that a plan takes from this node. */
+  /** A hash of all inputs that this node contributes to the plan. */
   readonly digest: string;
   readonly folders: readonly SurveyedInto[];
 }
@@ -84,7 +84,7 @@ export async function lookAtSource(disk: Disk, setup: TakeoverSetup): Promise<So
   return { kind: "kafka", clusterId, refusals };
 }
 
-/** Stops at the first refusals of the node as a whole, except in a dry run, which reports all that it can. */
+/** Stops at the first node-level rejection, except in a dry run, which reports as much as possible. */
 export async function surveyNode(
   world: World,
   setup: TakeoverSetup,
@@ -108,7 +108,7 @@ export async function surveyNode(
   const stamp = await filesStamp(world.disk, setup);
   const cluster = await attempt(() => readCluster(world, setup, options));
   if (cluster !== null) refusals.push(...unnamedVoters(setup, cluster, options.without));
-  // Clients wait for a takeover, so only a dry run reads every batch.
+  // The takeover is downtime for clients, so only a dry run reads every batch.
   const how: SurveyOptions = { depth: isDryRun ? "full" : "quick", isRunning: running.refusals.length > 0 };
   const folders = (await attempt(() => surveyFolders(world, setup, options, how))) ?? [];
   const disks = await folderFindings(world, setup, folders, how);
@@ -147,7 +147,7 @@ function readCluster(
   return readZooKeeper(world, { origin, settings, waitsForSessions: isDryRun !== true }).finally(() => timer.cancel());
 }
 
-/** Each broker would found a quorum of its own, and wait for the others. */
+/** Without configured voters, each broker would bootstrap its own quorum and wait for the others. */
 function unnamedVoters(setup: TakeoverSetup, cluster: KafkaCluster, without: readonly NodeId[]): readonly Refusal[] {
   const brokers = brokersWithReplicas(cluster).filter((id) => !without.includes(id));
   if (setup.isQuorumAssumed !== true || brokers.every((id) => id === setup.nodeId)) return [];
@@ -177,7 +177,7 @@ async function folderFindings(
 ): Promise<Findings> {
   const directories = [];
   const refusals = [...refusalsAcross(folders.map(({ found }) => found))];
-  // What an earlier run has built takes room, and is removed before the build looks for itself.
+  // Files from an earlier run still use disk space. The build deletes them and then checks the space itself.
   const isBegun = (await readRecord(world.disk, setup)) !== null;
   for (const { found, into } of folders) {
     directories.push({ into, needs: await expectedNeeds(world.disk, found, into) });
@@ -192,7 +192,7 @@ async function folderFindings(
   return { refusals, notes };
 }
 
-/** The stamp stands for the logs. The rank is left out, since each reading of a running ZooKeeper raises it. */
+/** `stamp` represents the logs. `rank` is excluded, because each read of a running ZooKeeper raises the zxid. */
 function digestOf(setup: TakeoverSetup, { settings, cluster }: NodeSurvey, stamp: string): string {
   const { roles, voters, overlay } = setup;
   const metadata = cluster && { ...cluster, rank: null, notes: null };

@@ -1,7 +1,7 @@
 /** The checksum of ZooKeeper's files. RFC 1950, section 8. */
 
 const MODULUS = 65_521;
-/** So many bytes keep both sums within 31 bits. */
+/** Reducing after this many bytes keeps both sums within 31 bits. */
 const RUN_BYTES = 3_800;
 
 export function adler32(bytes: Uint8Array): number {

@@ -1,4 +1,4 @@
-/** The cluster that a tree of znodes describes: that of Apache Kafka 2.8 to 3.9, or of a Kontiki on ZooKeeper. */
+/** Parses a znode tree into the metadata of Apache Kafka 2.8 to 3.9, or of Kontiki in ZooKeeper mode. */
 import * as paths from "../../../controller/zookeeper/coordination/paths.js";
 import { counted } from "../../../platform/base/counted.js";
 import { nodeId } from "../../../platform/base/ids.js";
@@ -15,7 +15,7 @@ const REASSIGNMENTS = "/admin/reassign_partitions";
 const TOKENS = "/delegation_token/tokens";
 const OLD_CONSUMERS = "/consumers";
 
-/** All that is read here, with how many levels below each node. Brokers come last, to show one that has started since. */
+/** The paths to read, each with its depth. Brokers are read last, to detect one that started during the read. */
 export const WANTED: readonly (readonly [path: string, levels: number])[] = [
   ...[paths.CLUSTER_ID, paths.CONTROLLER, paths.PRODUCER_IDS, paths.OWN, MIGRATION, REASSIGNMENTS].map(
     (path) => [path, 0] as const,
@@ -30,13 +30,13 @@ export const WANTED: readonly (readonly [path: string, levels: number])[] = [
 
 export interface Expected {
   readonly origin: Origin;
-  /** Kafka's `delete.topic.enable`. Without it, its controller drops the requests to delete. */
+  /** Kafka's `delete.topic.enable`. If false, Kafka's controller discards pending deletions. */
   readonly deletesTopics: boolean;
   /** For messages, such as "ZooKeeper at zk1:2181/kafka". */
   readonly where: string;
 }
 
-/** @throws TakeoverRefused where the tree has no such cluster, or one that cannot be read */
+/** @throws TakeoverRefused if the tree has no cluster of the expected kind, or cannot be parsed */
 export function clusterOf(tree: ZnodeTree, { origin, deletesTopics, where }: Expected): KafkaCluster {
   const { root } = tree;
   const id = root === null ? null : find(root, paths.CLUSTER_ID);
@@ -108,7 +108,7 @@ function running(root: Znode, isKontiki: boolean): Refusal[] {
   return [{ code: "kafka-running", message }];
 }
 
-/** A migration leaves the same nodes whether it is under way or finished: only KRaft's own log tells which. */
+/** The znodes are the same during and after a KRaft migration. Only the KRaft log shows whether it has finished. */
 function migration(root: Znode): Refusal[] {
   const node = find(root, paths.CONTROLLER);
   const controller = node === null ? null : JsonNode.of(paths.CONTROLLER, node);
@@ -119,7 +119,7 @@ function migration(root: Znode): Refusal[] {
   return [{ code: "migration", message }];
 }
 
-/** The older way to ask for a move. Until the controller has begun it, no topic's node shows it. */
+/** Detects a legacy reassignment request, which topic znodes do not show until the controller has started it. */
 function reassignment(root: Znode): Refusal[] {
   const node = find(root, REASSIGNMENTS);
   const moves = node === null ? [] : JsonNode.of(REASSIGNMENTS, node).objects("partitions");

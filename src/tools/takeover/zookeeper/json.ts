@@ -1,16 +1,16 @@
-/** The JSON in znodes, checked as it is read. No message quotes a node, since some hold credentials. */
+/** Parses and validates the JSON in znodes. Messages never quote a znode, because some contain credentials. */
 import { type NodeId, nodeId } from "../../../platform/base/ids.js";
 import type { Values } from "../types.js";
 import { refuse, type Znode } from "./tree.js";
 
-/** Each method throws TakeoverRefused where the node holds something else. */
+/** Each method throws TakeoverRefused if the znode does not have the expected form. */
 export class JsonNode {
   private constructor(
     readonly path: string,
     readonly fields: Readonly<Record<string, unknown>>,
   ) {}
 
-  /** A node without data has no fields: Kafka makes many of them that way. */
+  /** A znode without data is treated as an empty object, because Kafka creates many such znodes. */
   static of(path: string, { data }: Znode): JsonNode {
     return JsonNode.#from(path, data.length === 0 ? {} : parse(data), "content");
   }

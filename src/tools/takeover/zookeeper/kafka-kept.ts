@@ -14,7 +14,7 @@ export const ACL_TREES = { literal: "/kafka-acl", prefixed: "/kafka-acl-extended
 export const CONFIG_FOLDERS = ["topics", "brokers", "users", "clients", "ips"].map((name) => `/config/${name}`);
 
 const DEFAULT = "<default>";
-/** The form that `password.encoder.secret` gives to a dynamic password. */
+/** The format of a dynamic password that was encrypted with `password.encoder.secret`. */
 const ENCRYPTED = /(^|,)encryptedPassword:/;
 
 interface Reading {
@@ -23,7 +23,7 @@ interface Reading {
   readonly notes: string[];
 }
 
-/** @param topics those that are taken over: settings of others were left behind @throws TakeoverRefused */
+/** @param topics the migrated topics; settings of other topics are leftovers @throws TakeoverRefused */
 export function readKafkaKept(
   root: Znode,
   topics: ReadonlySet<string>,
@@ -61,7 +61,7 @@ function readBrokers({ root, builder, notes }: Reading): void {
   }
 }
 
-/** Users have their credentials beside their quotas, and quotas for single clients below them. */
+/** A user's znode holds both credentials and quotas. The user's per-client quotas are in child znodes. */
 function readEntities(reading: Reading, folder: string, entityType: string, above: NamedEntity): void {
   const { root, builder, notes } = reading;
   for (const { name, path, values } of configsIn(root, folder)) {
@@ -80,7 +80,7 @@ function readEntities(reading: Reading, folder: string, entityType: string, abov
   }
 }
 
-/** As Java's URLDecoder does it. */
+/** Decodes like Java's URLDecoder. */
 function decodeName(path: string, name: string): string {
   try {
     return decodeURIComponent(name.replaceAll("+", " "));
@@ -89,7 +89,7 @@ function decodeName(path: string, name: string): string {
   }
 }
 
-/** An ACL that cannot be read is refused: without it, a denied client might be allowed. */
+/** An unreadable ACL rejects the takeover, because dropping it might admit a client that it denied. */
 function readAcls({ root, builder, notes }: Reading, pattern: Acl["pattern"]): void {
   for (const [typeName] of childrenOf(root, ACL_TREES[pattern])) {
     const folder = `${ACL_TREES[pattern]}/${typeName}`;
@@ -115,8 +115,8 @@ function readAcls({ root, builder, notes }: Reading, pattern: Acl["pattern"]): v
   }
 }
 
-/** Kafka writes `DescribeConfigs`, and reads it in any case. */
+/** Kafka writes names such as `DescribeConfigs`, and reads them case-insensitively. */
 function named<Name extends string>(table: Readonly<Record<Name, unknown>>, text: string): Name | undefined {
   const letters = (name: string) => name.toLowerCase().replace(/[^a-z]/g, "");
-  return (Object.keys(table) as Name[]).find((name) => letters(name) === letters(text)); // the keys of that table
+  return (Object.keys(table) as Name[]).find((name) => letters(name) === letters(text));
 }

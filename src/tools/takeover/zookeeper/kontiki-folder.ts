@@ -1,13 +1,13 @@
 /**
- * What stops the takeover of a folder that Kontiki wrote. After a crash its journal has acknowledged records that no
- * segment has, and only a start brings them there. So an orderly stop is demanded, which leaves complete segments.
+ * Requires a clean shutdown before taking over a directory that Kontiki wrote. After a crash, the journal holds
+ * acknowledged records that reach the segments only at the next startup.
  */
 import { CLEAN_SHUTDOWN, JOURNAL_HALVES, SYNC_FAILED, UNSYNCED } from "../../../broker/log/files/file-names.js";
 import { logFolders } from "../../../broker/log/directory/unrecovered.js";
 import type { World } from "../../../platform/world/world.js";
 import type { Refusal } from "../types.js";
 
-/** A start removes each of them when the segments have all that it stands for. */
+/** Files that indicate pending recovery. Startup deletes each once the segments are complete. */
 const UNSETTLED: readonly string[] = [...JOURNAL_HALVES, SYNC_FAILED, UNSYNCED];
 
 export async function kontikiFolderRefusals({ disk }: Pick<World, "disk">, path: string): Promise<Refusal[]> {

@@ -1,11 +1,11 @@
-/** What a Kontiki on ZooKeeper keeps beside Kafka's nodes. Its settings are in our own form, and stay as they are. */
+/** Reads the znodes specific to Kontiki's ZooKeeper mode. Its settings are already in Kontiki's format. */
 import { FEATURE_LEVEL } from "../../../controller/metadata/records.js";
 import * as paths from "../../../controller/zookeeper/coordination/paths.js";
 import type { Kept } from "../types.js";
 import { JsonNode } from "./json.js";
 import { childrenOf, find, refuse, type Znode } from "./tree.js";
 
-/** @param topics those that are taken over: settings of others were left behind @throws TakeoverRefused */
+/** @param topics the migrated topics; settings of other topics are leftovers @throws TakeoverRefused */
 export function readKontikiKept(root: Znode, topics: ReadonlySet<string>): Kept[] {
   return paths.CONFIG_TYPES.flatMap((type) =>
     childrenOf(root, paths.configFolder(type)).flatMap(([nodeName, node]): Kept[] => {

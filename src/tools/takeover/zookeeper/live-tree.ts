@@ -1,4 +1,4 @@
-/** Copies nodes from a running ZooKeeper. It only reads, and a node that it may not read is never taken for missing. */
+/** Copies znodes from a running ZooKeeper, read-only. A znode with denied access is never treated as missing. */
 import { type Answer, connectZooKeeper, type ZooKeeper } from "../../../controller/zookeeper/client/client.js";
 import type { ZooKeeperConfig } from "../../../controller/zookeeper/client/session.js";
 import { BROKERS } from "../../../controller/zookeeper/coordination/paths.js";
@@ -10,7 +10,7 @@ export const USE_FILES =
   "specify ZooKeeper's files with --zookeeper-data DIR (its dataDir, and its dataLogDir if it has one)";
 
 const SESSION_MS = 30_000;
-/** How long ZooKeeper may leave a round of requests without an answer. */
+/** A batch of requests times out after this long without any response. */
 const ANSWER_MS = 20_000;
 const AT_ONCE = 1_000;
 const TRIES = 5;
@@ -18,7 +18,7 @@ const POLL_MS = 250;
 
 export interface LiveReading extends Pick<ZooKeeperConfig, "servers" | "chroot"> {
   readonly wanted: readonly (readonly [path: string, levels: number])[];
-  /** How long to wait for registered brokers to go. Those that were killed stay until their sessions expire. */
+  /** How long to wait for brokers to deregister. Killed brokers stay registered until their sessions expire. */
   readonly waitMs: number;
 }
 
@@ -46,7 +46,7 @@ class TreeReader {
     readonly chroot: string,
   ) {}
 
-  /** It ends with a sync, so that a follower of the ensemble has all that the brokers wrote. */
+  /** Ends with a sync, so that even a ZooKeeper follower has all of the brokers' writes. */
   async waitForNoBrokers(waitMs: number): Promise<void> {
     const { clock } = this.world;
     await this.#sync();
@@ -59,7 +59,7 @@ class TreeReader {
     await this.#sync();
   }
 
-  /** Level by level, so that the number of round trips does not grow with each node. */
+  /** Copies one tree level at a time, to avoid a round trip for each znode. */
   async copy(top: string, levels: number): Promise<void> {
     let paths = [top];
     for (let level = 0; paths.length > 0; level++) {
@@ -117,7 +117,7 @@ class TreeReader {
   }
 }
 
-/** Another server accepts the session only if it has all that was read so far. */
+/** Retrying is safe: another server accepts the session only if it is at least as current as the earlier reads. */
 async function retried<T>(ask: () => Promise<Answer<T>>): Promise<Answer<T>> {
   for (let tries = 1; ; tries++) {
     const answer = await ask();

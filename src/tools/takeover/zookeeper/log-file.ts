@@ -43,8 +43,8 @@ export interface Transaction {
 }
 
 /**
- * A last entry that was written in part was never acknowledged, and ends the log.
- * @throws JuteError for any other damage, and for a type of transaction that is unknown
+ * A partially written last entry was never acknowledged, and ends the log.
+ * @throws JuteError for any other corruption, or an unknown transaction type
  */
 export function* decodeLog(bytes: Uint8Array): Generator<Transaction> {
   const file = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -69,7 +69,7 @@ function endOfNonZeros(file: Buffer): number {
   return end;
 }
 
-/** Null unless an entry begins there and was written to its end. */
+/** Returns null unless a completely written entry starts at `at`. */
 function entryAt(file: Buffer, at: number): { readonly body: Buffer; readonly isIntact: boolean } | null {
   const start = at + ENTRY_HEADER_BYTES;
   if (start > file.length) return null;
@@ -113,7 +113,7 @@ function readChanges(type: number, from: JuteReader, session: bigint): TreeChang
     case TYPES.closeSession:
       return [{ kind: "close", session }];
     case TYPES.multi: {
-      // One that has failed is logged too, with the operations before the failure as they were asked for.
+      // A failed multi is logged too, including the operations that preceded the failure.
       const parts = from.list(() => ({ type: from.int(), body: data() }));
       if (parts.some((part) => part.type === TYPES.error)) return [];
       return parts.flatMap((part) => readChanges(part.type, new JuteReader(part.body), session));

@@ -1,8 +1,8 @@
 /**
- * The metadata of a stopped cluster on ZooKeeper. Nothing is written there.
+ * Reads the metadata of a stopped ZooKeeper-mode cluster, without writing to ZooKeeper.
  *
  *   a running server   live-tree.ts   ─┐
- *                                      ├─▶ tree.ts ─▶ cluster.ts: topics.ts, and kafka-kept.ts or kontiki-kept.ts
+ *                                      ├─▶ tree.ts ─▶ cluster.ts: topics.ts, kafka-kept.ts or kontiki-kept.ts
  *   a server's files   stored-tree.ts ─┘
  */
 import { readConnectString } from "../../../controller/zookeeper/client/connect-string.js";
@@ -14,20 +14,20 @@ import { readStoredTree } from "./stored-tree.js";
 import { refuse } from "./tree.js";
 
 const KAFKA_SESSION_MS = 18_000;
-/** A server rounds a session up to its next tick, and grants at least two of them. */
+/** ZooKeeper rounds session expiry up to the next tick, and the minimum session timeout is two ticks. */
 const SESSION_SLACK_MS = 10_000;
 
 export interface ZooKeeperSource {
   readonly origin: Origin;
-  /** The brokers' static settings. `zookeeper.connect` gives the chroot also where the files are read. */
+  /** The brokers' static settings. `zookeeper.connect` supplies the chroot, even when reading files. */
   readonly settings: Values;
-  /** `dataDir` and `dataLogDir` of one server, which are read in place of a running one. */
+  /** One server's `dataDir` and `dataLogDir`, to read instead of connecting to a server. */
   readonly data?: readonly string[] | undefined;
   /** Whether to wait until the sessions of killed brokers have expired. Default: true. */
   readonly waitsForSessions?: boolean;
 }
 
-/** @throws TakeoverRefused where no cluster can be read; other refusals are in the result */
+/** @throws TakeoverRefused if no cluster can be read; other rejections are in the result */
 export async function readZooKeeper(world: World, source: ZooKeeperSource): Promise<KafkaCluster> {
   const { origin, settings, data = [] } = source;
   const flag = (name: string) => settings[name]?.trim().toLowerCase();

@@ -16,7 +16,7 @@ export interface Snapshot {
   readonly ephemerals: readonly string[];
 }
 
-/** Null for one that is torn or damaged. */
+/** Returns null if the snapshot is incomplete or corrupt. */
 export function decodeSnapshot(bytes: Uint8Array): Snapshot | null {
   const from = new JuteReader(bytes);
   try {
@@ -44,7 +44,7 @@ export function skipAcl(from: JuteReader): void {
   from.list(() => [from.int(), from.text(), from.text()]);
 }
 
-/** Its data, its ACL's number, then a stat without the length of the data and the number of children. */
+/** A znode consists of its data, its ACL id, and a stat without the data length and child count. */
 function readNode(from: JuteReader): Znode {
   const data = from.buffer() ?? undefined;
   for (let i = 0; i < 5; i++) from.long();

@@ -1,6 +1,6 @@
 /**
- * The tree in the files of Apache ZooKeeper, as that server would restore it: the newest whole snapshot, then the
- * transactions after it. A snapshot alone is an older state that looks complete, so missing transactions are refused.
+ * Rebuilds the znode tree from Apache ZooKeeper's files, as the server would: the newest complete snapshot, then the
+ * later transactions. A snapshot alone is outdated but looks complete, so missing transactions are an error.
  */
 import { JuteError } from "../../../controller/zookeeper/wire/jute.js";
 import type { Disk } from "../../../platform/world/disk.js";
@@ -11,7 +11,7 @@ import { decodeSnapshot, type Snapshot } from "./snapshot-file.js";
 import { find, insert, refuse, remove, znode, type ZnodeTree } from "./tree.js";
 
 const FILE_NAME = /^(snapshot|log)\.([0-9a-f]{1,16})(\.gz|\.snappy)?$/;
-/** Where the files are below a folder that is given. Images keep `data` and `log` or `datalog` in one volume. */
+/** The subdirectories to search. Container images keep `data` and `log` or `datalog` in one volume. */
 const PLACES: readonly string[] = ["", "/version-2", "/data/version-2", "/log/version-2", "/datalog/version-2"];
 const SNAPSHOT_MAX_BYTES = 2 ** 31 - 1;
 const COUNTER_BITS = 32n;
@@ -57,7 +57,7 @@ export async function readStoredTree(
     }
     await clock.yield();
   }
-  // A torn snapshot too shows how far the log went.
+  // Even an incomplete snapshot proves that the log reached its zxid.
   if (logged < (snapshots.at(-1)?.zxid ?? 0n))
     refuse(
       "zookeeper-files",
@@ -66,7 +66,7 @@ export async function readStoredTree(
   return { root: find(snapshot.root, chroot), zxid, isLive: false };
 }
 
-/** They are sorted by zxid. */
+/** Returns the snapshots and logs, sorted by zxid. */
 async function listFiles(disk: Disk, folders: readonly string[]): Promise<StoredFile[]> {
   const files = new Map<string, StoredFile>();
   for (const folder of folders) {
@@ -87,7 +87,7 @@ async function listFiles(disk: Disk, folders: readonly string[]): Promise<Stored
   return [...files.values()].sort((a, b) => Number(a.zxid - b.zxid));
 }
 
-/** Without any, the logs have to begin with the first transaction. */
+/** Without a snapshot, the logs must start at the first transaction. */
 async function newestSnapshot(disk: Disk, files: readonly StoredFile[]) {
   for (const { path, zxid } of files.toReversed()) {
     const bytes = unpacked(path, await read(disk, path));
@@ -123,8 +123,8 @@ const counterOf = (zxid: bigint): bigint => BigInt.asUintN(Number(COUNTER_BITS),
 const hex = (zxid: bigint): string => `0x${zxid.toString(16)}`;
 
 /**
- * A fuzzy snapshot may have a change already, or a later one that has removed its node. Each change states its whole
- * result, so one that does not fit is skipped, and those after it lead to the right end.
+ * A fuzzy snapshot may already contain a change, or a later deletion of its znode. Changes are idempotent, so one that
+ * does not apply is skipped, and the later changes still produce the correct final state.
  */
 class Replay {
   /** The paths that each session has created. */

@@ -1,4 +1,4 @@
-/** Topics and the states of their partitions. A Kontiki on ZooKeeper writes Kafka's nodes, with more in a state. */
+/** Reads topics and partition states. Kontiki's ZooKeeper mode uses Kafka's znodes, with extra state fields. */
 import { statePath, topicPath, TOPICS } from "../../../controller/zookeeper/coordination/paths.js";
 import { NO_UUID, type NodeId, nodeId, uuid } from "../../../platform/base/ids.js";
 import type { KafkaPartition, KafkaTopic } from "../types.js";
@@ -22,7 +22,7 @@ export function readTopics(root: Znode, deleted: ReadonlySet<string>): KafkaTopi
 }
 
 function readTopic(root: Znode, name: string, topic: JsonNode): KafkaTopic {
-  // Other distributions add fields, such as observers. An empty one says nothing.
+  // Other distributions add fields, such as observers. Empty ones are safe to ignore.
   const foreign = topic.keys.find(
     (key) => !KNOWN.has(key) && !["{}", "[]", "null"].includes(JSON.stringify(topic.fields[key])),
   );
@@ -48,7 +48,7 @@ function readState(
   replicas: readonly NodeId[],
 ): Omit<KafkaPartition, "replicas" | "isMoving"> {
   const node = find(root, path);
-  // The controller stopped before it gave the partition a leader. The next one would start it with all replicas.
+  // The controller stopped before electing a leader. The next controller would put all replicas in the ISR.
   if (node === null)
     return { isr: replicas, elr: [], lastKnownElr: [], leader: null, leaderEpoch: 0, partitionEpoch: 0 };
   const state = JsonNode.of(path, node);

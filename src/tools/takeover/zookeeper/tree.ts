@@ -1,9 +1,9 @@
-/** A copy of ZooKeeper's tree, as a running server gives it or as its files hold it. */
+/** An in-memory copy of ZooKeeper's tree, from a running server or from its files. */
 import { TakeoverRefused } from "../types.js";
 
 export interface Znode {
   data: Uint8Array;
-  /** It rises by one with each write of the data. */
+  /** Incremented by each write of the data. */
   version: number;
   /** The session of an ephemeral node, or 0. */
   readonly owner: bigint;
@@ -13,9 +13,9 @@ export interface Znode {
 export interface ZnodeTree {
   /** The node of the chroot; null if there is none. */
   readonly root: Znode | null;
-  /** The last transaction that it shows. */
+  /** The last transaction that the tree includes. */
   readonly zxid: bigint;
-  /** It comes from a running server. Ephemeral nodes in files may have outlived their owners. */
+  /** Whether the tree came from a running server. Ephemeral znodes in files may have outlived their sessions. */
   readonly isLive: boolean;
 }
 
@@ -29,12 +29,12 @@ export function find(root: Znode, path: string): Znode | null {
   return node ?? null;
 }
 
-/** They are sorted by name. A missing node has none. */
+/** Returns the children sorted by name, or an empty list if the znode does not exist. */
 export function childrenOf(root: Znode, path: string): (readonly [name: string, node: Znode])[] {
   return [...(find(root, path)?.children ?? [])].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-/** @returns false where the node exists already, or its parent does not */
+/** @returns false if the znode already exists, or its parent does not */
 export function insert(root: Znode, path: string, node: Znode): boolean {
   const { siblings, name } = placeOf(root, path);
   if (siblings === undefined || siblings.has(name)) return false;

@@ -1,4 +1,7 @@
-/** Finds the listed objects that cannot be read. The storage class alone does not tell: an object may have been retrieved, and some servers read all classes at once. */
+/**
+ * Finds listed objects that are archived and therefore unreadable. The storage class is not sufficient: an object may
+ * have been retrieved, and some servers can read all classes immediately.
+ */
 import { eachAtOnce } from "../../at-once.js";
 import type { StoredObject } from "../store.js";
 import type { S3Client } from "./client.js";
@@ -6,13 +9,13 @@ import { ARCHIVED, S3Fault } from "./errors.js";
 
 const ARCHIVE_CLASSES: readonly string[] = ["GLACIER", "DEEP_ARCHIVE"];
 const TIERING = "INTELLIGENT_TIERING";
-/** Amazon moves no object to an archive tier before 90 days; one less allows for clocks. */
+/** Amazon archives an object after 90 days at the earliest. One day is subtracted for clock skew. */
 const TIERING_AFTER_MS = 89 * 86_400_000;
 
 export type Listed = StoredObject & { readonly storageClass: string };
 
 export class Archive {
-  /** By key and time of the object. A command lists the same files several times. */
+  /** Caches whether an object is archived, by modification time and key. A command lists its files several times. */
   readonly #known = new Map<string, boolean>();
 
   constructor(
@@ -53,7 +56,7 @@ export class Archive {
       return false;
     } catch (error) {
       if (!(error instanceof S3Fault) || error.retry !== "no") throw error;
-      return error.code === ARCHIVED; // any other fault is for the reader of the object to report
+      return error.code === ARCHIVED; // other errors are reported when the object is read
     }
   }
 }

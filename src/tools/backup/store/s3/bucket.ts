@@ -1,7 +1,7 @@
 /**
- * A store in a bucket of any server that speaks S3.
+ * A backup store in a bucket on any S3-compatible server.
  *
- *   profile.ts ──▶ target.ts, credentials.ts           where to, and as whom
+ *   profile.ts ──▶ target.ts, credentials.ts           endpoint and credentials
  *   bucket.ts, upload.ts, download.ts ──▶ client.ts    signs (sign.ts), sends, retries (errors.ts)
  */
 import { HttpClient } from "../../../../platform/host/http/client.js";
@@ -34,7 +34,7 @@ import { elements, textOf } from "./xml.js";
 
 const STALL_MS = 60_000;
 
-/** What tests change. */
+/** Overrides for tests. */
 export type Tuning = Partial<Surroundings & { readonly stallMs: number; readonly partBytes: number }>;
 
 /** @throws UsageError */
@@ -63,7 +63,7 @@ interface Listing {
   readonly permission: string;
   readonly root: string;
   readonly item: string;
-  /** The parameters of the next page, and the elements that have their values. */
+  /** Maps each query parameter for the next page to the XML element that holds its value. */
   readonly next: Fields;
 }
 
@@ -104,7 +104,7 @@ class BucketStore implements Store {
     try {
       await upload.run(content, this.partBytes);
     } catch (error) {
-      // A write-once bucket refuses what it has already: after a lost response, and with --full.
+      // A write-once bucket rejects an existing object, which is rewritten after a lost response or with --full.
       if (!isRefused(error) || Symbol.asyncIterator in content || !(await this.#has(key, content))) throw error;
     }
   }
@@ -140,14 +140,15 @@ class BucketStore implements Store {
       try {
         await this.client.headers({ method: "DELETE", key, permission: "s3:DeleteObject" });
       } catch (error) {
-        if (!(error instanceof S3Fault && error.code === "NoSuchKey")) throw error; // Amazon reports none, others do
+        // Only non-Amazon servers return this.
+        if (!(error instanceof S3Fault && error.code === "NoSuchKey")) throw error;
       }
     });
   }
 
   async removeUnfinished(beforeMs: number, isOurs: (key: string) => boolean): Promise<number> {
     const old: { readonly key: string; readonly xml: string }[] = [];
-    // One whose age the server does not tell may be in progress.
+    // An upload without a start time may still be in progress.
     for await (const upload of this.#items(UPLOADS, ""))
       if (isOurs(upload.key) && (Date.parse(textOf(upload.xml, "Initiated")) || wallMs()) < beforeMs) old.push(upload);
     for (const { key, xml } of old)
@@ -161,7 +162,7 @@ class BucketStore implements Store {
     this.client.close();
   }
 
-  /** Without keys that no put could have made, such as the markers that consoles create for folders. */
+  /** Skips keys that `put` could not have created, such as the directory markers that web consoles create. */
   async *#items({ query, permission, root, item, next }: Listing, below: string) {
     const { prefix } = this.client.target;
     const what = `list ${this.location}/${below}`;
@@ -191,7 +192,7 @@ class BucketStore implements Store {
     }
   }
 
-  /** Checks the key, and names its object in messages. */
+  /** Validates the key, and returns the object's name for messages. */
   #name(key: string): string {
     checkKey(key);
     checkKey(this.client.target.prefix + key);

@@ -1,4 +1,4 @@
-/** Signed requests to one bucket, and how often they are tried. */
+/** Sends signed requests to one bucket, with retries. */
 import { createHash } from "node:crypto";
 import { backoffMs } from "../../../../platform/base/backoff.js";
 import type { HttpResponse } from "../../../../platform/host/http/client.js";
@@ -12,18 +12,18 @@ import { readText, send, type Surroundings } from "./transport.js";
 import { WebIdentityKeys } from "./web-identity.js";
 import { elements } from "./xml.js";
 
-/** With about a minute of pauses between them, so that a backup outlasts a restart of the server. */
+/** The backoff totals about a minute, so that a backup survives a restart of the server. */
 export const ATTEMPTS = 10;
 const BACKOFF = { firstMs: 200, maxMs: 20_000 };
-/** For a server that has never responded: more likely a wrong endpoint than an outage. */
+/** The limit if the server has never responded, which more likely means a wrong endpoint than an outage. */
 const ATTEMPTS_UNREACHED = 3;
-/** Statuses with which servers refuse to replace or remove a locked object. */
+/** The statuses with which servers reject overwriting or deleting a locked object. */
 const REFUSALS: readonly number[] = [403, 409, 412];
 const NO_BODY = new Uint8Array(0);
 
 export interface S3Request {
   readonly method: "GET" | "HEAD" | "PUT" | "POST" | "DELETE";
-  /** Below the prefix; null for the bucket itself. */
+  /** The key relative to the prefix, or null for the bucket itself. */
   readonly key: string | null;
   readonly permission: string;
   readonly query?: Fields;
@@ -33,7 +33,7 @@ export interface S3Request {
 
 export class S3Client {
   readonly origin: string;
-  /** Whether a response has named a version of an object. */
+  /** Whether any response contained an object version id. */
   hasSeenVersions = false;
   readonly #url: URL;
   readonly #credentials: { current(): Promise<Credentials> };
@@ -61,7 +61,7 @@ export class S3Client {
     }
   }
 
-  /** @param failures in a row, this one included. @throws StoreError, or `error` if it is no S3Fault */
+  /** @param failures consecutive failures, including this one @throws StoreError, or `error` if not an S3Fault */
   async pauseOrGiveUp(what: string, error: unknown, failures: number): Promise<void> {
     if (!(error instanceof S3Fault)) throw error;
     const most = error.retry === "no" ? 1 : error.retry === "yes" || this.#wasReached ? ATTEMPTS : ATTEMPTS_UNREACHED;
@@ -76,14 +76,14 @@ export class S3Client {
     await this.surroundings.sleep(backoffMs(failures - 1, BACKOFF, SYSTEM_RANDOM.fraction()));
   }
 
-  /** One attempt. @returns a response with a status of success, whose body is unread. @throws S3Fault */
+  /** Makes one attempt. @returns a 2xx response whose body has not been read @throws S3Fault */
   async open(request: S3Request): Promise<HttpResponse> {
     const { method, key, body = NO_BODY } = request;
     const credentials = await this.#credentials.current();
     const base = this.#url.pathname.replace(/\/$/, "");
     const path = key === null ? base || "/" : `${base}/${encodePath(this.target.prefix + key)}`;
     const query = encodeQuery(request.query ?? {});
-    // Not every server compares the signed SHA-256 with the body, and buckets with Object Lock ask for the MD5.
+    // Not every server compares the signed SHA-256 with the body, and buckets with Object Lock require the MD5.
     const md5 = method === "PUT" && { "content-md5": createHash("md5").update(body).digest("base64") };
     const headers = { ...request.headers, ...md5, host: this.#url.host };
     const unsigned = { method, path, query, headers, bodySha256: sha256(body) };
@@ -108,15 +108,17 @@ export class S3Client {
   }
 
   /**
-   * One attempt at a request whose response is XML. A page of a proxy, or half a list, must not pass for an empty one.
-   * @returns the inner XML of `root`. @throws S3Fault
+   * Makes one attempt at a request whose response is XML. A proxy's error page or a truncated listing must not be
+   * mistaken for an empty listing.
+   * @returns the inner XML of `root`
+   * @throws S3Fault
    */
   async xml(request: S3Request, root: string): Promise<string> {
     const response = await this.open(request);
     const xml = await readText(response, this.origin);
     const [inner] = elements(xml, root);
     if (inner !== undefined) return inner;
-    // S3 sends its status before it has joined the parts of an upload, and an error after it.
+    // S3 sends its status before assembling a multipart upload, so the body may still contain an error.
     if (xml.includes("<Error>")) throw this.#fault(request, { ...response, xml }, await this.#credentials.current());
     if (xml.includes(`<${root}`) || /^\s*(<\?xml[^>]*>\s*)?$/.test(xml))
       throw new S3Fault("", "yes", `the response of ${this.origin} is incomplete`);

@@ -1,13 +1,13 @@
 /**
- * Finds credentials in the order of AWS's tools: the profile of --s3-profile, keys in variables, a web identity token,
- * the profile of AWS_PROFILE or the default one. No metadata service of a machine or container is asked.
+ * Finds credentials in the same order as AWS's tools: --s3-profile, keys in environment variables, a web identity
+ * token, then AWS_PROFILE or the default profile. Instance and container metadata services are not queried.
  */
 import { UsageError } from "../../../../client/cluster/errors.js";
 import { type Environment, type Profile, variable } from "./profile.js";
 import type { Credentials } from "./sign.js";
 import { configuredEndpoint, isAmazonS3 } from "./target.js";
 
-/** `from` names it in errors. */
+/** `from` describes the source in error messages. */
 export type CredentialSource = { readonly from: string } & (
   { readonly kind: "keys"; readonly keys: Credentials } | WebIdentity
 );
@@ -20,11 +20,11 @@ export interface WebIdentity {
   readonly sts: URL;
 }
 
-/** With these a profile means another identity than that of its keys, or has none. */
+/** A profile with one of these settings has no static keys, or uses a different identity than its keys. */
 const UNSUPPORTED = ["role_arn", "sso_session", "sso_start_url", "credential_process", "login_session"] as const;
 const EXPORT = 'eval "$(aws configure export-credentials --format env)"';
 
-/** @param isProfileGiven on the command line. @throws UsageError */
+/** @param isProfileGiven whether --s3-profile was specified @throws UsageError */
 export function credentialSource(
   environment: Environment,
   profile: Profile,

@@ -1,18 +1,18 @@
-/** Reads an object or a range of it. A download that is cut goes on where it was, if the object is still the same. */
+/** Reads an object or a byte range. An interrupted download resumes if the object is unchanged. */
 import type { HttpResponse } from "../../../../platform/host/http/client.js";
 import { type Range, StoreError } from "../store.js";
 import type { S3Client } from "./client.js";
 import { ARCHIVED, notS3, S3Fault } from "./errors.js";
 import { chunksOf } from "./transport.js";
 
-/** @param name of the object, for errors */
+/** @param name the object's name for error messages */
 export async function* download(client: S3Client, key: string, name: string, range: Range): AsyncIterable<Uint8Array> {
   let { start: position, end } = range;
   let etag: string | null = null;
   for (let failures = 1; ; failures++) {
     try {
       const isWhole = position === 0 && end === Infinity;
-      // HTTP has no empty range, so that one asks for a byte.
+      // HTTP cannot express an empty range, so at least one byte is requested.
       const headers = isWhole
         ? {}
         : { range: `bytes=${position}-${end === Infinity ? "" : Math.max(position, end - 1)}` };
@@ -28,7 +28,7 @@ export async function* download(client: S3Client, key: string, name: string, ran
         const wanted = chunk.subarray(0, Math.max(0, end - position));
         if (wanted.length === 0) return;
         position += wanted.length;
-        failures = 1; // attempts that make progress are bounded by the size
+        failures = 1; // the object's size bounds the number of attempts that make progress
         yield wanted;
       }
       if (position >= end || end === Infinity) return;
@@ -54,7 +54,7 @@ function checkResponse(origin: string, response: HttpResponse, position: number,
   return start === position || sizeOf(response) === 0 ? null : notS3(origin, "it ignores the Range header");
 }
 
-/** Of the whole object; Infinity if the server does not say. */
+/** Returns the size of the whole object, or Infinity if the server does not report it. */
 function sizeOf({ status, header }: HttpResponse): number {
   const text = status === 206 ? header("content-range")?.split("/")[1] : header("content-length");
   return /^\d+$/.test(text ?? "") ? Number(text) : Infinity;

@@ -1,16 +1,16 @@
-/** What a failed request means: whether to try again, and what a user can do. */
+/** Classifies failed S3 requests: whether to retry, and what the user can do. */
 import { errorCode, errorMessage } from "../../../../platform/base/realm.js";
 import { durationText } from "../../../../platform/format/durations.js";
 import { textOf } from "./xml.js";
 
-/** One attempt has failed. */
+/** The failure of a single attempt. */
 export class S3Fault extends Error {
   constructor(
-    /** S3's or Node's; empty if there is none. */
+    /** The S3 or Node.js error code, or an empty string. */
     readonly code: string,
     readonly retry: "yes" | "no" | "if-reached-before",
     message: string,
-    /** Of the response; 0 if there was none. */
+    /** The HTTP status, or 0 if there was no response. */
     readonly status = 0,
   ) {
     super(message);
@@ -29,14 +29,14 @@ export interface Asked {
   readonly region: string;
   /** Where the credentials come from. */
   readonly from: string;
-  /** The action of a policy that allows the request. */
+  /** The IAM policy action that the request requires. */
   readonly permission: string;
-  /** Servers repeat parts of a request in their errors. */
+  /** Values to redact, because servers echo parts of a request in their errors. */
   readonly secrets: readonly string[];
   readonly wallMs: number;
 }
 
-/** The last three: the body was damaged on its way. */
+/** The last three codes mean that the body was corrupted in transit. */
 const TRANSIENT =
   /^(InternalError|SlowDown|ServiceUnavailable|RequestTimeout|OperationAborted|Throttling|IDPCommunicationError|IncompleteBody|BadDigest|XAmzContentSHA256Mismatch)$/;
 /** The object is in an archive, and has to be retrieved before it can be read. */
@@ -96,7 +96,7 @@ const wordOf = (text: string): string => (/^[\w.-]{1,64}$/.test(text) ? text : "
 export const notS3 = (origin: string, why: string): S3Fault =>
   new S3Fault("", "no", `${origin} did not send a valid S3 response (${why}); check the endpoint and its port`);
 
-/** @param error of Node, from connecting, sending or receiving */
+/** @param error a Node.js error from connecting, sending or receiving */
 export function transportFault(error: unknown, origin: string): S3Fault {
   const code = errorCode(error);
   const reason = errorMessage(error);

@@ -1,4 +1,4 @@
-/** What AWS's tools are configured with: variables, and a profile of the shared credentials and config files. */
+/** Reads the AWS configuration: environment variables, and a profile in the shared credentials and config files. */
 import { errorMessage } from "../../../../platform/base/realm.js";
 import { decodeText } from "../../../../platform/base/text-file.js";
 import { readInputFile } from "../../../../platform/host/disk/input-file.js";
@@ -9,20 +9,20 @@ export type Environment = { readonly [name: string]: string | undefined };
 
 export interface Profile {
   readonly name: string;
-  /** Nested ones by their path: `s3.addressing_style`. */
+  /** Nested settings are keyed by their path, such as `s3.addressing_style`. */
   readonly values: ReadonlyMap<string, string>;
-  /** Follows a message about something that is missing: the files that could not be read, if any. */
+  /** Lists any files that could not be read. Appended to errors about missing settings. */
   readonly unread: string;
 }
 
 export const FILE_MAX_BYTES = 4 * 1024 * 1024;
 
-/** The first of these that is not empty. Secrets in Kubernetes often end with a line break. */
+/** Returns the first non-empty variable, trimmed, because Kubernetes secrets often end with a newline. */
 export function variable(environment: Environment, ...names: readonly string[]): string | undefined {
   return names.map((name) => environment[name]?.trim() ?? "").find((value) => value !== "");
 }
 
-/** @param given by --s3-profile. @throws UsageError if a profile that was asked for does not exist */
+/** @param given the value of --s3-profile @throws UsageError if a requested profile does not exist */
 export function readProfile(environment: Environment, given: string | undefined): Profile {
   const name = given ?? variable(environment, "AWS_PROFILE", "AWS_DEFAULT_PROFILE") ?? "default";
   const config = sharedFile(environment, "AWS_CONFIG_FILE", "config");
@@ -42,7 +42,7 @@ export function readProfile(environment: Environment, given: string | undefined)
   return { name, values, unread };
 }
 
-/** A file that nobody has named counts as absent if it cannot be read, as in a service whose home folder is closed. */
+/** An unreadable file at the default path is treated as absent, because a service may lack access to its home. */
 function sharedFile(environment: Environment, name: string, usual: string) {
   const named = variable(environment, name);
   const home = variable(environment, "HOME", "USERPROFILE");
@@ -61,7 +61,7 @@ function contentOf(path: string): ReturnType<typeof readInputFile> {
   }
 }
 
-/** Lines that it does not understand are skipped, never shown: they may hold a secret. */
+/** Invalid lines are skipped and never shown, because they may contain a secret. */
 export function parseIni(text: string): ReadonlyMap<string, ReadonlyMap<string, string>> {
   const sections = new Map<string, Map<string, string>>();
   let section = new Map<string, string>();

@@ -11,10 +11,10 @@ export type Fields = { readonly [name: string]: string };
 
 export interface Unsigned {
   readonly method: string;
-  /** Both encoded, by `encodePath` and `encodeQuery`. */
+  /** `path` and `query` are already encoded, by `encodePath` and `encodeQuery`. */
   readonly path: string;
   readonly query: string;
-  /** Names in lower case, `host` among them. */
+  /** The names are lowercase, and include `host`. */
   readonly headers: Fields;
   readonly bodySha256: string;
 }

@@ -1,4 +1,4 @@
-/** Which bucket on which server, from the location, options, variables and the profile, in that order. */
+/** Resolves the bucket and endpoint from the location, options, environment and profile, in that order. */
 import { decodeText } from "../../../../platform/base/text-file.js";
 import { homePath } from "../../../../platform/host/process/process.js";
 import { UsageError } from "../../../../client/cluster/errors.js";
@@ -9,7 +9,7 @@ import { type Environment, FILE_MAX_BYTES, type Profile, variable } from "./prof
 
 export interface Target {
   readonly bucket: string;
-  /** Of all keys: empty, or ends with `/`. */
+  /** The prefix of all keys. It is empty or ends with `/`. */
   readonly prefix: string;
   readonly region: string;
   /** The bucket's own URL, without a slash at the end. */
@@ -21,7 +21,10 @@ const AMAZON_REGION = /[.-]([a-z]{2}(?:-gov)?-[a-z]+-\d+)\./;
 
 export const isAmazonS3 = ({ hostname }: URL): boolean => AMAZON.test(hostname) && /(^|\.)s3[.-]/.test(hostname);
 
-/** There is no default server: a backup holds all records and users, and goes only where somebody has said. @throws UsageError */
+/**
+ * There is no default endpoint: a backup contains all records and users, so its destination must be explicit.
+ * @throws UsageError
+ */
 export function targetOf(location: string, options: StoreOptions, environment: Environment, profile: Profile): Target {
   const { bucket, prefix } = parseLocation(location);
   const named =
@@ -64,7 +67,7 @@ export function configuredEndpoint(service: "s3" | "sts", environment: Environme
   return text === undefined ? null : parseEndpoint(`endpoint_url of profile ${profile.name}`, text);
 }
 
-/** @returns PEM, or null for Node's own authorities. @throws UsageError */
+/** @returns the CA certificates as PEM, or null to use the Node.js defaults @throws UsageError */
 export function authoritiesOf(options: StoreOptions, environment: Environment, profile: Profile): string | null {
   const path = options.s3Ca ?? variable(environment, "AWS_CA_BUNDLE") ?? profile.values.get("ca_bundle");
   if (path === undefined) return null;
@@ -75,7 +78,7 @@ export function authoritiesOf(options: StoreOptions, environment: Environment, p
   return text;
 }
 
-/** Errors here and below do not repeat the text, which may hold a secret. */
+/** Errors here and in `parseEndpoint` do not quote the input, which may contain a secret. */
 function parseLocation(location: string): Pick<Target, "bucket" | "prefix"> {
   const [bucket = "", ...path] = location.trim().slice("s3://".length).split("/");
   if (!/^[a-z\d][\w.-]{1,254}$/i.test(bucket))

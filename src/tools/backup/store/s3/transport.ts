@@ -1,17 +1,17 @@
-/** What S3 and its token service share: the outside world, and reading a small response. */
+/** HTTP helpers shared by the S3 and STS clients. */
 import type { Http, HttpRequest, HttpResponse } from "../../../../platform/host/http/client.js";
 import { notS3, transportFault } from "./errors.js";
 
-/** All that the client takes from outside. */
+/** The client's external dependencies. */
 export interface Surroundings {
   readonly http: Http;
   wallMs(): number;
   sleep(delayMs: number): Promise<void>;
-  /** A line for the user, who waits. */
+  /** Shows a status message to the user. */
   note(text: string): void;
 }
 
-/** A page of 1,000 keys of the greatest length, escaped, is smaller. */
+/** Large enough for a listing of 1,000 escaped keys of maximum length. */
 const TEXT_MAX_BYTES = 16 * 1024 * 1024;
 
 /** @throws S3Fault */

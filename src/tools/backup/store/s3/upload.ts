@@ -1,4 +1,4 @@
-/** Writes an object: in one request, or in parts that the server joins at the end. Each request can be repeated. */
+/** Writes an object with a single PUT or a multipart upload. Every request can be retried. */
 import { toHex } from "../../../../platform/base/bytes.js";
 import { SYSTEM_RANDOM } from "../../../../platform/host/random.js";
 import { StoreError } from "../store.js";
@@ -8,16 +8,16 @@ import { escaped, textOf } from "./xml.js";
 
 /** An upload holds two parts in memory: one is filled while the other is sent. */
 export const PART_BYTES = 16 * 1024 * 1024;
-/** S3's limit, which makes 156 GiB. */
+/** S3's limit on the number of parts, which allows objects of 156 GiB. */
 const PARTS_MAX = 10_000;
 const FIRST_BUFFER_BYTES = 256 * 1024;
-/** Tells whether an object is that of this upload, when the response to its completion was lost. */
+/** A metadata header that identifies this upload's object if the CompleteMultipartUpload response is lost. */
 const MARK = "x-amz-meta-kontiki-upload";
 
 export class Upload {
   readonly #mark = toHex(SYSTEM_RANDOM.bytes(16));
 
-  /** @param what for errors */
+  /** @param what describes the operation in error messages */
   constructor(
     private readonly client: S3Client,
     private readonly key: string,
@@ -27,7 +27,7 @@ export class Upload {
   async run(content: Uint8Array | AsyncIterable<Uint8Array>, partBytes: number): Promise<void> {
     if (Symbol.asyncIterator in content) await this.#send(content, partBytes);
     else if (content.length > 2 * partBytes) await this.#send([content], partBytes);
-    else await this.#put({ body: content }); // without a copy
+    else await this.#put({ body: content }); // avoids copying the content
   }
 
   async #send(content: Iterable<Uint8Array> | AsyncIterable<Uint8Array>, partBytes: number): Promise<void> {
@@ -47,7 +47,7 @@ export class Upload {
       await this.#complete(uploadId ?? "", await Promise.all(etags));
     } catch (error) {
       await Promise.allSettled(etags);
-      // One attempt: what is left goes with `removeUnfinished`.
+      // Try the abort only once, because `removeUnfinished` cleans up any remaining parts.
       if (uploadId !== null) await abortUpload(this.client, this.key, uploadId).catch(() => undefined);
       throw error;
     }
@@ -112,7 +112,7 @@ export async function abortUpload(client: S3Client, key: string, uploadId: strin
   }
 }
 
-/** Copies of the content, all of `partBytes` but the last, which is empty only if the content is. */
+/** Copies the content into parts of `partBytes`. The last part may be smaller, and is empty only if the content is. */
 async function* partsOf(content: Iterable<Uint8Array> | AsyncIterable<Uint8Array>, partBytes: number) {
   let part = Buffer.allocUnsafeSlow(Math.min(partBytes, FIRST_BUFFER_BYTES));
   let filled = 0;

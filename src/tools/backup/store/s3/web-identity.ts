@@ -1,4 +1,4 @@
-/** Temporary keys for a token that Kubernetes mounts into a pod. STS, AssumeRoleWithWebIdentity. */
+/** Exchanges a Kubernetes service account token for temporary keys, using STS AssumeRoleWithWebIdentity. */
 import { decodeText } from "../../../../platform/base/text-file.js";
 import { readFileOf } from "../../../common/input-file.js";
 import type { WebIdentity } from "./credentials.js";
@@ -8,12 +8,12 @@ import { type Credentials, encodeQuery } from "./sign.js";
 import { readText, send, type Surroundings } from "./transport.js";
 import { textOf } from "./xml.js";
 
-/** Keys are not used closer to their end. */
+/** Keys are not used within this time of their expiration. */
 const MARGIN_MS = 60_000;
 const RENEWAL_RETRY_MS = 30_000;
-/** STS says so also when it could not fetch the provider's key, and Amazon's SDKs try again. */
+/** Retriable errors, as in Amazon's SDKs. InvalidIdentityToken may mean that STS could not fetch the provider's key. */
 const MAY_PASS = /^(InvalidIdentityToken|RequestLimitExceeded|ThrottlingException)$/;
-/** Errors that only a token service gives. */
+/** Error codes that only STS returns. */
 const OF_STS = /Token|^IDP/;
 
 export class WebIdentityKeys {
@@ -26,7 +26,7 @@ export class WebIdentityKeys {
     private readonly surroundings: Surroundings,
   ) {}
 
-  /** Requests that run at once share one exchange. @throws S3Fault */
+  /** Concurrent requests share one token exchange. @throws S3Fault */
   current(): Promise<Credentials> {
     if (this.#keys === null || this.surroundings.wallMs() >= this.#renewAtMs) {
       this.#renewAtMs = Infinity;
@@ -35,7 +35,7 @@ export class WebIdentityKeys {
     return this.#keys;
   }
 
-  /** A renewal begins when half of the keys' time is left, so one that fails need not end the command. */
+  /** Renewal starts halfway through the keys' lifetime, so the old keys can still be used if it fails. */
   #keepOrThrow(error: unknown): Credentials {
     const nowMs = this.surroundings.wallMs();
     if (this.#last !== null && nowMs < this.#last.usableUntilMs) {
@@ -46,7 +46,7 @@ export class WebIdentityKeys {
     throw error;
   }
 
-  /** Without a code, which would be taken for one of the bucket. */
+  /** Wraps an STS error, dropping its code so that callers do not mistake it for an S3 error code. */
   #fault({ code, retry, message }: S3Fault): S3Fault {
     const { role, sts } = this.identity;
     const hint = OF_STS.test(code) ? "" : `; if ${sts.origin} is not the token service, set AWS_ENDPOINT_URL_STS`;

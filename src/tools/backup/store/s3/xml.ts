@@ -1,4 +1,4 @@
-/** As much XML as S3's responses use: elements that never contain one of their own name, text, and entities. */
+/** A minimal XML parser for S3 responses. It handles text, entities, and elements that do not nest recursively. */
 
 const ENTITIES: { readonly [name: string]: string } = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" };
 
