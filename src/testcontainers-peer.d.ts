@@ -1,6 +1,7 @@
 /**
- * What testcontainers.ts uses of its optional peer, which has 170 packages that no build should have to install. This file is not published: users see the real
- * declarations, and test/harness/foreign/testcontainers.sh checks ours against them.
+ * Declares the parts of the optional `testcontainers` peer dependency that testcontainers.ts uses, so that builds need
+ * not install its 170 packages. This file is not published. Users see the real declarations, and
+ * test/harness/foreign/testcontainers.sh checks this file against them.
  */
 declare module "testcontainers" {
   export interface StopOptions {

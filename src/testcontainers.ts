@@ -1,8 +1,10 @@
 /**
- * `import { KontikiContainer } from "kontiki/testcontainers"`: a test cluster in a container. docs/develop/testing.md is the manual.
+ * `import { KontikiContainer } from "kontiki/testcontainers"`: a test cluster in a container. See
+ * docs/develop/testing.md.
  *
- * Brokers have to advertise the mapped ports, which are known only when the container runs. So it starts idle, and gets them with the other options by POST /start.
- * The control port stays on the container's loopback: each call is an exec of `kontiki control`.
+ * Brokers must advertise the mapped ports, which are known only once the container runs. The container therefore starts
+ * idle, and receives the ports and other options through POST /start. The control port is bound to the container's
+ * loopback interface, so each call runs `kontiki control` inside the container.
  */
 import {
   AbstractStartedContainer,
@@ -61,7 +63,7 @@ export class KontikiContainer extends GenericContainer {
     try {
       return new StartedKontikiContainer(container, this.#options, await startCluster(container, this.#options));
     } catch (error) {
-      await container.stop().catch(() => undefined); // the first error says why
+      await container.stop().catch(() => undefined); // report the original error instead
       throw error;
     }
   }
@@ -116,7 +118,9 @@ async function startCluster(container: StartedTestContainer, options: KontikiCon
   return remoteCluster(advertised, ask, options.schemas === true ? mapped() : "");
 }
 
-/** In ASCII, because Testcontainers decodes each chunk of the output alone, and breaks a character that two of them share. */
+/**
+ * Requests ASCII output, because Testcontainers decodes each chunk separately and corrupts characters that span two.
+ */
 function askBy(container: StartedTestContainer): Ask {
   return async (method, path, body = {}) => {
     const command = ["kontiki", "control", "--port", CONTROL_PORT, "--ascii", method, path, JSON.stringify(body)];

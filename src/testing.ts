@@ -1,4 +1,7 @@
-/** `import { startTestCluster } from "kontiki/testing"`: real brokers inside a test. docs/develop/testing.md is the manual. */
+/**
+ * `import { startTestCluster } from "kontiki/testing"`: real brokers inside a test. docs/develop/testing.md is the
+ * manual.
+ */
 import "./platform/host/process/no-jsdom.js";
 import type { TestCluster, TestClusterOptions } from "./testing/kit/types.js";
 

@@ -1,4 +1,4 @@
-/** What all commands share: common options, the layout of the help, and exit codes. */
+/** Infrastructure shared by all commands: common options, help layout and exit codes. */
 import { Command as CommanderCommand, type ErrorOptions, Help, InvalidArgumentError, Option } from "commander";
 import { assert } from "../platform/base/assert.js";
 import { isError } from "../platform/base/realm.js";
@@ -24,12 +24,12 @@ import type { ClusterOptions, QuorumNeed } from "./run-command.js";
 export { Option };
 export type { Argument } from "commander";
 
-/** The exit code for a wrong command line, which scripts can distinguish from an error of the cluster. */
+/** The exit code for a usage error, so that scripts can distinguish it from a cluster error. */
 export const USAGE = 2;
-/** The same for commands where 2 means that the cluster is not healthy. */
+/** The exit code for a usage error in commands where 2 means that the cluster is unhealthy. */
 const USAGE_OF_CHECKS = 1;
 
-/** Parses the value of an option: an error message then begins with the option. */
+/** Wraps a value parser for Commander, so that its error messages begin with the option's name. */
 export function parsed<T>(read: Reader<T>): Reader<T> {
   const parse = (text: string) => {
     try {
@@ -41,14 +41,14 @@ export function parsed<T>(read: Reader<T>): Reader<T> {
   return offering(read.words, parse);
 }
 
-/** The same parser, with words that a shell offers for the value. It may accept others too. */
+/** Attaches shell completion candidates to a parser. The parser may also accept other values. */
 export const offering = <Parse extends (text: string) => unknown>(words: readonly string[] | undefined, parse: Parse) =>
   Object.assign(parse, { words });
 
 export const integerBetween = (least: number, most: number) => parsed((text) => wholeNumber(text, [least, most]));
 export const count = integerBetween(1, INT32_MOST);
 export const replicaCount = integerBetween(1, INT16_MOST);
-export const numberFromZero = integerBetween(0, INT32_MOST); // of a partition, a broker, a node
+export const numberFromZero = integerBetween(0, INT32_MOST); // for partition numbers and node ids
 
 /** For an option that may be repeated. */
 export const repeated =
@@ -57,8 +57,8 @@ export const repeated =
 export const repeatable = repeated((text) => text);
 
 /**
- * Prints one line for errors that a user can solve, and a stack for all others.
- * @param usage  the exit code for a wrong command line, where 2 has a meaning of its own
+ * Prints an error and exits. User errors get a one-line message, and all other errors a stack trace.
+ * @param usage the exit code for a usage error, for commands in which 2 has another meaning
  */
 export function fail(error: unknown, usage = USAGE): never {
   const isKnown = isError(error) && KNOWN.test(error.name);
@@ -66,17 +66,17 @@ export function fail(error: unknown, usage = USAGE): never {
   return exit(error instanceof UsageError ? usage : 1);
 }
 
-/** Names of errors that a user can solve. */
+/** The names of the errors that a user can fix. */
 const KNOWN =
   /^(UserError|UsageError|SettingsError|IdentityError|LogDirectoryRefused|TakeoverRefused|NetworkFault|DiskFault)$/;
 
-/** An error code does not say what to do. This is for a missing right that the error does not name. */
+/** Returns generic advice for an authorization error that does not name the missing permission. */
 function generalAdvice(error: Error): string {
   const isUnnamed = isDenied(error) && refusalIn(error)?.right === null;
   return isUnnamed ? '; an administrator can grant the permission with "kontiki acls add"' : "";
 }
 
-/** All nodes of `npm start`, so that any of them may be down. */
+/** Lists all three nodes of `npm start`, so that commands work while any of them is down. */
 const LOCAL = "127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094";
 const CONTAINER_BROKER = containerBroker();
 export const bootstrapOption = () =>
@@ -97,7 +97,7 @@ export const throttleOption = () =>
     "Limit on reassignment traffic per broker, in bytes per second, such as 50MiB (default: no limit)",
   ).argParser(parsed(byteCount));
 
-/** @param usual the default, as people write it */
+/** @param usual the default value in command-line syntax, such as "5m" */
 export const timeOption = (flags: string, description: string, usual: string, read = duration) =>
   new Option(flags, description).argParser(parsed(read)).default(read(usual), usual);
 
@@ -124,12 +124,12 @@ export class Command extends CommanderCommand {
     return this.commands.filter((one) => one instanceof Command);
   }
 
-  /** The one that runs when none is named. Commander has no public way to ask for it. */
+  /** Returns the subcommand that runs if none is specified. Commander has no public getter for it. */
   defaultSubcommand(): Command | null {
     return this.subcommands().find((one) => one.name() === Reflect.get(this, "_defaultCommandName")) ?? null;
   }
 
-  /** As it is typed, such as `kontiki topics list`. */
+  /** Returns the full command name, such as `kontiki topics list`. */
   path(): string {
     return this.parent instanceof Command ? `${this.parent.path()} ${this.name()}` : this.name();
   }
@@ -138,7 +138,7 @@ export class Command extends CommanderCommand {
     return new Command(name);
   }
 
-  /** An error ends the process with a line that says what is wrong. */
+  /** Registers the command's action. If the action throws, the process prints the error and exits. */
   override action(run: Action): this {
     return super.action(async (...given: unknown[]) => {
       try {
@@ -153,7 +153,7 @@ export class Command extends CommanderCommand {
     });
   }
 
-  /** Whether the subcommand that these words name has --bootstrap. */
+  /** Whether the subcommand selected by these arguments accepts --bootstrap. */
   takesBootstrap([word, ...rest]: readonly string[]): boolean {
     const next = this.subcommands().find((one) => one.name() === word) ?? this.defaultSubcommand();
     return next?.takesBootstrap(rest) ?? this.options.some((one) => one.attributeName() === "bootstrap");
@@ -163,7 +163,7 @@ export class Command extends CommanderCommand {
     return this.parent instanceof Command ? this.parent.#root() : this;
   }
 
-  /** Sets the cluster for the commands that printed messages suggest. @param bootstrap null leaves them unchanged */
+  /** Makes commands suggested in messages target the given cluster. @param bootstrap null leaves them unchanged */
   aimSuggestionsAt(bootstrap: string | null): void {
     if (bootstrap === null) return setMessageFilter(null);
     const { KONTIKI_BOOTSTRAP, KONTIKI_COMMAND_CONFIG } = environment();
@@ -178,7 +178,7 @@ export class Command extends CommanderCommand {
     return this.exitOverride(({ exitCode }) => exit(exitCode === 0 ? 0 : USAGE_OF_CHECKS));
   }
 
-  /** @param advice what to type in place of a word that is no subcommand; null: a similar one is suggested, as usual */
+  /** @param advice returns advice for an unknown subcommand, or null to suggest a similarly named subcommand */
   adviseOnUnknown(advice: (word: string) => string | null): this {
     this.#onUnknown = advice;
     return this;
@@ -215,23 +215,26 @@ export class Command extends CommanderCommand {
     return advice === null ? message : `error: unknown command '${word}': ${advice}`;
   }
 
-  /** Examples below the help. They begin with `$`, so that scripts do not take them for commands or options. */
+  /**
+   * Adds examples to the help. They are prefixed with `$`, so that scripts do not parse them as commands or options.
+   */
   examples(...lines: readonly string[]): this {
     this.#examples = [...this.#examples, ...lines];
     return this;
   }
 
-  /** Its own, or else the first of each subcommand. */
+  /** Returns the command's examples or, if it has none, the first example of each subcommand. */
   shownExamples(): readonly string[] {
     if (this.#examples.length > 0) return this.#examples;
     return this.subcommands().flatMap((one) => one.shownExamples().slice(0, 1));
   }
 
   /**
-   * Prints a note about options that have no effect beside another one. They are not refused, since released builds accepted both.
+   * Prints a note if options have no effect together with `flag`. The combination is not rejected, because released
+   * versions accepted it.
    *
-   * @param flag   such as `--cancel`
-   * @param others options that it overrides
+   * @param flag an option such as `--cancel`
+   * @param others the options that `flag` overrides
    */
   overrides(flag: string, ...others: readonly string[]): this {
     const named = (name: string): Option => {
@@ -247,7 +250,7 @@ export class Command extends CommanderCommand {
     });
   }
 
-  /** --bootstrap-server, --command-config, and --json unless the command has its own. */
+  /** Adds --bootstrap-server and --command-config, and also --json unless the command defines it. */
   clusterOptions(): this {
     this.addOption(bootstrapOption()).addOption(commandConfigOption());
     return this.options.some((one) => one.long === "--json") ? this : this.json();
@@ -270,7 +273,7 @@ export class Command extends CommanderCommand {
     );
   }
 
-  /** The same for a command line that may be wrong: `prepare` refuses it before anything connects. */
+  /** Like `onCluster`, but `prepare` can reject an invalid command line before a connection is opened. */
   preparedOnCluster<Given extends unknown[]>(
     needs: QuorumNeed,
     prepare: (...given: Given) => (client: KafkaClient) => Promise<CommandResult>,
@@ -294,7 +297,7 @@ export async function runOnCluster(
 /** Options that come first in the help. */
 const FIRST: readonly string[] = ["commandConfig", "bootstrap"];
 
-/** Options up to this width have their description beside them, longer ones below. */
+/** Options up to this width have their description on the same line, and longer options on the next. */
 const TERM_WIDTH = 26;
 
 /** Aligns the help of a command and its subcommands within 80 columns. */

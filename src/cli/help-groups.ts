@@ -1,4 +1,7 @@
-/** The headings under which `kontiki --help` lists its commands. One that is missing here is listed last, under "Commands:", and fails a test. */
+/**
+ * The headings under which `kontiki --help` lists commands. An unlisted command appears last, under "Commands:", and
+ * fails a test.
+ */
 import { groupBy } from "../platform/base/group-by.js";
 import { type Command, Option } from "./command-line.js";
 
@@ -21,7 +24,7 @@ export function headingOf(command: string): string | null {
   return GROUPS.find(([, commands]) => commands.includes(command))?.[0] ?? null;
 }
 
-/** Call it after the commands were added, which would otherwise inherit it. */
+/** Call this after adding the subcommands, which would otherwise inherit the grouped help. */
 export function groupHelp(program: Command): Command {
   const order = GROUPS.flatMap(([, commands]) => commands);
   const rank = (one: { name(): string }) => (order.includes(one.name()) ? order.indexOf(one.name()) : order.length);

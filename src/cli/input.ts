@@ -3,7 +3,7 @@ import { tooLargeText } from "../platform/host/disk/input-file.js";
 import { standardInput } from "../platform/host/terminal/standard-input.js";
 import { UsageError } from "../client/cluster/errors.js";
 
-/** @throws UsageError where it is a folder, which Node would read as empty */
+/** @throws UsageError if standard input is a directory, which Node would read as empty */
 export function openInput(): ReturnType<typeof standardInput> {
   const input = standardInput();
   if (input.kind === "folder")
@@ -11,7 +11,7 @@ export function openInput(): ReturnType<typeof standardInput> {
   return input;
 }
 
-/** All of standard input. @throws UsageError where it has more than `mostBytes`, and may be endless */
+/** Reads all of standard input. @throws UsageError if it exceeds `mostBytes`, since it may be endless */
 export async function readInput(mostBytes: number): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;

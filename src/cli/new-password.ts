@@ -1,4 +1,7 @@
-/** Reads a user's new password from a file or standard input, or has it typed twice. The command line, which other users of the machine can read, is the last resort. */
+/**
+ * Reads a new password from a file or standard input, or prompts for it twice. Passing it on the command line is a last
+ * resort, because other users of the machine can read it there.
+ */
 import { decodeText } from "../platform/base/text-file.js";
 import { typedSecret } from "../platform/host/terminal/secret-input.js";
 import { UserError } from "../client/cluster/errors.js";
@@ -11,7 +14,7 @@ export interface PasswordSource {
   readonly insecurePassword?: string;
 }
 
-/** @throws UsageError for a wrong file, UserError where no password is typed */
+/** @throws UsageError for an invalid file, or UserError if no password is entered */
 export async function newPassword(user: string, { passwordFile, insecurePassword }: PasswordSource): Promise<string> {
   if (insecurePassword !== undefined) return checkedPassword(insecurePassword, "--insecure-password");
   if (passwordFile !== undefined && passwordFile !== "-")
@@ -20,7 +23,7 @@ export async function newPassword(user: string, { passwordFile, insecurePassword
   return checkedPassword(textOf(await readInput(PASSWORD_LENGTH_MAX * 4)), "standard input");
 }
 
-/** @param ask returns null if the user interrupts it */
+/** @param ask prompts for input, and returns null if the user interrupts the prompt */
 export async function typedTwice(user: string, ask: (prompt: string) => Promise<string | null>): Promise<string> {
   const first = await ask(`New password for ${user}: `);
   const second = first === null || first === "" ? first : await ask("Repeat the password: ");
@@ -29,7 +32,7 @@ export async function typedTwice(user: string, ask: (prompt: string) => Promise<
   return checkedPassword(first, "the password");
 }
 
-/** Without the line end that editors and `echo` add. */
+/** Decodes the text and strips the trailing newline that editors and `echo` add. */
 function textOf(bytes: Uint8Array): string {
   return decodeText(bytes).text.replace(/\r?\n$/, "");
 }

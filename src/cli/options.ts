@@ -1,4 +1,4 @@
-/** Parses the values that only options take. Each function throws a UsageError that says what it accepts. */
+/** Parsers for command-line option values. Each throws a UsageError that describes the accepted syntax. */
 import { UsageError } from "../client/cluster/errors.js";
 import { parseDuration } from "../platform/format/durations.js";
 import { type Moment, parseTime, timeOf, withDay } from "../platform/format/times.js";
@@ -7,7 +7,7 @@ import { INT32_MOST, startAt, type StartAt } from "../tools/common/input-values.
 
 export { subjectAndVersion } from "../tools/common/subject-values.js";
 
-/** A wait or a timeout: at most 24 days, which is the limit of a timer. @returns ms. @throws UsageError */
+/** Parses a timeout of at most 24 days, the maximum delay of a timer. @returns ms @throws UsageError */
 function timerDuration(text: string, bareUnit: "ms" | "s"): number {
   const ms = parseDuration(text, { bareUnit, isUnderAMonth: true });
   if (ms === null) throw new UsageError("must be a duration, such as 90s, 5m or 1h30m");
@@ -28,9 +28,9 @@ export function positiveDuration(text: string): number {
   return ms;
 }
 
-/** How long backups are kept: without an upper limit, and never without a unit. @returns ms. @throws UsageError */
+/** Parses a backup retention period, which needs a unit and has no upper limit. @returns ms @throws UsageError */
 export function longDuration(text: string): number {
-  const isLikeRestic = /\dm(?![a-z]).*[\d\s][dw]/i.test(text); // there, 6m15d begins with six months
+  const isLikeRestic = /\dm(?![a-z]).*[\d\s][dw]/i.test(text); // in restic, 6m15d means 6 months and 15 days
   const ms = isLikeRestic ? null : parseDuration(text);
   if (ms === null || ms === 0)
     throw new UsageError("must be a duration, such as 36h, 30d or 8w; write months as days, such as 180d");
@@ -52,16 +52,18 @@ export function separator(text: string): string {
 }
 const ESCAPES: { readonly [sign: string]: string } = { t: "\t", n: "\n", r: "\r", 0: "\0" };
 
-/** Where to start reading. A time of day is today's, in this machine's zone. @throws UsageError */
+/** Parses a start position. A time without a date means today in the local time zone. @throws UsageError */
 export const place = (text: string): StartAt => startAt(withDay(text, wallMs()));
 
-/** `PT1H30M`, as Java writes what we take as `-1h30m`. An `M` before the `T` is months, which Kafka refuses too. */
+/**
+ * Converts a Java duration such as `PT1H30M` to `-1h30m`. An `M` before the `T` means months, which Kafka also rejects.
+ */
 export function javaDuration(text: string): StartAt {
   if (/^P[^T]*M/i.test(text)) throw new UsageError("must not contain months: use P180D, or PT6M for six minutes");
   return startAt(/^P/i.test(text) ? `-${text.replace(/[PT]/gi, "").toLowerCase()}` : text);
 }
 
-/** Dates end a little later. */
+/** Slightly below the maximum value of a JavaScript Date. */
 const TIME_MAX_MS = 8e15;
 
 /** A point in time. A bare number is seconds or milliseconds since 1970. @throws UsageError */

@@ -1,4 +1,4 @@
-/** The command line. Each command loads what it needs when it runs, so that the others start fast. */
+/** Builds the `kontiki` program. Each command imports its implementation lazily, to keep startup fast. */
 import { commandLine, exit } from "../platform/host/process/process.js";
 import { Command, configureHelp, USAGE } from "./command-line.js";
 import { aclsCommands } from "./commands/acls.js";

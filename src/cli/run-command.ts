@@ -27,26 +27,26 @@ export interface ClusterOptions {
   readonly json?: boolean;
 }
 
-/** What a command needs of the metadata quorum. */
+/** How a command depends on the metadata quorum. */
 export type QuorumNeed =
-  | "write" // It changes metadata, which takes a leader.
-  | "read" // It shows metadata, which should be current.
-  | "leaders" // It relies on elections of partition leaders.
-  | "nothing"; // It reports on the quorum itself.
+  | "write" // changes metadata, which requires a quorum leader
+  | "read" // shows metadata, which should be current
+  | "leaders" // relies on partition leader elections
+  | "nothing"; // reports on the quorum itself
 
-/** What a command that runs without a quorum leader warns about. */
+/** The warnings for a command that runs while the quorum has no leader. */
 const WITHOUT = {
   read: "metadata may be out of date",
   leaders: "no partition leader can be elected until the quorum recovers",
 };
 
-/** A World for one command, which exits when its output is closed. */
+/** Runs a command with its own World. The process exits if standard output is closed. */
 export function withWorld<T>(run: (world: HostWorld) => Promise<T>): Promise<T> {
   onOutputClosed(() => exit(0));
   return inWorld(run);
 }
 
-/** @param disk root folder and durability of its writes */
+/** @param disk the root directory, and the durability of writes */
 export async function inWorld<T>(
   run: (world: HostWorld) => Promise<T>,
   disk: Pick<Parameters<typeof makeWorld>[0], "root" | "syncClass"> = { root: ".", syncClass: "data" },
@@ -68,14 +68,14 @@ export async function inWorld<T>(
   }
 }
 
-/** The network, with the login and certificates of --command-config. */
+/** Returns the connection options, including the credentials and certificates from --command-config. */
 export function reachOf(
   world: HostWorld,
   { commandConfig, clientFile, bootstrap }: ClusterOptions,
   names = USUAL_OPTIONS,
 ): ConnectOptions {
   const { network, clock, random } = world;
-  rememberForeign(commandLine()); // a script passes on the names that --json has given it
+  rememberForeign(commandLine()); // arguments may be untrusted names that a script took from --json output
   const file = clientFile ?? (commandConfig === undefined ? undefined : openClientFile(commandConfig));
   const security = file?.security(addresses(bootstrap));
   const clientId = file?.values.get("client.id");
@@ -91,7 +91,7 @@ export function reachOf(
   };
 }
 
-/** @param within `inWorld` for a command that has to go on when its output is closed */
+/** @param within pass `inWorld` if the command must continue when standard output is closed */
 export function withCluster<T>(
   options: ClusterOptions,
   needs: QuorumNeed,

@@ -1,8 +1,11 @@
-/** Addresses in settings: `NAME://host:port` for listeners, `id@host:port` for voters, `host:port` elsewhere. IPv6 addresses are in brackets. */
+/**
+ * Addresses in settings: `NAME://host:port` for listeners, `id@host:port` for voters, `host:port` elsewhere. IPv6
+ * addresses are in brackets.
+ */
 import { SettingsError } from "./settings.js";
 
 export interface Address {
-  /** Empty: this machine, by all its interfaces. */
+  /** An empty host means all local interfaces. */
   readonly host: string;
   readonly port: number;
 }
@@ -27,7 +30,7 @@ export function readListeners(texts: readonly string[], setting: string): readon
   return found;
 }
 
-/** @param whole  what the message shows. @throws SettingsError */
+/** @param whole the text to show in error messages @throws SettingsError */
 export function readAddress(text: string, setting: string, whole = text): Address {
   const match = /^(.*):(-?\d+)$/.exec(text);
   if (match === null) throw new SettingsError(`${setting}: ${whole} has no port: use host:port${separatorIn(whole)}`);

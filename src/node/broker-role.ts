@@ -1,4 +1,7 @@
-/** The broker role: starts logs, replicas, coordinators and listeners, in the order that safety requires. The coordination with the cluster is passed in, and started here. */
+/**
+ * The broker role: starts logs, replicas, coordinators and listeners in a safe order. The caller supplies the
+ * controller session (`Coordination`), which is started here.
+ */
 import { grownMaxBytes } from "../broker/log/journal/sizing.js";
 import { BufferPool } from "../platform/base/buffer-pool.js";
 import { Admission } from "../broker/server/admission.js";
@@ -53,7 +56,7 @@ import type { World } from "../platform/world/world.js";
 import type { BrokerConfig } from "./config.js";
 import { watchMemory } from "./memory-watch.js";
 
-/** How many of the logs that were found on the disk are open. */
+/** Log recovery progress: the number of logs opened so far, out of those found on disk. */
 export interface Recovery {
   readonly open: number;
   readonly found: number;
@@ -61,35 +64,38 @@ export interface Recovery {
 
 export interface BrokerRole {
   readonly coordination: Coordination;
-  /** What its API handlers use, for a test that reads without a client. */
+  /** The services used by the API handlers. Exposed so that tests can read state without a client. */
   readonly services: BrokerServices;
-  /** Where clients connect, by listener. */
+  /** The advertised address of each listener. */
   readonly addresses: readonly { readonly name: string; readonly host: string; readonly port: number }[];
   /** Empty while unknown. */
   readonly clusterId: string;
   /** Registered, unfenced, leased, and up to date with the metadata. */
   isReady(): boolean;
-  /** In a sentence: why it is not ready. */
+  /** Returns a sentence that explains why the broker is not ready. */
   awaits(): string | null;
   onReady(callback: () => void): void;
-  /** At the start: requests wait until the returned function is called. */
+  /** Delays client requests during startup, until the returned function is called. */
   holdRequests(): () => void;
-  /** Plain data, no effects: the replicas, the groups, and the metadata as applied here. */
+  /** Returns a snapshot of the replicas, the groups and the locally applied metadata, without side effects. */
   inspect(): {
     readonly replicas: ReplicasInspection;
     readonly groups: ReturnType<GroupCoordinator["inspect"]>;
     readonly image: MetadataImage;
   };
-  /** The replicas alone, and the metadata that they follow. */
+  /** Like `inspect`, but returns only the partitions and the metadata image. */
   inspectReplicas(): Pick<ReplicasInspection, "partitions"> & { readonly image: MetadataImage };
   close(): Promise<void>;
 }
 
-/** Memory that is kept for large requests, and the largest request that it is reused for. */
+/** Creates the pool of reusable request buffers, limiting both its total size and the size of each buffer. */
 const framePool = (share: MemoryShare) =>
   new BufferPool({ keepMaxBytes: (2 * share.limitBytes) / 3, largestBytes: 4 * 1024 * 1024, share });
 
-/** The default is bounded, so that a large disk takes writes while many GB are free. A share that was set is obeyed. */
+/**
+ * Returns the disk space reserve. The default percentage is capped in bytes, so that a large disk does not reject
+ * writes with many GB free. An explicitly configured percentage is not capped.
+ */
 function reserveOf(settings: BrokerSettings): Reserve {
   const name = "kontiki.disk.reserve.percent";
   const share = settings.number(name) / 100;
@@ -191,7 +197,7 @@ export async function startBroker(
     quotas.update(image, changed);
     if (!settings.flag(IGNORE_DYNAMIC)) limits.update(image, changed);
   });
-  await replicas.start(); // before registration, which reports data that recovery has lost
+  await replicas.start(); // must precede registration, which reports any data lost in recovery
   const memoryWatch = watchMemory(world, coordination, () => replicas.heldCount);
   const admission = new Admission(world, nodeId, coordination);
   const authorizer = createAuthorizer(world, config.access, coordination, admission);
@@ -280,7 +286,7 @@ export async function startBroker(
     nodeId,
     incarnation,
     get directories() {
-      return directories.online.map(({ directoryId }) => directoryId); // of the moment of each registration
+      return directories.online.map(({ directoryId }) => directoryId); // evaluated again at each registration
     },
     get logDirs() {
       return directories.online.map(({ path }) => path);

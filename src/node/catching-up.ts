@@ -1,10 +1,13 @@
-/** Has a broker caught up since it started: are all its replicas back in the ISR? Later lag shows in metrics, and does not make it unready. */
+/**
+ * Tracks whether all of a broker's replicas have rejoined the ISR since startup. Lag that occurs later appears in
+ * metrics, but does not affect readiness.
+ */
 import type { NodeId } from "../platform/base/ids.js";
 import type { ClusterImage } from "../controller/metadata/cluster-image.js";
 import { outOfSyncReplicas } from "../controller/metadata/out-of-sync-replicas.js";
 
 export interface RegisteredBroker {
-  /** The registration in force. */
+  /** The epoch of the broker's current registration. */
   readonly brokerEpoch: bigint | null;
   readonly image: ClusterImage;
 }
@@ -16,8 +19,8 @@ export class CatchingUp {
   #checked: { readonly at: bigint; readonly awaits: string } | null = null;
 
   /**
-   * @param maxMs after this time it counts as caught up, or a rolling restart could hang for ever
-   * @param onTimeout called with what was still missing then
+   * @param maxMs after this time the broker counts as caught up, so that a rolling restart cannot hang forever
+   * @param onTimeout called with a description of the replicas that were still out of sync
    */
   constructor(
     readonly id: NodeId,
@@ -26,7 +29,7 @@ export class CatchingUp {
     readonly onTimeout: (missing: string) => void,
   ) {}
 
-  /** What is missing, in a sentence; null once it has caught up. Called while the broker is unfenced. */
+  /** Describes the out-of-sync replicas, or returns null once caught up. Called only while the broker is unfenced. */
   awaits(nowMs: number): string | null {
     const { brokerEpoch, image } = this.broker;
     if (brokerEpoch !== this.#epoch) {

@@ -62,12 +62,12 @@ export interface Cluster {
 }
 
 interface RunningNode {
-  /** None with ZooKeeper. */
+  /** Null in ZooKeeper mode. */
   readonly controller: ControllerRole | null;
   readonly broker: BrokerRole;
 }
 
-/** Shared by the nodes of one cluster, with all that has to be released at its end. */
+/** The resources that the nodes of one cluster share, and that are released when it closes. */
 interface Surroundings {
   readonly log: LogSink;
   readonly onFault: (fault: unknown) => void;
@@ -77,7 +77,7 @@ interface Surroundings {
   registry: NodeRegistry | null;
 }
 
-/** A free port may be taken by another cluster before this one listens on it. */
+/** Startup is retried, because another process may take a free port before this cluster binds it. */
 const PORT_TRIES = 5;
 
 /**
@@ -107,7 +107,7 @@ async function startOnce(options: ClusterOptions, count: number): Promise<Cluste
   const endWatch = options.data === undefined ? removeIfKilled(folder) : null;
   const faults: unknown[] = [];
   let failStart: (fault: unknown) => void = () => undefined;
-  const halted = new Promise<never>((_, reject) => (failStart = reject)); // a halted role never answers
+  const halted = new Promise<never>((_, reject) => (failStart = reject)); // a halted role's promises never settle
   const shared: Surroundings = {
     log: openLog({ level: "silent" }),
     onFault: (fault) => (faults.push(fault), failStart(fault)),
@@ -132,7 +132,8 @@ async function startOnce(options: ClusterOptions, count: number): Promise<Cluste
   );
   const stopRoles = async (): Promise<void> => {
     await Promise.all(nodes.map((node) => node.broker.close()));
-    if (options.data === undefined) return; // nothing is kept, and a leader would look for a successor for a second
+    // Skip the leadership transfer, which takes a second, since the data is discarded.
+    if (options.data === undefined) return;
     await Promise.all(nodes.flatMap(({ controller }) => (controller === null ? [] : [controller.close()])));
   };
   const close = async (): Promise<void> => {
@@ -173,10 +174,11 @@ async function startNodes(
       data: folder,
       zookeeper: coordination === "zookeeper" ? (zookeeper === null ? "" : addressText(zookeeper)) : null,
     });
-    if (options.settings?.["listeners"] !== undefined) given.delete("advertised.listeners"); // it belongs to the replaced listeners
+    // The default refers to the listeners that were overridden.
+    if (options.settings?.["listeners"] !== undefined) given.delete("advertised.listeners");
     if (options.schemas === true) given.set(SCHEMAS_LISTENER, "127.0.0.1:0");
     const config = processConfig(readSettings(new Map([...given, ...more])).settings);
-    return { ...config, exposure: null }; // no warning about open controllers in an embedded cluster
+    return { ...config, exposure: null }; // an embedded cluster does not warn about unauthenticated controllers
   });
   for (const config of configs) checkFolders(config);
   let first: BrokerRole | null = null;
@@ -186,7 +188,8 @@ async function startNodes(
   const placed: { readonly config: ProcessConfig; readonly hub: RpcHub }[] = [];
   for (const config of configs) {
     const security = new UntrustedNodes().watching(config.nodeSecurity);
-    // grpc-js runs on the global timers, which a test may fake. Only nodes that authenticate each other go through it.
+    // grpc-js uses the global timers, which a test may fake, so it is bypassed unless the nodes authenticate each
+    // other.
     const hub = await RpcHub.start({ ...placeOf(config), security, ...(security === null ? { neighbours } : {}) });
     shared.hubs.push(hub);
     placed.push({ config, hub });
@@ -197,7 +200,7 @@ async function startNodes(
   return nodes;
 }
 
-/** The nodes of this cluster end together, so one listener serves for all. */
+/** Serves the registry from one listener. That is enough, because the nodes of this cluster all stop together. */
 async function startRegistry(
   config: ProcessConfig,
   broker: () => BrokerRole | null,
@@ -233,12 +236,12 @@ async function startNode(config: ProcessConfig, hub: RpcHub, shared: Surrounding
     shared.worlds.push(made);
     return made;
   };
-  const brokerWorld = world("broker"); // before any await, so that a failed start finds it
+  const brokerWorld = world("broker"); // created before any await, so that cleanup after a failed start sees it
   const controller =
     config.coordinator === "raft"
       ? await withControllerCertificates(world("controller"), config, startController)
       : null;
-  // After jest.resetModules(), what is loaded on demand gets other classes than the rest: the usual case does without.
+  // Avoid a dynamic import in Raft mode: after jest.resetModules(), it would load duplicate copies of classes.
   const coordination =
     config.coordinator === "raft"
       ? quorumCoordination(brokerWorld, config)

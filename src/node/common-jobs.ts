@@ -1,4 +1,6 @@
-/** Jobs that the broker offloads, but for that of schemas: thread-jobs.ts and jobs.ts each add it in their own way. */
+/**
+ * The broker's worker thread jobs, except for the schema job, which thread-jobs.ts and jobs.ts each add differently.
+ */
 import { COMPACT_JOB, compactJob } from "../broker/log/compact/compact-job.js";
 import { PASSWORD_JOB, passwordJob } from "../protocol/security/sasl/password-job.js";
 import { FIND_TIMESTAMP_JOB, findTimestampJob } from "../protocol/records/find-timestamp.js";

@@ -1,6 +1,7 @@
 /**
- * Kafka's config providers, which read values from elsewhere: `${file:/run/secrets/node.properties:password}`, `${dir:/run/secrets:password}`, `${env:PASSWORD}`. They are
- * declared by `config.providers=file,dir,env`, and `config.providers.file.class=` for each.
+ * Kafka's config providers, which read values from elsewhere: `${file:/run/secrets/node.properties:password}`,
+ * `${dir:/run/secrets:password}`, `${env:PASSWORD}`. They are declared by `config.providers=file,dir,env`, and
+ * `config.providers.file.class=` for each.
  */
 import { decodeText } from "../platform/base/text-file.js";
 import { readInputFile } from "../platform/host/disk/input-file.js";
@@ -10,16 +11,16 @@ import { PropertiesError, readProperties } from "./properties.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** An error message that contains no value. */
+/** An error message, which never contains a setting's value. */
 interface Wrong {
   readonly wrong: string;
 }
 
-/** Finds the value of a reference, which is the part behind the provider's name and the colon. */
+/** Resolves a reference, which is the text after the provider's name and the colon. */
 type Provider = (reference: string) => string | Wrong;
 
 export interface Resolved {
-  /** Settings with a value from a provider, which no message shows. */
+  /** The settings whose values came from a provider. Messages never show these values. */
   readonly secret: ReadonlySet<string>;
   /** Settings whose value could not be found. */
   readonly problems: readonly { readonly name: string; readonly wrong: string }[];
@@ -39,15 +40,15 @@ const KNOWN: Readonly<
 const REFERENCE = /\$\{([^}:$]+):([^}]*)\}/g;
 const DRIVE = /^[a-z]:[/\\]/i;
 
-/** Does it configure the providers themselves? The environment may do that too. */
+/** Whether a setting configures a config provider. Such settings may also come from the environment. */
 export function isProviderSetting(name: string): boolean {
   return name.startsWith(`${PROVIDERS}.`);
 }
 
 /**
- * Replaces each reference by its value, and removes the providers' own settings.
+ * Replaces each reference with its value, and removes the providers' own settings.
  *
- * @param isUsed settings that are ignored are not resolved
+ * @param isUsed returns false for ignored settings, whose references are not resolved
  */
 export function resolveValues(
   values: Map<string, string>,
@@ -95,7 +96,7 @@ function providerOf(setting: string, values: ReadonlyMap<string, string>, enviro
   return known.make(values.get(limit)?.trim() ?? null, environment);
 }
 
-/** `PATH:KEY`, of a file with `name=value` lines. */
+/** Resolves `PATH:KEY` to the key's value in a properties file. */
 function fileProvider(limit: string | null): Provider | Wrong {
   return pathProvider(limit, "the file's path must be followed by a colon and a key in the file", (file, key) => {
     const bytes = readInputFile(absolutePath(file));
@@ -112,7 +113,7 @@ function valueIn(text: string, key: string): string | Wrong {
   }
 }
 
-/** `PATH:FILE`, the content of a file, as in a mounted Secret. */
+/** Resolves `PATH:FILE` to the file's content, as for a mounted Kubernetes Secret. */
 function directoryProvider(limit: string | null): Provider | Wrong {
   const missing = "the directory path must be followed by a colon and the name of a file in that directory";
   return pathProvider(limit, missing, (folder, file) => {
@@ -125,7 +126,8 @@ function directoryProvider(limit: string | null): Provider | Wrong {
 /**
  * The path ends at the first colon, as in Kafka, unless that colon follows a drive letter on Windows.
  *
- * @param limit the allowed paths. @param missing the message without a second part
+ * @param limit the value of `allowed.paths`
+ * @param missing the error message for a reference without a colon
  */
 function pathProvider(
   limit: string | null,
@@ -162,7 +164,7 @@ function patternOf(text: string): RegExp | null {
   }
 }
 
-/** Below one of these, with `..` resolved. Without a limit every path is allowed. */
+/** Returns a check that a path, with `..` resolved, is inside `allowed.paths`. If that is unset, all paths pass. */
 function allowedPaths(limit: string | null): ((given: string) => boolean) | Wrong {
   if (limit === null) return () => true;
   const given = listOf(limit);

@@ -1,6 +1,6 @@
 /**
- * The configuration of one node, read from its settings: identity, roles, listeners and peers. BrokerConfig is the part that every broker needs, also one that is coordinated by
- * ZooKeeper.
+ * A node's configuration, parsed from its settings: identity, roles, listeners and peers. `BrokerConfig` is the part
+ * that every broker needs, in both Raft and ZooKeeper mode.
  */
 import { nodeId, type NodeId, type Uuid } from "../platform/base/ids.js";
 import type { AccessConfig } from "../broker/server/acl-authorizer.js";
@@ -24,7 +24,7 @@ import { SettingsError, type Settings } from "./settings.js";
 
 export interface BrokerConfig {
   readonly nodeId: NodeId;
-  /** Where clients and followers connect. Empty without the broker role. */
+  /** The listeners for clients and followers. Empty without the broker role. */
   readonly listeners: readonly ListenerConfig[];
   readonly interBrokerListener: string;
   /** TLS identity for connections to other brokers. */
@@ -32,19 +32,22 @@ export interface BrokerConfig {
   /** The first of `dataDirectories`. */
   readonly dataDirectory: string;
   readonly dataDirectories: readonly string[];
-  /** Advertised where neither the listener nor advertised.listeners has a host. */
+  /** The host name to advertise if neither listeners nor advertised.listeners specifies a host. */
   readonly machineName: string;
-  /** For listeners with `isDialled`; only a real process has it. */
+  /** Finds the address that a client connected to, for listeners with `isDialled`. Absent in simulations. */
   readonly originOf?: OriginOf;
   readonly rack: string | null;
-  /** Metrics and health; null: off. */
+  /** The address for metrics and health checks, or null if disabled. */
   readonly http: Address | null;
   /** Null: there is no authorizer, and everything is allowed. */
   readonly access: AccessConfig | null;
   /** Set if clients that reach the controllers could change ACLs. */
   readonly exposure: Exposure | null;
   readonly settings: Settings;
-  /** Of the process that this one continues, with all that it had written: its registration stands. Only a test's restore can know that. */
+  /**
+   * The incarnation id of an earlier process whose registration this broker keeps. This is valid only if all of that
+   * process's writes survived, so only tests that restore a snapshot set it.
+   */
   readonly incarnation?: Uuid;
 }
 
@@ -56,23 +59,23 @@ export interface NodeConfig extends BrokerConfig {
   readonly voters: readonly Voter[];
   /** The address of a node's controller; null if it is not in the settings. */
   readonly controllerAt: (id: NodeId) => Address | null;
-  /** May this node bootstrap a new cluster? Otherwise it waits for an existing one. */
+  /** Whether this node may bootstrap a new cluster. If false, it waits to join an existing cluster. */
   readonly mayBootstrap: boolean;
   /** Where this node's rpc server listens; null without the controller role. */
   readonly controllerListener: Address | null;
-  /** Of the controllers' listener, which brokers connect to as well. */
+  /** The security settings of the controller listener, to which brokers also connect. */
   readonly nodeSecurity: NodeSecurity | null;
   readonly metadataDirectory: string;
 }
 
 export interface ListenerConfig {
   readonly name: string;
-  /** Where it listens; an empty host: on all interfaces. */
+  /** The bind address. An empty host means all interfaces. */
   readonly bind: Address;
-  /** The address for clients; an empty host: the machine's name. */
+  /** The advertised address. An empty host means the machine's name. */
   readonly advertised: ListenerImage;
   readonly security: ListenerSecurity;
-  /** Clients are told the address that they have dialled, where it is known. */
+  /** Advertise to each client the address that it connected to, if that is known. */
   readonly isDialled?: true;
 }
 
@@ -80,7 +83,10 @@ const DIRECTORIES_MAX = 64;
 /** In `cordoned.log.dirs`: all directories. */
 export const ALL_DIRECTORIES = "*";
 
-/** @param machineName by which other machines reach this one. @throws SettingsError, with a line for each problem */
+/**
+ * @param machineName the host name by which other machines reach this node
+ * @throws SettingsError with one line per problem
+ */
 export function nodeConfig(settings: Settings, machineName = "localhost"): NodeConfig {
   const id = identity(settings);
   const roleNames = settings.list("process.roles");
@@ -127,9 +133,10 @@ export function nodeConfig(settings: Settings, machineName = "localhost"): NodeC
 }
 
 /**
- * A broker that is not coordinated by a Raft quorum: settings of controllers are not read.
+ * Parses the configuration of a broker without a Raft quorum. Controller settings are ignored.
  *
- * @param reserved names of listeners that are not for clients. @throws SettingsError
+ * @param reserved the names of listeners that are not for clients
+ * @throws SettingsError
  */
 export function brokerConfig(
   settings: Settings,
@@ -145,7 +152,7 @@ export function brokerConfig(
   };
 }
 
-/** All that does not depend on the coordinator. */
+/** Parses the settings that Raft and ZooKeeper mode have in common. */
 function readCommon(settings: Settings, machineName: string, { all }: Listeners) {
   const directories = readDirectories(settings);
   const listeners = all.map((one) => one.name);
@@ -265,7 +272,7 @@ function checkApart(directories: readonly string[]): void {
   }
 }
 
-/** Refuses paths with typical mistakes of settings files. */
+/** Rejects paths that show typical properties file mistakes, such as quotes or unescaped backslashes. */
 function checkFolder(setting: string, path: string): void {
   if (path === "") throw new SettingsError(`${setting} is required: the directory for this node's data`);
   if (/[\u0000-\u001f]/.test(path))

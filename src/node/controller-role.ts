@@ -1,4 +1,4 @@
-/** The controller role: the Raft quorum, and the service that decides on metadata. It runs in any thread. */
+/** The controller role: the Raft quorum, and the service that makes metadata changes. It can run in any thread. */
 import { serveEvents } from "../broker/server/events/controller-calls.js";
 import type { ControlledShutdown } from "../controller/coordination/shutdown/controlled-shutdown.js";
 import { ControllerShutdown } from "../controller/coordination/shutdown/controller-shutdown.js";
@@ -15,19 +15,19 @@ import type { NodeConfig } from "./config.js";
 export interface ControllerRole {
   readonly quorum: Quorum;
   image(): MetadataImage;
-  /** Plain data, no effects: the quorum, and the metadata as committed and applied here. */
+  /** Returns a snapshot of the quorum and the locally applied metadata, without side effects. */
   inspect(): {
     readonly quorum: QuorumInspection;
     readonly service: ReturnType<ControllerService["inspect"]>;
     readonly image: MetadataImage;
   };
-  /** Of a node without a broker. */
+  /** The controlled shutdown of a controller-only node. */
   readonly shutdown: ControlledShutdown;
-  /** Hands leadership over, then ends. */
+  /** Transfers leadership and then stops. */
   close(): Promise<void>;
 }
 
-/** @param wrap puts something around the state machine of the quorum, as comparisons do */
+/** @param wrap decorates the quorum's state machine; used by the Raft/ZooKeeper comparisons */
 export async function startController(
   world: World,
   config: NodeConfig,

@@ -1,4 +1,7 @@
-/** The controller in a thread of its own, since a late heartbeat could cause an election. The node's RPC hub, with grpc-js, runs here too. */
+/**
+ * Runs the controller in its own thread, because a delayed heartbeat could trigger an election. The node's gRPC hub
+ * also runs here.
+ */
 import "../platform/host/process/launch.js";
 import type { Patience } from "../controller/coordination/shutdown/controlled-shutdown.js";
 import { openLog, type LogLevel } from "../platform/host/logging/logger.js";
@@ -26,16 +29,16 @@ export interface ControllerThreadData {
 /** The response to `status`. */
 export interface ControllerStatus {
   readonly leader: number | null;
-  /** In a sentence: why there is no leader. */
+  /** A sentence that explains why there is no leader. */
   readonly awaits: string | null;
-  /** For how long it has been behind the leader's committed log. */
+  /** How long this controller has lagged behind the leader's commit index. */
   readonly behindMs?: number;
-  /** There is no leader because the other voters are not running: lone-voter.ts. */
+  /** True if there is no leader because the other voters are not running (see lone-voter.ts). */
   readonly waitsInVain?: boolean;
 }
 
 async function run(side: ThreadSide): Promise<void> {
-  const { given, level } = side.data as ControllerThreadData; // what run-node.ts passes
+  const { given, level } = side.data as ControllerThreadData; // passed by run-node.ts
   const config = nodeConfig(new Settings(new Map(given)));
   const own = config.controllerAt(config.nodeId);
   if (config.controllerListener === null || own === null) throw new Error("a controller has a listener");
@@ -48,7 +51,8 @@ async function run(side: ThreadSide): Promise<void> {
     self: { host: own.host, port: own.port },
     security: untrusted.watching(config.nodeSecurity),
     onStranger: (host, opening) => wrongPort?.note(host, opening),
-    ...(config.roles.broker && config.voters.length === 1 ? { neighbours: new Map() } : {}), // most likely alone
+    // Probably a single-node cluster, which can use in-process RPC.
+    ...(config.roles.broker && config.voters.length === 1 ? { neighbours: new Map() } : {}),
   });
   const world = makeWorld({
     awaitsDescriptors: true,
@@ -69,7 +73,7 @@ async function run(side: ThreadSide): Promise<void> {
   wrongPort = new WrongPort(world.clock, world.logger, "the controller port", () =>
     whereClientsConnect(role.inspect().image, config),
   );
-  hub.attach(side.rpcPort); // streams of the broker have been queued until here
+  hub.attach(side.rpcPort); // the broker's RPC streams were queued until now
   watchStalls(world, "controller");
   if (config.http !== null) observeThread(world.meter, "controller");
   if (!config.roles.broker) serveReport(world);

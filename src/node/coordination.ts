@@ -1,10 +1,13 @@
-/** Which coordinator a node's broker has. Its settings are read here, and nowhere in the broker; a process loads the code of that one alone. */
+/**
+ * Selects Raft or ZooKeeper coordination for a node's broker. Mode-specific settings are read here and not in the
+ * broker, and only the selected mode's code is loaded.
+ */
 import type { Coordination } from "../controller/coordination/coordination.js";
 import type { RpcAddress } from "../platform/world/rpc.js";
 import type { World } from "../platform/world/world.js";
 import type { ProcessConfig } from "./process-config.js";
 
-/** @param rpc where the rpc server of this World listens, as advertised to other nodes; null for a broker that only connects to others */
+/** @param rpc the advertised address of this node's RPC server, or null if the broker only connects outward */
 export async function brokerCoordination(
   world: World,
   config: ProcessConfig,

@@ -1,4 +1,7 @@
-/** Checks that settings fit the coordinator, Raft or ZooKeeper: those of the other one are a mistake, or from a file that was written for it. */
+/**
+ * Checks that the settings match the coordination mode, Raft or ZooKeeper. Settings of the other mode indicate a
+ * mistake, or a file that was written for that mode.
+ */
 import type { Coordinator } from "../controller/metadata/setting-layers.js";
 import { listOf } from "../controller/metadata/setting-value.js";
 
@@ -15,12 +18,12 @@ export interface Misplaced {
 
 type Given = ReadonlyMap<string, string>;
 
-/** Ignores case. Other values are refused where settings are validated. */
+/** Case-insensitive. Invalid values are rejected separately, by settings validation. */
 export function coordinatorIn(text: string | null | undefined): Coordinator {
   return text?.trim().toLowerCase() === "zookeeper" ? "zookeeper" : "raft";
 }
 
-/** Refuses a file for Kafka on ZooKeeper, where the nodes have a quorum of their own. A file for KRaft may still have zookeeper.connect. */
+/** In Raft mode, rejects a file written for Kafka with ZooKeeper. A KRaft file may still contain zookeeper.connect. */
 export function withoutZooKeeper(given: Given): Misplaced | null {
   if (!given.has(ZOOKEEPER) || given.has(ROLES) || given.has(COORDINATION)) return null;
   return { name: ZOOKEEPER, wrong: `${ZOOKEEPER}=${given.get(ZOOKEEPER)?.trim()}: ${IN_ITS_PLACE}` };
@@ -31,7 +34,7 @@ const IN_ITS_PLACE =
   "For a new cluster, replace this setting with process.roles=broker,controller and node.id=1, controller.listener.names=CONTROLLER, " +
   `add CONTROLLER://:9093 to listeners, and list all controllers: controller.quorum.voters=1@host1:9093,2@host2:9093,3@host3:9093; or keep ZooKeeper with ${COORDINATION}=zookeeper`;
 
-/** Refuses settings of a Raft quorum beside ZooKeeper. */
+/** Rejects Raft quorum settings in ZooKeeper mode. */
 export function quorumBesideZooKeeper(given: Given): Misplaced | null {
   const names = [...given]
     .filter(([name, value]) =>

@@ -1,6 +1,6 @@
 /**
- * Settings of a development cluster on one machine, on loopback. With three or more nodes, topics have three replicas, two of which must be in sync. The nodes are combined
- * brokers and controllers, or use ZooKeeper.
+ * Settings of a development cluster on one machine, on loopback. With three or more nodes, topics have three replicas,
+ * two of which must be in sync. The nodes are combined brokers and controllers, or use ZooKeeper.
  */
 import type { Coordinator } from "../controller/metadata/setting-layers.js";
 
@@ -8,7 +8,7 @@ export interface DevNode {
   readonly index: number;
   readonly count: number;
   readonly ports: readonly number[];
-  /** Of the quorum; unused with ZooKeeper. */
+  /** The Raft controller ports. Unused in ZooKeeper mode. */
   readonly controllerPorts: readonly number[];
   readonly data: string;
   /** `zookeeper.connect`; null or left out with a Raft quorum. */
@@ -16,7 +16,7 @@ export interface DevNode {
 }
 
 const HOST = "127.0.0.1";
-/** It has two addresses, IPv4 and IPv6, and clients differ in which they try: the node listens on both. */
+/** `localhost` resolves to both IPv4 and IPv6. The node listens on both, because clients differ in which they try. */
 const BOTH = "localhost";
 
 export function nodeSettings(node: DevNode): Map<string, string> {
@@ -50,9 +50,9 @@ function quorumOf({ index, ports, controllerPorts }: DevNode): Some {
   ];
 }
 
-/** Of the built-in ZooKeeper server: sessions last from 2 to 20 ticks. */
+/** The built-in ZooKeeper server's tickTime. Sessions last from 2 to 20 ticks. */
 export const OWN_TICK_MS = 500;
-/** As long as with a Raft quorum (`broker.session.timeout.ms`), where Kafka waits for 18 s. */
+/** The same session timeout as in Raft mode (`broker.session.timeout.ms`). Kafka's default is 18 s. */
 const SESSION_MS = 3_000;
 
 function onZooKeeper(connect: string, port: number): Some {

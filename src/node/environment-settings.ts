@@ -1,6 +1,6 @@
 /**
- * The environment beyond plain settings: variables that container images translate to settings, options for Java, and
- * unknown names.
+ * Handles environment variables that are not plain settings: variables that container images translate to settings,
+ * Java options, and unknown names.
  */
 import { readTextFile } from "../platform/host/process/process.js";
 import { META_PROPERTIES, metaValues } from "../broker/log/directory/meta-properties.js";
@@ -13,8 +13,8 @@ import { asksForCertificates, isAboutSafety } from "./setting-names.js";
 import { SettingsError, type Settings, type SettingsReport } from "./settings.js";
 
 /**
- * @param others variables that are not settings
- * @throws SettingsError if a new node would be less secure than they ask for
+ * @param others the variables that are not settings
+ * @throws SettingsError if a new node would be less secure than these variables request
  */
 export function withEnvironment(
   settings: Settings,
@@ -53,8 +53,8 @@ function judge(settings: Settings, others: readonly EnvironmentSetting[]): reado
 }
 
 /**
- * Does this node belong to a cluster already? Earlier builds allowed this configuration, and an upgrade must not stop
- * the node.
+ * Whether this node already belongs to a cluster. Such a node only gets a warning, because earlier versions allowed
+ * this configuration and an upgrade must not stop the node.
  */
 function hasRun(settings: Settings): boolean {
   const folders = settings.list(settings.has("log.dirs") ? "log.dirs" : "log.dir");
@@ -62,13 +62,13 @@ function hasRun(settings: Settings): boolean {
     try {
       return metaValues(readTextFile(`${folder}/${META_PROPERTIES}`) ?? "").get("cluster.id");
     } catch {
-      return undefined; // its disk has failed, which the start reports
+      return undefined; // a failed disk is reported later during startup
     }
   };
   return folders.some((folder) => (clusterOf(folder) ?? "") !== "");
 }
 
-/** Is there a listener with TLS, but without SASL, that does not require client certificates? */
+/** Whether any SSL client listener, without SASL, does not ask for client certificates. */
 function letsAllIn(settings: Settings): boolean {
   const controllers = settings.list("controller.listener.names").map((name) => name.toUpperCase());
   return [...ownProtocols(settings)].some(
@@ -90,7 +90,7 @@ export function javaProperties(options: string): ReadonlyMap<string, string> {
   return properties;
 }
 
-/** Options about security, and what to use instead. */
+/** Security-related Java options, each with advice on its replacement. */
 const INSTEAD: readonly (readonly [RegExp, string])[] = [
   [/^javax\.net\.ssl\.keyStore/, "configure the node's certificate with ssl.keystore.location"],
   [/^javax\.net\.ssl\.trustStore/, "set ssl.truststore.location to that file"],

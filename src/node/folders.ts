@@ -1,4 +1,7 @@
-/** Checks a node's folders before it starts: to which node they belong, and how many logs they have. */
+/**
+ * Checks a node's data directories before startup: which node owns them, whether they are writable, and their log
+ * count.
+ */
 import { errorMessage } from "../platform/base/realm.js";
 import { quoted } from "../platform/format/shell.js";
 import { MORE_FILES } from "../platform/host/disk/fault.js";
@@ -14,7 +17,10 @@ import { IGNORE_KAFKA, kafkaBeside } from "./kafka-beside.js";
 import type { ProcessConfig } from "./process-config.js";
 import { findTakenOver, takeoverProblem } from "./taken-over.js";
 
-/** Writes nothing. @throws LogDirectoryRefused if they belong to another node */
+/**
+ * Checks ownership without writing anything.
+ * @throws `LogDirectoryRefused` if the directories belong to another node
+ */
 export function checkFolders(config: ProcessConfig): void {
   const { nodeId, dataDirectory } = config;
   const metadataDirectory = config.coordinator === "raft" ? config.metadataDirectory : dataDirectory;
@@ -47,9 +53,10 @@ export function checkFolders(config: ProcessConfig): void {
 }
 
 /**
- * Writes nothing.
+ * Looks for Apache Kafka data on the node's volumes, without writing anything.
  *
- * @returns a warning. @throws LogDirectoryRefused if the node would start without data beside that of Apache Kafka
+ * @returns a warning, or null
+ * @throws `LogDirectoryRefused` if the node would start empty next to Kafka's data
  */
 export function checkVolumes(config: ProcessConfig, mounts = mountPoints()): string | null {
   const folders = [...config.dataDirectories, ...(config.coordinator === "raft" ? [config.metadataDirectory] : [])];
@@ -59,7 +66,10 @@ export function checkVolumes(config: ProcessConfig, mounts = mountPoints()): str
   return beside?.message ?? null;
 }
 
-/** A broker needs only one writable log directory, since the others count as failed disks. @throws LogDirectoryRefused */
+/**
+ * A broker needs only one writable log directory, since the others count as failed disks.
+ * @throws LogDirectoryRefused
+ */
 export function checkWritable(config: ProcessConfig, obstacleOf = writeObstacle): void {
   const reject = (directory: string, checked = directory) => {
     const obstacle = obstacleOf(checked);
@@ -91,7 +101,8 @@ function isAlone({ nodeId, roles, voters, mayBootstrap }: NodeConfig): boolean {
 }
 
 /**
- * The coordinator of the nodes whose folders, `node-1` and so on, are in this one. Null if there are none, or if it is unknown: a single node may store its metadata elsewhere.
+ * Detects the coordination mode from the `node-N` subdirectories. Returns null if there are none or the mode is
+ * unclear, since a single node may store its metadata elsewhere.
  */
 export function coordinatorBelow(folder: string): Coordinator | null {
   const names = listFolder(folder) ?? [];
@@ -101,13 +112,13 @@ export function coordinatorBelow(folder: string): Coordinator | null {
   return nodes.filter(({ meta }) => /^cluster\.id=./m.test(meta ?? "")).length > 1 ? "zookeeper" : null;
 }
 
-/** The folder of a built-in ZooKeeper server, beside those of the nodes. */
+/** The built-in ZooKeeper server's directory, a sibling of the nodes' directories. */
 export const OWN_ZOOKEEPER = "zookeeper";
 
-/** For other files, and some clients. */
+/** The file descriptors needed in addition to the logs, for other files and some client connections. */
 const FILES_BESIDE_LOGS = 500;
 
-/** The warning at the start if the limit of open files is low for the number of logs. */
+/** Returns a startup warning if the open file limit is too low for the number of logs. */
 export function fewFiles(limit: number | null, logs: number): string | null {
   const needed = FILES_BESIDE_LOGS + logs;
   if (limit === null || limit >= needed) return null;
@@ -119,7 +130,7 @@ export function countLogs({ dataDirectories }: BrokerConfig): number {
     .length;
 }
 
-/** One disk of several may have failed: the broker starts without it. */
+/** Treats an unreadable directory as empty, because a broker with several disks starts even if one has failed. */
 function lookIfReadable(path: string): FolderView {
   try {
     return look(path);

@@ -1,6 +1,6 @@
 /**
- * Health checks and metrics over plain HTTP. They are served from the start, also while logs are recovered: otherwise
- * a failing liveness probe would restart the node, and the recovery with it.
+ * Health checks and metrics over plain HTTP. They are served during log recovery too, because a failing liveness probe
+ * would restart the node and its recovery.
  */
 import { Coalesced } from "../platform/base/coalesced.js";
 import { Semaphore } from "../platform/base/semaphore.js";
@@ -16,7 +16,7 @@ import type { ControllerStatus } from "./controller-thread.js";
 import { processMeter } from "./node-reports.js";
 import { mayStopText, type StopRequest, type StopRequests, type NodeShutdown } from "./stopping.js";
 
-/** Each scraper holds a copy of all values until it has received them. Further ones wait. */
+/** The maximum number of concurrent scrapes, each of which holds a copy of all metric values. Other scrapes wait. */
 const SCRAPERS_MAX = 3;
 const WAIT_MOST_MS = 24 * 3_600_000;
 /** The default of controller.quorum.fetch.timeout.ms in Kafka. */
@@ -29,12 +29,12 @@ export interface NodeView {
   readonly thread: RoleThread | null;
   readonly world: HostWorld | null;
   readonly broker: Serving | null;
-  /** Its logs are recovered, and all its roles run. */
+  /** Whether the logs are recovered and all roles are running. */
   readonly started: boolean;
   readonly recovery: (() => Recovery) | null;
   /** Whether an unfenced broker has caught up. */
   readonly catchingUp: { awaits(nowMs: number): string | null } | null;
-  /** How it leaves the cluster, once it has started. */
+  /** The node's controlled shutdown. Null until the node has started. */
   readonly shutdown: NodeShutdown | null;
 }
 
@@ -103,13 +103,13 @@ function stopRequest(words: URLSearchParams): StopRequest {
 
 interface Readiness {
   readonly missing: string | null;
-  /** The node waits for others that are only replaced once it is ready: lone-voter.ts. */
+  /** Whether the node is waiting for voters that Kubernetes replaces only after this node is ready (lone-voter.ts). */
   readonly inVain: boolean;
 }
 
 async function readinessOf({ broker, thread, catchingUp, shutdown }: NodeView): Promise<Readiness> {
   if (broker === null && shutdown !== null && ["moves", "safe"].includes((await shutdown.standing()).phase))
-    // A stopping broker is not ready, since it has lost its lease.
+    // Only controllers need this check. A stopping broker is already unready, because it has lost its lease.
     return { missing: "this controller is stopping", inVain: false };
   if (broker?.isReady() === true) return { missing: catchingUp?.awaits(uptimeMs()) ?? null, inVain: false };
   const quorum = thread === null ? null : ((await thread.ask("status")) as ControllerStatus);
@@ -123,8 +123,8 @@ export function recoveryText(recovery: Recovery | null): string {
 }
 
 /**
- * A broker is ready while it holds its lease. A controller without a broker is ready if there is a leader and it keeps
- * up with it.
+ * Returns why the node is not ready, or null. A broker is ready while it holds its lease. A controller-only node is
+ * ready if the quorum has a leader and the node is caught up with it.
  */
 export function whatIsMissing(broker: Serving | null, quorum: ControllerStatus | null): string | null {
   if (broker === null) {
@@ -135,14 +135,14 @@ export function whatIsMissing(broker: Serving | null, quorum: ControllerStatus |
   return quorum?.awaits ?? broker.awaits() ?? "this broker has not been unfenced by the active controller yet";
 }
 
-/** This is shorter than the default timeout of probes, a second. */
+/** How long a liveness probe waits for the thread. Shorter than the default probe timeout of one second. */
 const PATIENCE_MS = 500;
 export const STUCK_MS = 60_000;
 
 /**
- * Liveness of a thread's event loop. It keeps responding while logs are recovered for hours, or without a quorum; a
- * thread that does not respond for a minute is stuck, and only
- * a restart helps. The main thread is alive if it responds to the probe at all.
+ * Checks the liveness of a thread's event loop. A healthy thread responds even during hours of log recovery or without
+ * a quorum. After a minute without a response it is stuck, and only a restart helps. The main thread needs no such
+ * check, because it serves the probe.
  */
 export class Pulse {
   #askedMs: number | null = null;
@@ -153,7 +153,7 @@ export class Pulse {
     readonly nowMs: () => number = uptimeMs,
   ) {}
 
-  /** For how long it has not responded; 0 if it responds now. */
+  /** Returns how long the thread has been unresponsive, or 0 if it responds now. */
   async silentMs(): Promise<number> {
     if (this.#askedMs === null) {
       this.#askedMs = this.nowMs();

@@ -1,4 +1,4 @@
-/** The jobs of simulated nodes. None awaits a module, which a simulation could not order. */
+/** The worker jobs of simulated nodes. None uses a dynamic import, whose timing a simulation cannot control. */
 import { SCHEMA_JOB, schemaJobOf } from "../broker/schemas/parsing/job.js";
 import type { JobTable } from "../platform/world/world.js";
 import { formatOf } from "../protocol/schemas/formats.js";

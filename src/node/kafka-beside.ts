@@ -1,7 +1,7 @@
 /**
- * Apache Kafka's data beside a node's folder, on the same volume. Whoever mounts Kafka's volume expects its topics: an
- * empty cluster there would answer Kafka's clients, and look as if all was lost. Folders on a file system that the whole
- * machine shares are not looked at, since they have nothing to do with each other.
+ * Detects Apache Kafka data on the same volume as a node's directory. A user who mounts Kafka's volume expects its
+ * topics, so an empty cluster serving Kafka's clients would look like total data loss. General-purpose file systems
+ * such as / and /tmp are skipped, because neighboring directories there are unrelated.
  */
 import { type FolderView, isKafkas, ownerOf } from "../broker/log/directory/folder-owner.js";
 import { META_PROPERTIES } from "../broker/log/directory/meta-properties.js";
@@ -11,15 +11,15 @@ import { SettingsError } from "./settings.js";
 
 export const IGNORE_KAFKA = "kontiki.ignore.kafka.data";
 
-/** Bitnami's, Confluent's, Strimzi's, and wurstmeister's or Kafka's default. */
+/** The default data directory names of Bitnami, Confluent, Strimzi, wurstmeister and Apache Kafka. */
 const KAFKAS_NAMES = /^(data|logs|kafka-log\d+|kafka-logs(-.+)?)$/;
-/** Where Bitnami's is if the volume was mounted at /bitnami. */
+/** Bitnami's data directory, if the volume was mounted at /bitnami. */
 const BELOW = "kafka/data";
 const SHARED = /^(\/|\/(tmp|var|var\/tmp|dev\/shm|opt|srv|usr|root)|(\/var)?\/home(\/[^/]+)?|\/mnt\/[a-z])$/;
 
 export interface Volumes {
   readonly mounts: readonly string[];
-  /** A folder that cannot be read is empty. */
+  /** Lists a directory. An unreadable directory appears empty. */
   look(path: string): FolderView;
 }
 
@@ -29,7 +29,7 @@ export interface KafkaBeside {
   readonly message: string;
 }
 
-/** @param folders the node's own, as absolute paths */
+/** @param folders the absolute paths of the node's directories */
 export function kafkaBeside(folders: readonly string[], volumes: Volumes): KafkaBeside | null {
   const kafkas = folders.flatMap((folder) => neighbours(folder, volumes)).filter((path) => !folders.includes(path));
   const found = kafkas.map((path) => volumes.look(path)).find(isKafkas);
@@ -50,7 +50,7 @@ export function kafkaBeside(folders: readonly string[], volumes: Volumes): Kafka
   };
 }
 
-/** Where Kafka's data would be, if this folder is the root of a volume or lies in that root. */
+/** Returns candidate paths for Kafka's data, if the directory is a volume's root or a direct child of it. */
 function neighbours(folder: string, { mounts, look }: Volumes): readonly string[] {
   const root = [folder, folder.replace(/\/[^/]*$/, "")].find((path) => mounts.includes(path));
   if (root === undefined || SHARED.test(root)) return [];
@@ -60,10 +60,10 @@ function neighbours(folder: string, { mounts, look }: Volumes): readonly string[
 const areKept = (record: TakenOver | null) => record !== null && record.state !== "finished";
 
 /**
- * Tells for a folder of a running node whether Kafka's files are still kept. Another process finishes the takeover, so
- * the record is read anew each time.
+ * Returns a function that checks whether a log directory still has Kafka's files from a takeover. It rereads the
+ * takeover record on each call, because another process finishes the takeover.
  *
- * @param atStart the record with which the node has started
+ * @param atStart the takeover record at node startup
  */
 export function keptKafkaFiles(disk: Pick<Disk, "readFile">, atStart: TakenOver | null) {
   return async (folder: string): Promise<boolean> => {
@@ -73,7 +73,7 @@ export function keptKafkaFiles(disk: Pick<Disk, "readFile">, atStart: TakenOver 
       const bytes = await disk.readFile(path);
       return bytes !== null && areKept(parseTakenOver(Buffer.from(bytes).toString(), path));
     } catch (error) {
-      if (error instanceof DiskFault || error instanceof SettingsError) return true; // as it was at the start
+      if (error instanceof DiskFault || error instanceof SettingsError) return true; // assume no change since startup
       throw error;
     }
   };

@@ -19,24 +19,24 @@ type Files = string | readonly string[] | null;
 /** Settings as they are written, before they are validated. */
 export interface GivenSettings {
   readonly values: Map<string, string>;
-  /** Where each is set, for messages. */
+  /** The file line or environment variable that defines each setting, for error messages. */
   readonly places: ReadonlyMap<string, string>;
 }
 
-/** The two steps of loading. Between them a takeover changes Kafka's settings to the node's. */
+/** Loads settings in two steps, so that a takeover can convert Kafka's settings in between. */
 export interface SettingsSource<Report extends SettingsReport = SettingsReport> {
   readonly environment: Environment;
   /** Only for the image's default command: all variables, including those that are not settings. */
   readonly imageVariables?: Environment;
   /** @throws SettingsError */
   read(): GivenSettings;
-  /** Completes and validates them, and may change `given`. @throws SettingsError */
+  /** Adds defaults and validates the settings. May modify `given`. @throws SettingsError */
   settle(given: GivenSettings): Report;
 }
 
 /**
- * @param files paths; later files override earlier ones; null: only the environment
- * @param complete adds to the values before they are validated
+ * @param files the configuration files, of which later files override earlier ones; null for only the environment
+ * @param complete can add values before they are validated
  * @throws SettingsError
  */
 export function loadSettings(
@@ -50,7 +50,10 @@ export function loadSettings(
   return nodeSettings(source, given);
 }
 
-/** @param given is changed. A pipe can be read only once, so a start passes on what it has read. @throws SettingsError */
+/**
+ * @param given the settings that were already read, since a pipe can be read only once. They are modified.
+ * @throws SettingsError
+ */
 export function nodeSettings(source: SettingsSource, given: GivenSettings): SettingsReport {
   applyTakeover(given.values, source.environment);
   return source.settle(given);
@@ -112,7 +115,7 @@ export function loadClientSettings(
   return values;
 }
 
-/** Example values for the placeholders of pods. */
+/** Dummy values for the Kubernetes pod placeholders. */
 const SOME_POD = { POD_NAME: "pod-0", POD_IP: "127.0.0.1", HOST_IP: "127.0.0.1", ZONE: "zone" };
 
 /** Validates settings before nodes start with them. @throws SettingsError */

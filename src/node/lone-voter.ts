@@ -1,29 +1,32 @@
 /**
- * Is this controller waiting for voters that are not running? Kubernetes replaces the pods of a StatefulSet one by one, each once the previous one is ready. If all pods were
- * broken, the first fixed one has no quorum, and would never become ready. So it reports ready: without a running majority there is nothing to protect. This has to be certain:
- * connections to a majority of the voters are refused, or their names do not resolve. A timeout proves nothing, since a majority may be running behind a network partition.
+ * Detects that this controller is waiting for voters that are not running. Kubernetes replaces each pod of a
+ * StatefulSet only after the previous pod is ready. If all pods were broken, the first fixed pod has no quorum and
+ * would never become ready. It therefore reports ready, since without a running majority there is nothing to protect.
+ *
+ * This requires proof: connections to a majority of the voters are refused, or their names do not resolve. A timeout
+ * proves nothing, because a majority may be running behind a network partition.
  */
 import type { Electorate } from "../controller/raft/quorum.js";
 import { dialOnce, isAbsent, majorityMayRun } from "../platform/world/dial-once.js";
 import type { World } from "../platform/world/world.js";
 
-/** Pods that restart together do not come up at the same moment. */
+/** The grace period after a restart, because pods that restart together do not come up simultaneously. */
 export const RESTART_MS = 20_000;
-/** At the first start some machines still pull the image. */
+/** The grace period on the first start, when some machines may still be pulling the image. */
 export const FIRST_START_MS = 45_000;
-/** If checks are further apart, a voter may have been up in between. */
+/** The maximum gap between checks. After a longer gap the wait restarts, since a voter may have been up meanwhile. */
 export const CHECK_GAP_MS = 10_000;
 const DIAL_MS = 1_000;
 
 export interface AbsenceWatch {
-  /** Since when no majority can have been running; null: one may be. */
+  /** The time since which a majority has certainly been down, or null if a majority may be running. */
   readonly sinceMs: number | null;
   readonly lookedMs: number;
 }
 
 export const NO_WATCH: AbsenceWatch = { sinceMs: null, lookedMs: -Infinity };
 
-/** `absent`: voters among the missing ones that are known not to be running. */
+/** `absent` counts the missing voters that are known not to be running. */
 export interface VoterCheck {
   readonly count: number;
   readonly missing: number;

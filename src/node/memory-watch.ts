@@ -1,11 +1,11 @@
-/** Keeps a broker's memory budget in line with its cluster and its replicas, and logs rejections. */
+/** Adjusts a broker's memory budget to the cluster's smallest heap and its own replica count, and logs rejections. */
 import { describeShare, isOverLimit, REJECTING_MS } from "../broker/server/memory-pressure.js";
 import type { Coordination } from "../controller/coordination/coordination.js";
 import type { Timer } from "../platform/world/clock.js";
 import type { MemoryShare } from "../platform/world/memory.js";
 import type { World } from "../platform/world/world.js";
 
-/** Replicas are opened and closed some time after the metadata has changed. */
+/** The budget is also refreshed periodically, because replicas open and close some time after a metadata change. */
 const REFRESH_MS = 5_000;
 
 export function watchMemory(

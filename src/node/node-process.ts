@@ -1,4 +1,7 @@
-/** The roles of one process: the broker on the main thread, the controller on its own thread, the HTTP server for metrics and health, the console, and the schema registry's listener. */
+/**
+ * The roles of one process: the broker on the main thread, the controller on its own thread, the HTTP server for
+ * metrics and health, the console, and the schema registry's listener.
+ */
 import { MOVE_MS } from "../controller/coordination/shutdown/controlled-shutdown.js";
 import type { HttpServer } from "../platform/host/http/http.js";
 import { isInContainer } from "../platform/host/network/connection-origin.js";
@@ -46,24 +49,27 @@ import { findTakenOver } from "./taken-over.js";
 import { NO_BROKER, whereClientsConnect, WrongPort } from "./wrong-port.js";
 
 const CLOSE_MAX_MS = 20_000;
-/** For a controller that may be leader already, if the node is stopped during its start. */
+/** If the node is stopped during startup, how long its controller may take to transfer leadership. */
 const GIVE_UP_MAX_MS = 1_000;
-/** A single stop may send two signals: to the process and to its group, as `timeout` does, or from a terminal and from npm. */
+/**
+ * Signals within this time count as one. A single stop may send two: `timeout` signals both the process and its group,
+ * and a Ctrl-C may come from both the terminal and npm.
+ */
 const IMPATIENT_MS = 1_000;
 
 export interface Roles {
   readonly config: ProcessConfig;
-  /** The same with this machine's name, which may take a while to resolve. */
+  /** `config` with the machine's host name filled in, which may be slow to resolve. */
   readonly named: Promise<ProcessConfig>;
-  /** The console; null: off. */
+  /** Null if the console is disabled. */
   readonly web: ConsoleConfig | null;
-  /** The schema registry's listener; null: off. */
+  /** Null if the schema registry is disabled. */
   readonly registry: RegistryConfig | null;
   readonly level: LogLevel;
   readonly warnings: readonly string[];
-  /** The controller's; null in a node that is only a broker. */
+  /** The controller thread, or null on a broker-only node. */
   readonly thread: RoleThread | null;
-  /** Runs beside the broker, from before it serves. */
+  /** A background task that starts before the broker serves clients. */
   readonly onBroker?: ((broker: BrokerRole) => Promise<void>) | undefined;
 }
 
@@ -96,7 +102,8 @@ export async function joinRoles(roles: Roles): Promise<void> {
     return exit(1, log);
   };
   const stop = (why: string) => {
-    if (stopping) return uptimeMs() - askedMs < IMPATIENT_MS ? undefined : exit(1, log); // a second signal ends the process at once
+    // A second signal ends the process immediately.
+    if (stopping) return uptimeMs() - askedMs < IMPATIENT_MS ? undefined : exit(1, log);
     stopping = true;
     askedMs = uptimeMs();
     lines.info({ event: "node-stopping", why }, running.started ? "stopping" : "stopping during startup");
@@ -140,8 +147,9 @@ export async function joinRoles(roles: Roles): Promise<void> {
       clientsAt,
     );
     const meter = processMeter();
+    // Started first, because liveness probes would otherwise fail during a long recovery.
     if (config.http !== null)
-      await serveRoutes(config.http, running, stops, (host, sent) => wrongPort.note(host, sent), meter); // first of all, or liveness probes would fail during a long recovery
+      await serveRoutes(config.http, running, stops, (host, sent) => wrongPort.note(host, sent), meter);
     if (web !== null) {
       const { serveNodeConsole } = await import("./console/node-console.js");
       running.web = await serveNodeConsole(web, await named, () => running.broker, lines);
@@ -192,7 +200,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
     };
     const [broker] = await Promise.all([world === null ? null : load(world), controller]);
     running.broker = broker;
-    if (world !== null) watchStalls(world, "main"); // loading the modules is no stall
+    if (world !== null) watchStalls(world, "main"); // started late, so that module loading does not count as a stall
     if (broker !== null) {
       const givenUp = (missing: string) =>
         lines.warn(
@@ -227,7 +235,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
         );
     });
   } catch (error) {
-    if (!stopping) throw error; // errors are expected if the start was abandoned
+    if (!stopping) throw error; // errors are expected if startup was aborted
   }
 }
 
@@ -245,7 +253,7 @@ function warnOfOutdatedRuntime(lines: Logger): void {
     lines.warn({ event: "runtime-outdated", version, use }, "this version of Node has known memory bugs in HTTP/2");
 }
 
-/** For a node without a controller thread, which would have the hub. gRPC is loaded only if it is used. */
+/** Starts the RPC hub on the main thread, for a node without a controller thread. gRPC is loaded lazily. */
 async function startHub(
   config: ProcessConfig,
   named: Promise<ProcessConfig>,
@@ -253,7 +261,7 @@ async function startHub(
   onStranger: OnStranger,
 ): Promise<RpcHub> {
   const { RpcHub } = await import("../platform/host/rpc/hub.js");
-  if (config.coordinator === "raft") return RpcHub.start({ listen: null, security }); // it only connects to others
+  if (config.coordinator === "raft") return RpcHub.start({ listen: null, security }); // outbound connections only
   const { listen, advertised } = config.rpc;
   const host = advertised.host === "" ? (await named).machineName : advertised.host;
   return RpcHub.start({ listen, self: { host, port: advertised.port }, security, onStranger });
@@ -267,7 +275,7 @@ type Running = { -readonly [part in keyof NodeView]: NodeView[part] } & {
   registry: HttpServer | null;
 };
 
-/** The HTTP listener stays open until the kernel closes it: `kontiki stop` detects the exit of the process that way. */
+/** The HTTP listener is left open until the process exits, because `kontiki stop` uses it to detect the exit. */
 async function close({ broker, thread, hub, web, registry, shutdown }: Running, waitMs: number): Promise<void> {
   if (broker === null) await shutdown?.leave({ waitMs, moveMs: MOVE_MS });
   await broker?.close(); // includes the controlled shutdown
@@ -277,9 +285,9 @@ async function close({ broker, thread, hub, web, registry, shutdown }: Running, 
   await registry?.close();
 }
 
-/** Stops during the start are handled like a crash, except that a controller may have to hand over leadership of the quorum. */
+/** A stop during startup is handled like a crash, except that a controller may need to transfer quorum leadership. */
 async function abandonStart({ world, thread }: Running): Promise<void> {
   world?.halt("stopped during startup");
-  const closed = thread?.ask("close").catch(() => undefined); // it may not respond yet
+  const closed = thread?.ask("close").catch(() => undefined); // the thread may not be ready to respond
   await Promise.race([closed, new Promise<void>((resolve) => deadline(GIVE_UP_MAX_MS, resolve))]);
 }

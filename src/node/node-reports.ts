@@ -1,5 +1,6 @@
 /**
- * The build and the metrics of a node, for DescribeMetrics. A controller without a broker has no port for clients: a broker asks it at the port between nodes.
+ * Collects a node's version and metrics for DescribeMetrics. A controller-only node has no client port, so a broker
+ * queries it over inter-node RPC.
  *
  *     kontiki bundle ── DescribeMetrics ──▶ broker ── Metrics ──▶ controller
  */
@@ -30,14 +31,15 @@ export function processMeter(): HostMeter {
 interface BrokerNode {
   readonly world: HostWorld;
   readonly coordination: Pick<Coordination, "quorum">;
-  /** The controller's, if it has one. */
+  /** The controller thread, if the node has one. */
   readonly thread: RoleThread | null;
   readonly meter: HostMeter;
 }
 
 export function nodeReports({ world, coordination, thread, meter }: BrokerNode): NodeReports {
   const own = new Coalesced(async () => {
-    const late = world.clock.sleep(CONTROLLER_MS).then(() => []); // a stuck controller must not hide the broker's
+    // Return the broker's metrics even if the controller is stuck.
+    const late = world.clock.sleep(CONTROLLER_MS).then(() => []);
     const controller = thread === null ? [] : await Promise.race([thread.ask("metrics"), late]);
     return reportOf([...(await world.metrics()), ...(controller as MetricSnapshot[]), ...(await meter.scrape())]);
   });
@@ -50,7 +52,7 @@ export function nodeReports({ world, coordination, thread, meter }: BrokerNode):
   };
 }
 
-/** On the thread of a controller without a broker. */
+/** Serves the Metrics RPC. Runs on the controller thread of a controller-only node. */
 export function serveReport(world: HostWorld): void {
   const meter = processMeter();
   const report = new Coalesced(async () => reportOf([...(await world.metrics()), ...(await meter.scrape())]));
@@ -84,7 +86,7 @@ async function askController(world: World, { host, port }: RpcAddress): Promise<
   return sent === null ? why : (checked(sent) ?? "the controller's response cannot be parsed");
 }
 
-/** Whatever another process has sent, the result can be encoded. */
+/** Sanitizes a report from another process, so that it can always be encoded. */
 function checked(sent: NodeReport): NodeReport | null {
   try {
     const text = (value: unknown) => String(value).slice(0, 200);

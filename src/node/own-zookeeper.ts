@@ -15,7 +15,7 @@ export interface OwnZooKeeper {
 
 const HOST = "127.0.0.1";
 
-/** @param root its data is in a folder below */
+/** @param root the parent of the server's data directory */
 export async function startOwnZooKeeper({
   root,
   log,
@@ -25,7 +25,7 @@ export async function startOwnZooKeeper({
   readonly root: string;
   readonly log: LogSink;
   readonly onFault: (fault: unknown) => void;
-  /** Sessions last from 2 to 20 of them. */
+  /** ZooKeeper's tickTime. Sessions last from 2 to 20 ticks. */
   readonly tickMs?: number;
 }): Promise<OwnZooKeeper> {
   const world = makeWorld({

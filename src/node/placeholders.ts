@@ -1,13 +1,16 @@
 /**
- * Placeholders for what differs between nodes with the same settings file, like the pods of a StatefulSet: `node.id={ordinal+100}`,
- * `advertised.listeners=EXTERNAL://b{id}.example.com:{id+31090}`. A name in braces, with an optional number that is added to its value.
+ * Placeholders for values that differ between nodes that share a configuration file, such as StatefulSet pods:
+ * `node.id={ordinal+100}`, `advertised.listeners=EXTERNAL://b{id}.example.com:{id+31090}`. A placeholder is a name in
+ * braces, with an optional number to add.
  */
 import { hostText } from "../platform/world/address.js";
 import { SettingsError } from "./settings.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Settings that may have them, in the order in which they are replaced: later ones may use the node's id. */
+/**
+ * The settings that support placeholders, in substitution order. `node.id` is first so that the rest can use `{id}`.
+ */
 const FILLED = [
   "node.id",
   "listeners",
@@ -26,7 +29,7 @@ const VARIABLES: Readonly<Record<string, string>> = {
   podIP: "POD_IP",
   zone: "ZONE",
 };
-/** Not behind a `$`, which belongs to another template engine. */
+/** Does not match `${...}`, which belongs to other template engines. */
 const PLACEHOLDER = /(?<!\$)\{([A-Za-z]+)(?:\s*\+\s*(\d+))?\}/g;
 
 /** @throws SettingsError for an unknown placeholder, or one without a value */

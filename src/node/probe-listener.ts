@@ -1,6 +1,7 @@
 /**
- * Finds out what listens at an advertised address: the expected broker, another node, or none. A Kontiki broker reports its id in the handshake; one of Apache Kafka
- * describes only its own settings, and names itself when it is asked for those of another.
+ * Identifies the server at an advertised address: the expected broker, another node, or nothing. A Kontiki broker
+ * reports its id in the handshake. An Apache Kafka broker reveals its id in the error for a DescribeConfigs request
+ * about another broker.
  */
 import { errorCode } from "../platform/base/realm.js";
 import { BrokerConnection, ConnectionLost } from "../client/connection/connection.js";
@@ -22,27 +23,29 @@ export interface ExpectedBroker {
 }
 
 export type ProbeResult =
-  /** The expected broker. `isSure`: it has reported its id, and not merely refused to describe its settings. */
+  /** The expected broker. `isSure` is false if the broker's id could not be confirmed. */
   | { readonly kind: "expected-broker"; readonly isSure: boolean }
-  /** Another node of the cluster. Null: its id is unknown. */
+  /** Another node of the cluster. `id` is null if it is unknown. */
   | { readonly kind: "other-node"; readonly id: number | null }
   | { readonly kind: "other-cluster"; readonly clusterId: string }
   | { readonly kind: "controller" }
-  /** Something accepts connections there, and does not answer as a broker does. */
+  /** A server accepts connections at the address, but does not respond like a broker. */
   | { readonly kind: "not-a-broker" }
   | { readonly kind: "unreachable"; readonly code: NetworkFaultCode }
-  /** Its TLS certificate is not for the host name of the connection. */
+  /** The server's TLS certificate does not match the host name. */
   | { readonly kind: "wrong-certificate-name" };
 
 /** What the listener at that address requires of clients. */
 export interface ListenerRequirements {
-  /** Left out: plaintext. */
+  /** Omitted for a plaintext listener. */
   readonly tls?: (host: string) => TlsClientOptions;
-  /** It requires a login. Without one, the probe only sees that a broker answers. */
+  /**
+   * Whether the listener requires SASL. The probe does not authenticate, so it only learns that some broker responds.
+   */
   readonly wantsLogin?: boolean;
 }
 
-/** Node's code for it. */
+/** Node's error code for a certificate host name mismatch. */
 const WRONG_NAME = "ERR_TLS_CERT_ALTNAME_INVALID";
 const BROKER = 4;
 const SOFTWARE = { name: "kontiki-check", version: "1", asksState: true };
@@ -91,7 +94,7 @@ async function identify(
   const found = await connection.request(MetadataRequest, MetadataResponse, metadata, question, leftMs());
   if (found.clusterId !== null && clusterId !== null && clusterId !== "" && found.clusterId !== clusterId)
     return { kind: "other-cluster", clusterId: found.clusterId };
-  // A Kontiki broker reports its id to any client. It is not asked for settings, since it would log a denied request.
+  // A Kontiki broker reports its id to any client. Skip DescribeConfigs, which it would log as a denied request.
   if (state !== null)
     return state.nodeId === id ? { kind: "expected-broker", isSure: true } : { kind: "other-node", id: state.nodeId };
   if (configs === null) return { kind: "expected-broker", isSure: false };
@@ -108,7 +111,9 @@ async function identify(
   return { kind: "expected-broker", isSure: error === "NONE" };
 }
 
-/** Kontiki says "this is broker 2: …", Apache Kafka "Unexpected broker id, expected 2 or empty string, but received 1". */
+/**
+ * Kontiki says "this is broker 2: …", Apache Kafka "Unexpected broker id, expected 2 or empty string, but received 1".
+ */
 function ownIdIn(message: string): number | null {
   const found = new RegExp(`\\b(?:${THIS_IS_BROKER}|expected) (\\d+)`).exec(message)?.[1];
   return found === undefined ? null : Number(found);

@@ -1,4 +1,7 @@
-/** The configuration of `kontiki node`, with a Raft quorum or with ZooKeeper. With ZooKeeper any broker may be elected controller, and connects to the others by RPC. */
+/**
+ * The configuration of `kontiki node`, with a Raft quorum or with ZooKeeper. With ZooKeeper any broker may be elected
+ * controller, and connects to the others by RPC.
+ */
 import { readConnectString } from "../controller/zookeeper/client/connect-string.js";
 import type { ZooKeeperConfig } from "../controller/zookeeper/client/session.js";
 import { isWildcard, readListeners, type Address } from "./addresses.js";
@@ -14,24 +17,27 @@ export interface ZooKeeperNodeConfig extends BrokerConfig {
   readonly roles: { readonly broker: true; readonly controller: false };
   readonly zookeeper: ZooKeeperConfig;
   readonly rpc: RpcListener;
-  /** Of that listener. */
+  /** The security settings of the RPC listener. */
   readonly nodeSecurity: NodeSecurity | null;
-  /** Many changes in one transaction, or one in each. */
+  /** Whether several metadata changes are batched into one ZooKeeper transaction. */
   readonly batched: boolean;
 }
 
-/** The RPC listener for the active controller. */
+/** The RPC listener to which the active controller connects. */
 export interface RpcListener {
-  /** Port 0: any that is free. */
+  /** Port 0 selects any free port. */
   readonly listen: Address;
-  /** The address for other nodes. An empty host: the machine's name; port 0: the port of `listen`. */
+  /** The address for other nodes. An empty host means the machine's name, and port 0 means the port of `listen`. */
   readonly advertised: Address;
 }
 
 const CONNECT = "zookeeper.connect";
 const CONTROL = "control.plane.listener.name";
 
-/** @param machineName by which other machines reach this one. @throws SettingsError, with a line for each problem */
+/**
+ * @param machineName the host name by which other machines reach this node
+ * @throws SettingsError with one line per problem
+ */
 export function processConfig(settings: Settings, machineName = "localhost"): ProcessConfig {
   if (settings.coordinator === "raft") return nodeConfig(settings, machineName);
   const control = settings.text(CONTROL)?.toUpperCase() ?? null;
@@ -63,7 +69,7 @@ function readEnsemble(settings: Settings): ZooKeeperConfig {
 
 type Reached = Pick<ZooKeeperNodeConfig, "rpc" | "nodeSecurity">;
 
-/** As secure as the inter-broker listener: with TLS there, RPC has TLS too, and nodes authenticate by certificates. */
+/** Derives the RPC listener from the inter-broker listener. If that listener uses TLS, RPC uses mutual TLS. */
 function besideBrokers({ listeners, interBrokerListener, settings }: BrokerConfig): Reached {
   const own = listeners.find((one) => one.name === interBrokerListener);
   const host = own?.bind.host ?? "";

@@ -11,7 +11,8 @@ export class PropertiesError extends Error {
 }
 
 /**
- * A later line wins, as in Java. `#` and `!` begin a comment, a trailing backslash joins lines, and blanks before a value are removed, but not those behind it.
+ * Parses a Java properties file. A later line overrides an earlier one, `#` and `!` start a comment, and a trailing
+ * backslash joins lines. Leading whitespace is removed from values, but trailing whitespace is kept.
  *
  * @throws PropertiesError for `\u` without four hexadecimal digits
  */
@@ -28,7 +29,10 @@ export function readProperties(text: string): Properties {
   return { values, lines };
 }
 
-/** Joins lines that end with an odd number of backslashes; blank lines and comments, which are never joined, are left out. */
+/**
+ * Joins lines that end with an odd number of backslashes; blank lines and comments, which are never joined, are left
+ * out.
+ */
 function wholeLines(text: string): readonly { readonly line: string; readonly number: number }[] {
   const lines: { readonly line: string; readonly number: number }[] = [];
   let begun: { readonly line: string; readonly number: number } | null = null;
@@ -71,18 +75,19 @@ export interface EnvironmentSetting {
   readonly variable: string;
 }
 
-/** Shorter names with one different letter are probably not misspelled: `KAFKA_BROKER_IP` is not `broker.id`. */
+/** For names shorter than this, one changed letter is not treated as a typo: `KAFKA_BROKER_IP` is not `broker.id`. */
 const SHORT = 10;
 
 /**
- * `KAFKA_NODE_ID` is `node.id`; `__` stands for `_` and `___` for `-`, as in Apache's image. Names that are neither a setting nor a misspelled one are left out, since the
- * environment has variables of other programs. Everything with the prefix `KAFKA_CFG_`, as in Bitnami's image, is for the node.
+ * `KAFKA_NODE_ID` is `node.id`; `__` stands for `_` and `___` for `-`, as in Apache's image. Names that are neither a
+ * setting nor a misspelled one are left out, since the environment has variables of other programs. Everything with the
+ * prefix `KAFKA_CFG_`, as in Bitnami's image, is for the node.
  */
 export function settingsOfEnvironment(environment: Environment, names: Names): readonly EnvironmentSetting[] {
   return variablesOf(environment).filter((one) => isForNode(one, names));
 }
 
-/** The variables that were left out. */
+/** Returns the KAFKA_ and KONTIKI_ variables that `settingsOfEnvironment` omits. */
 export function othersOfEnvironment(environment: Environment, names: Names): readonly EnvironmentSetting[] {
   return variablesOf(environment).filter((one) => !isForNode(one, names));
 }

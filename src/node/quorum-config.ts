@@ -1,6 +1,6 @@
 /**
- * The initial voters of the metadata quorum: listed in `controller.quorum.voters`, or nodes 0 to `kontiki.quorum.size` - 1 at the address pattern
- * `kontiki.quorum.address`, which contains `{id}`.
+ * The initial voters of the metadata quorum: listed in `controller.quorum.voters`, or nodes 0 to `kontiki.quorum.size`
+ * - 1 at the address pattern `kontiki.quorum.address`, which contains `{id}`.
  */
 import { nodeId, type NodeId } from "../platform/base/ids.js";
 import { addressText } from "../platform/world/address.js";
@@ -19,7 +19,7 @@ export interface ExpectedQuorum {
 export interface Self {
   readonly id: NodeId;
   readonly controller: boolean;
-  /** The addresses of its controller: where it listens, and the advertised one. */
+  /** The bind address and the advertised address of this node's controller. */
   readonly at: readonly Address[];
 }
 
@@ -70,8 +70,8 @@ function readVoters(settings: Settings, self: Self): readonly Voter[] {
 }
 
 /**
- * Settings files for Apache Kafka 4 may have only the addresses of the controllers. With the node's own address it is a quorum of one; for a larger one the ids are needed to
- * bootstrap the cluster.
+ * Kafka 4 configurations may list only controller addresses, in controller.quorum.bootstrap.servers. If the only
+ * address is this node's, it is the sole voter. Bootstrapping a larger quorum requires node ids.
  */
 function aloneByBootstrap(settings: Settings, self: Self): Voter {
   const setting = "controller.quorum.bootstrap.servers";

@@ -1,14 +1,16 @@
-/** The broker's session in a cluster of our own quorum, by the node's settings. */
+/** Creates a broker's controller session in Raft mode from the node's settings. */
 import { boundedDelayMs } from "../platform/base/bounded-delay.js";
 import { quorumSession, type QuorumMembership } from "../controller/quorum/quorum-membership.js";
 import type { BrokerSession } from "../controller/coordination/session.js";
 import type { World } from "../platform/world/world.js";
 import type { NodeConfig } from "./config.js";
 
-/** Kafka takes a heartbeat interval of 0 and less, too: heartbeats would follow each other without a pause. */
+/**
+ * Kafka accepts a heartbeat interval of 0 or less, which without this minimum would send heartbeats in a tight loop.
+ */
 const HEARTBEAT_LEAST_MS = 10;
 
-/** It does nothing before it is started. */
+/** The returned session is inactive until it is started. */
 export function quorumCoordination(
   world: World,
   { nodeId, voters, settings }: NodeConfig,

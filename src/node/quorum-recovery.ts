@@ -1,4 +1,7 @@
-/** `kontiki quorum recover`: opens the quorum data of a stopped node, by its settings or its folder. See raft/unsafe-recovery.ts. */
+/**
+ * `kontiki quorum recover`: opens a stopped node's quorum data, located by its configuration or data directory. See
+ * raft/unsafe-recovery.ts.
+ */
 import { absolutePath, environment } from "../platform/host/process/process.js";
 import { IdentityError } from "../controller/raft/store/identity.js";
 import { addressIn, becomeOnlyVoter, readSurvivor, type Survivor } from "../controller/raft/unsafe-recovery.js";
@@ -10,9 +13,9 @@ import { SettingsError } from "./settings.js";
 import { findTakenOver } from "./taken-over.js";
 
 export interface Where {
-  /** The node's settings, as `kontiki node` takes them. */
+  /** The node's configuration files, as for `kontiki node`. */
   readonly config: readonly string[] | null;
-  /** Or the folder itself: log.dirs, or metadata.log.dir. */
+  /** Alternatively, the directory in log.dirs or metadata.log.dir. */
   readonly data: string | null;
 }
 
@@ -24,14 +27,17 @@ export interface QuorumRecovery {
 
 const SEGMENT_BYTES = 8 << 20;
 
-/** Changes nothing yet, and locks the folder against a start of the node. @throws IdentityError, SettingsError */
+/**
+ * Reads the quorum data without changing it, and locks the directories so that the node cannot start.
+ * @throws IdentityError, SettingsError
+ */
 export async function openQuorumData(world: World, where: Where): Promise<QuorumRecovery> {
   const place = placeOf(where);
   if (!(await world.disk.exists(place.quorum)))
     throw new IdentityError(
       `${place.quorum} does not exist: specify the directory in the node's log.dirs or metadata.log.dir`,
     );
-  // A running node locks the first of them; older builds lock only the others.
+  // A running node locks the quorum directory. Older versions lock only the other directories.
   for (const folder of new Set([place.quorum, ...place.folders])) {
     if (!(await world.disk.exists(folder)) || (await world.disk.lock(`${folder}/.lock`)) !== null) continue;
     throw new IdentityError(
@@ -51,7 +57,7 @@ export async function openQuorumData(world: World, where: Where): Promise<Quorum
 
 interface Place {
   readonly quorum: string;
-  /** Folders that a running node locks. */
+  /** The directories that a running node locks. */
   readonly folders: readonly string[];
   readonly at: Address | null;
   readonly segmentBytes: number;

@@ -1,4 +1,7 @@
-/** Runs a node in this process. The controller thread takes longest to start, so it is started before this thread loads the rest. */
+/**
+ * Runs a node in this process. The controller thread takes longest to start, so it is started before this thread loads
+ * the rest.
+ */
 import { openFilesLimit } from "../platform/host/disk/file-descriptors.js";
 import { pathBeside } from "../platform/host/process/process.js";
 import { startThread } from "../platform/host/threads/thread.js";
@@ -40,7 +43,9 @@ export async function runNode(
   await joinRoles({ config, web, registry, named, level, warnings: [...warnings, ...own], thread, onBroker });
 }
 
-/** Resolves the machine's name only if it is to be advertised, or the console or the registry has to know it, since a name server may be slow. */
+/**
+ * Resolves the machine's host name only if a listener, the console or the registry needs it, because DNS may be slow.
+ */
 async function namedConfig(config: ProcessConfig, servesPublicly: boolean): Promise<ProcessConfig> {
   const advertised = config.listeners.map((listener) => listener.advertised.host);
   if (config.coordinator === "zookeeper") advertised.push(config.rpc.advertised.host);

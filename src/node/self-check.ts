@@ -1,6 +1,7 @@
 /**
- * Checks that a node can connect to its own advertised listeners. A wrong address there shows nowhere else but in clients. DNS names and load balancers may become available long
- * after the node, so a warning is logged only after a while. Nothing waits for this check.
+ * Checks in the background that a node can connect to its own advertised listeners. A wrong address would otherwise be
+ * visible only to clients. The warning is delayed, because DNS names and load balancers may become available long after
+ * the node.
  */
 import { backoffMs } from "../platform/base/backoff.js";
 import { addressText } from "../platform/world/address.js";
@@ -10,7 +11,7 @@ import { isLoopback } from "./addresses.js";
 import { type ProbeResult, probeListener } from "./probe-listener.js";
 
 export interface Advertised {
-  /** Of the listener. */
+  /** The listener's name. */
   readonly name: string;
   readonly host: string;
   readonly port: number;
@@ -31,10 +32,10 @@ const ATTEMPT_MS = 5_000;
 const BACKOFF = { firstMs: 1_000, maxMs: 30_000 };
 /** DNS may return a pod's previous address for half a minute. */
 const WARN_AFTER_MS = 35_000;
-/** After that only `kontiki check` finds a problem. */
+/** The check stops retrying after this time. Only `kontiki check` detects later problems. */
 const GIVE_UP_MS = 600_000;
 
-/** To be called once the node serves. */
+/** Call this once the node is serving clients. */
 export function checkSelf(
   world: World,
   nodeId: number,
@@ -70,7 +71,8 @@ async function checkListener(
   let warned = false;
   for (let attempt = 0; clock.nowMs() - beganMs < GIVE_UP_MS; attempt++) {
     const found = await probeListener(world, at, { id, clusterId: broker.clusterId }, ATTEMPT_MS, approach);
-    const isUnclear = found.kind === "unreachable" && found.code === "untrusted"; // clients may trust the certificate even if this node does not
+    // Clients may trust the certificate even if this node does not.
+    const isUnclear = found.kind === "unreachable" && found.code === "untrusted";
     if (found.kind === "expected-broker" || isUnclear) {
       if (warned) logger.info(fields, "advertised listener is reachable now");
       return;
@@ -83,7 +85,7 @@ async function checkListener(
   }
 }
 
-/** What is wrong, and how to fix it. */
+/** Describes a failed probe and how to fix it. */
 export function whatIsWrong(found: Exclude<ProbeResult, { kind: "expected-broker" }>, at: Advertised): string {
   const setting = `advertised.listeners=${at.name}://...`;
   const elsewhere = `run "kontiki check --bootstrap ${addressText(at)}" on a client machine to verify that clients can connect`;

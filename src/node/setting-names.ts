@@ -1,12 +1,13 @@
 /**
- * Names that are not settings: misspelled ones, and those that are about security. In a settings file, or with the prefix `KAFKA_CFG_`, a name that may be about security prevents
- * the start. Other variables may belong to another program, and most with the prefix `KAFKA_SASL_` do: they prevent only the first start, and only if clients would be let in that
- * they are to keep out. Otherwise a warning is logged.
+ * Classifies unknown setting names, which may be typos or security-related. A possibly security-related name fails
+ * startup if it is in a configuration file or has the prefix `KAFKA_CFG_`. Other variables, including most
+ * `KAFKA_SASL_` variables, may belong to another program. They fail only a node's first startup, and only if ignoring
+ * them would admit clients that they are meant to exclude. Otherwise they cause a warning.
  */
 
 import type { Coordinator } from "../controller/metadata/setting-layers.js";
 
-/** Unknown names that may be about security: of TLS, SASL or the console, with a listener's prefix, or of an authorizer. */
+/** Whether an unknown name may be security-related: a TLS, SASL, console, per-listener or authorizer setting. */
 export function isGuarded(name: string, coordinator: Coordinator): boolean {
   return (
     /^(ssl|sasl|kontiki\.console)\./.test(name) ||
@@ -15,12 +16,15 @@ export function isGuarded(name: string, coordinator: Coordinator): boolean {
   );
 }
 
-/** Of the environment: does it require client certificates? */
+/** Whether an environment variable requests client certificates. */
 export function asksForCertificates(name: string, value: string): boolean {
   return /^(ssl|tls)\.client\.auth/.test(name) && !/^(none|false|no|off|0|)$/i.test(value.trim());
 }
 
-/** Of the environment: is it about logins, TLS or a console, of any program? Addresses of Kubernetes services are not. */
+/**
+ * Whether an environment variable concerns authentication, TLS or the console. Kubernetes service variables are
+ * excluded.
+ */
 export function isAboutSafety(name: string): boolean {
   return (
     /^(ssl|sasl|tls|security|certificate|client\.users|client\.passwords|kontiki\.console)(\.|$)/.test(name) &&
@@ -33,7 +37,7 @@ export function isPlugged(name: string): boolean {
 }
 
 const PREFIX = "listener.name.";
-/** Settings that can be overridden for a listener, beside `ssl.` and `sasl.` ones. */
+/** The settings that can be overridden per listener, in addition to `ssl.` and `sasl.` settings. */
 const OF_LISTENERS: readonly string[] = [
   "connections.max.reauth.ms",
   "max.connection.creation.rate",
@@ -52,9 +56,10 @@ export function prefixesOf(listener: string, mechanism?: string): readonly strin
 }
 
 /**
- * The setting that `listener.name.<listener>.<setting>` or `listener.name.<listener>.<mechanism>.<setting>` gives for one listener. Null where the name begins otherwise.
+ * Extracts the setting from `listener.name.<listener>.<setting>` or `listener.name.<listener>.<mechanism>.<setting>`.
+ * Returns null if the name does not have that prefix.
  *
- * @param listeners in lower case
+ * @param listeners the listener names, in lower case
  */
 export function ofListener(
   name: string,

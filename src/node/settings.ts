@@ -1,4 +1,4 @@
-/** Settings by Kafka's names. They are validated at the start: an invalid one stops the node, with a message that says how to fix it. */
+/** A node's settings, with Kafka's names. An invalid setting fails startup with a message that explains the fix. */
 import { nearestOf } from "../platform/base/similar-names.js";
 import { withoutUnit } from "../platform/format/amounts.js";
 import { BROKER_SETTINGS, isFor, isUnsupportedGuard } from "../controller/metadata/broker-settings.js";
@@ -26,17 +26,20 @@ export class Settings {
     this.#prefixes = prefixes;
   }
 
-  /** The settings of one listener, or of one SASL mechanism there: `listener.name.<listener>.<setting>` overrides `<setting>`. */
+  /**
+   * Returns a view for one listener and optionally one SASL mechanism, in which `listener.name.<listener>.<setting>`
+   * overrides `<setting>`.
+   */
   of(listener: string, mechanism?: string): Settings {
     return new Settings(this.#given, prefixesOf(listener, mechanism));
   }
 
-  /** Is it set, in a file or the environment? */
+  /** Whether the setting is explicitly set, in a file or the environment. */
   has(name: string): boolean {
     return this.#find(name) !== undefined;
   }
 
-  /** Is it set for this listener? */
+  /** Whether the setting has an override for this listener. */
   isOwn(name: string): boolean {
     return this.#prefixes.some((prefix) => this.#given.has(prefix + name));
   }
@@ -64,7 +67,7 @@ export class Settings {
     return coordinatorIn(this.text(COORDINATION));
   }
 
-  /** All that are set, sorted by name. */
+  /** Returns all explicitly set values, sorted by name. */
   given(): readonly (readonly [string, string])[] {
     return [...this.#given].sort(([a], [b]) => (a < b ? -1 : 1));
   }
@@ -92,7 +95,7 @@ export type WarningCode = "no-effect" | "jaas-users-missing" | "jaas-users-overr
 
 export interface SettingsReport {
   readonly settings: Settings;
-  /** One line each: unknown settings, and settings without effect here. */
+  /** One line for each unknown setting, and for each setting that has no effect in Kontiki. */
   readonly warnings: readonly string[];
   /** Classifies the entries of `warnings` that callers act on. */
   readonly warningCodes?: ReadonlyMap<string, WarningCode> | undefined;
@@ -104,7 +107,7 @@ const SETTING_BY_NAME: ReadonlyMap<string, BrokerSetting> = new Map(
 
 const NOT_BUILT =
   "not supported yet, and ignoring it would make the node less secure. Remove the setting to run without this protection";
-/** Not a name of Kafka's, so its meaning is unknown. */
+/** The error for a name that looks security-related but is not a Kafka setting. */
 const UNKNOWN_GUARD = "unknown setting, and ignoring it might make the node less secure. Correct or remove it";
 
 /**
@@ -168,7 +171,10 @@ export function readSettings(
   return { settings: new Settings(read), warnings, warningCodes };
 }
 
-/** All names of listeners in the settings, in lower case. The node need not have them all: controllers and brokers may share a file. */
+/**
+ * Returns all listener names in the settings, in lower case. This node may not use all of them, because controllers and
+ * brokers can share a file.
+ */
 function listenerNames(given: ReadonlyMap<string, string>): readonly string[] {
   const named = ["listeners", "listener.security.protocol.map"].flatMap((setting) =>
     listOf(given.get(setting) ?? SETTING_BY_NAME.get(setting)?.default ?? "").map((item) => item.split(":")[0] ?? ""),
@@ -179,7 +185,7 @@ function listenerNames(given: ReadonlyMap<string, string>): readonly string[] {
   return [...new Set([...named, ...alone].map((name) => name.trim().toLowerCase()))].filter((name) => name !== "");
 }
 
-/** Adds values that follow from others. @returns contradictions */
+/** Adds the values that are derived from other settings. @returns the violated constraints between settings */
 function complete(read: Map<string, string>): ReturnType<typeof brokenRelations> {
   const value = (name: string) => Number(read.get(name) ?? SETTING_BY_NAME.get(name)?.default ?? "NaN");
   const isGiven = (name: string) => read.has(name);
@@ -191,7 +197,7 @@ function complete(read: Map<string, string>): ReturnType<typeof brokenRelations>
   return brokenRelations(value, isGiven);
 }
 
-/** Hints for syntax that a properties file does not have. */
+/** Returns a hint if the value has quotes or an inline comment, which properties files do not support. */
 function slipIn(value: string): string {
   if (isQuoted(value)) return "; remove the quotes";
   return /\s#/.test(value) ? "; put the comment on its own line" : "";
@@ -201,12 +207,18 @@ function isQuoted(value: string): boolean {
   return /^\s*(["']).*\1\s*$/.test(value);
 }
 
-/** Is a variable of the environment a setting? Unknown `sasl.` and `ssl.` names are not: they usually are passwords of other programs. */
+/**
+ * Whether an environment variable's name denotes a setting. Unknown `sasl.` and `ssl.` names do not, because they
+ * usually hold other programs' passwords.
+ */
 export function isSettingName(name: string): boolean {
   return SETTING_BY_NAME.has(name) || isPlugged(name);
 }
 
-/** The known setting that a misspelled name is close to; null if there is none. With coordinator null, settings of both are considered. */
+/**
+ * Returns the known setting closest to a misspelled name, or null. A null `coordinator` includes the settings of both
+ * Raft and ZooKeeper mode.
+ */
 export function nearestSetting(name: string, coordinator: Coordinator | null = null): string | null {
   const known = BROKER_SETTINGS.filter((one) => coordinator === null || isFor(one, coordinator));
   return nearestOf(

@@ -1,6 +1,6 @@
 /**
- * The shutdown of a process, by a signal, by `kontiki stop`, or by the preStop hook of Kubernetes. It waits until it is safe for this node to stop, moves leadership to other nodes,
- * and only then exits.
+ * Controlled shutdown of a node, triggered by a signal, `kontiki stop` or a Kubernetes preStop hook. The node waits
+ * until stopping is safe, moves leadership to other nodes, and then exits.
  */
 import type { StopVerdict } from "../controller/coordination/shutdown/verdict.js";
 import {
@@ -14,9 +14,9 @@ import type { RoleThread } from "../platform/host/threads/thread.js";
 import type { LogFields } from "../platform/world/logger.js";
 import type { BrokerRole } from "./broker-role.js";
 
-/** A stop request over HTTP is repeated until it is done; without a repetition for so long it is abandoned. */
+/** Clients repeat an HTTP stop request until it completes. The shutdown is cancelled if none arrives for this long. */
 const ABANDONED_MS = 10_000;
-/** A node that is safe to stop, and is not stopped within this time, keeps running. */
+/** A node that has prepared to stop resumes normal operation if it is not terminated within this time. */
 const UNENDED_MS = 60_000;
 const CHECK_MS = 1_000;
 const MAY_STOP_MS = 2_000;
@@ -26,7 +26,7 @@ export interface NodeShutdown {
   leave(patience: Patience): Promise<StopStanding>;
   stay(): unknown;
   standing(): StopStanding | Promise<StopStanding>;
-  /** Null: the active controller is an older build without this check. */
+  /** Asks whether stopping is safe. Returns null if the active controller runs a version without this check. */
   mayStop(deadlineMs: number): Promise<StopVerdict | null>;
 }
 
@@ -54,7 +54,7 @@ export function shutdownOf(
 
 export interface StopRequest {
   readonly waitMs: number;
-  /** End the process, too, once that is safe. */
+  /** Whether to also exit the process once that is safe. */
   readonly end: boolean;
 }
 
@@ -71,9 +71,9 @@ export class StopRequests {
   #ending = false;
 
   /**
-   * @param handOver moves leadership of the quorum away from this node
-   * @param end ends the process
-   * @param isEnding a signal was received, or `end` was called: that cannot be abandoned
+   * @param handOver transfers quorum leadership to another node
+   * @param end exits the process
+   * @param isEnding whether a signal was received or `end` was called, after which the shutdown cannot be cancelled
    */
   constructor(
     readonly node: number,
@@ -88,13 +88,13 @@ export class StopRequests {
     this.#askedMs = uptimeMs();
     const shutdown = this.shutdown();
     if (shutdown === null) {
-      if (end) this.#endSoon(); // it has not started yet, so it is safe to stop
+      if (end) this.#endSoon(); // the node has not started yet, so stopping is safe
       return { node: this.node, ...STAYS, phase: "safe" };
     }
     if (this.#prepared === null) {
       this.note("stop requested", { waitMs });
       this.#prepared = this.#prepare(shutdown, waitMs);
-      this.#prepared.catch(() => undefined); // the process ends, with its controller
+      this.#prepared.catch(() => undefined); // fails if the controller thread exits with the process
       this.#watchForSilence(shutdown);
     }
     const standing = await shutdown.standing();
@@ -126,14 +126,14 @@ export class StopRequests {
     });
   }
 
-  /** After the response is sent. Only once, since a second signal would end the process at once. */
+  /** Calls `end` after the response has been sent. Calls it only once, because a second call would force an exit. */
   #endSoon(): void {
     if (!this.#ending) deadline(50, this.end);
     this.#ending = true;
   }
 }
 
-/** `/can-stop`: is it safe to stop this node now, and if not, why? */
+/** Implements `/can-stop`: whether it is safe to stop this node now, and if not, why. */
 export async function mayStopText(
   shutdown: NodeShutdown | null,
 ): Promise<{ readonly may: boolean; readonly text: string }> {

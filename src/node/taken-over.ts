@@ -1,9 +1,10 @@
 /**
- * What a node knows of the takeover that made its folders: `takeover.json`. With it the node starts from Kafka's own
- * settings, unchanged. tools/takeover writes the file into each of our folders; the first that can be read counts.
+ * Reads `takeover.json`, the record of the in-place migration from Kafka that created a node's directories. It lets the
+ * node start with Kafka's unmodified settings. tools/takeover writes a copy into each Kontiki directory, and the first
+ * readable copy is used.
  *
- *   begun ─▶ built ─▶ done ─▶ finishing ─▶ finished       a node runs from `done` on
- *     └────────┴───────┴─▶ undoing ─▶ (our folders are gone)
+ *   begun ─▶ built ─▶ done ─▶ finishing ─▶ finished       a node can run from `done` on
+ *     └────────┴───────┴─▶ undoing ─▶ (Kontiki's directories are deleted)
  */
 import { HIGH_WATERMARKS } from "../broker/log/directory/checkpoint-file.js";
 import { META_PROPERTIES } from "../broker/log/directory/meta-properties.js";
@@ -15,24 +16,24 @@ import { resolveValues } from "./config-providers.js";
 import { Settings, SettingsError } from "./settings.js";
 
 export const TAKEOVER_FILE = "takeover.json";
-/** Our folder in each of Kafka's. Kafka does not start while it is there. */
+/** Kontiki's subdirectory in each Kafka log directory. Kafka fails to start while it exists. */
 export const OUR_FOLDER = "kontiki";
 
 const STATES = ["begun", "built", "done", "finishing", "finished", "undoing"] as const;
 export type TakeoverState = (typeof STATES)[number];
 
 export interface TakenFolder {
-  /** Kafka's folder. */
+  /** Kafka's log directory. */
   readonly from: string;
-  /** Ours: `<from>/kontiki`, or a folder of `log.dirs` where `kontiki.takeover.from` is set. */
+  /** Kontiki's directory: `<from>/kontiki`, or an entry of `log.dirs` if `kontiki.takeover.from` is set. */
   readonly into: string;
-  /** `kafkaMark` of Kafka's folder when it was taken over. */
+  /** The `kafkaMark` of Kafka's directory at the time of the takeover. */
   readonly mark: number;
   /** Kafka had no files there: the node is new, or its disk was replaced. */
   readonly wasEmpty?: true;
 }
 
-/** Settings beside the given ones. Null removes a setting, and any other value is a default. */
+/** Adjustments to the user's settings. Null removes a setting, and any other value is a default. */
 export type Overlay = Readonly<Record<string, string | null>>;
 
 export interface TakenOver {
@@ -41,12 +42,12 @@ export interface TakenOver {
   readonly origin: "kraft" | "zookeeper" | "kontiki-zookeeper";
   readonly clusterId: string;
   readonly nodeId: number;
-  /** When it began, by the wall clock. */
+  /** The wall-clock time at which the takeover began. */
   readonly atMs: number;
-  /** Those of `log.dirs`, and then that of the metadata if it is another one. */
+  /** The directories in `log.dirs`, followed by the metadata directory if it is separate. */
   readonly folders: readonly TakenFolder[];
   readonly overlay: Overlay;
-  /** No other node took part. */
+  /** Set if no other node took part in the takeover. */
   readonly isAlone?: true;
   /** Losses that were accepted or explained in the takeover, and do not stop `finish`. */
   readonly settledLosses?: readonly string[] | undefined;
@@ -72,19 +73,25 @@ export function parseTakenOver(text: string, path: string): TakenOver {
   return record as TakenOver;
 }
 
-/** Changes when Kafka has taken or replicated records. A start of Kafka that fails on our folder leaves it as it is. */
+/**
+ * A checksum of Kafka's high watermark checkpoint. It changes if Kafka accepts or replicates records, but not if Kafka
+ * merely fails to start because of Kontiki's subdirectory.
+ */
 export function kafkaMark(highWatermarks: string | null): number {
   return crc32c(Buffer.from((highWatermarks ?? "").split(/\r?\n/).sort().join("\n")));
 }
 
-/** Kafka never removes that file. Whoever did may have removed its logs too, and must not be led to an undo. */
+/**
+ * Returns false if the checkpoint file is missing. Kafka never deletes it, so a user did and may also have deleted
+ * Kafka's logs, in which case suggesting an undo would be harmful.
+ */
 export function hasKafkaRun({ mark }: TakenFolder, highWatermarks: string | null): boolean {
   return highWatermarks !== null && kafkaMark(highWatermarks) !== mark;
 }
 
 export const ourFolderIn = (from: string): string => `${from}/${OUR_FOLDER}`;
 
-/** @param folders of a node's settings: Kafka's or ours. @throws SettingsError */
+/** @param folders the directories in a node's settings, which may be Kafka's or Kontiki's @throws SettingsError */
 export function findTakenOver(folders: readonly string[]): TakenOver | null {
   for (const folder of folders.flatMap((path) => [path, ourFolderIn(path)])) {
     const path = `${folder}/${TAKEOVER_FILE}`;
@@ -95,8 +102,8 @@ export function findTakenOver(folders: readonly string[]): TakenOver | null {
 }
 
 /**
- * The record with the paths that its folders have now: a volume may be mounted elsewhere, or be a copy. Folders that
- * the settings do not lead to are left out, since they may be another node's by now.
+ * Updates the record's paths to their current locations, since a volume may have been remounted or copied. Directories
+ * that the settings no longer reference are dropped, because they may now belong to another node.
  */
 export function relocated(record: TakenOver, folders: readonly string[], exists: (path: string) => boolean): TakenOver {
   const isAt = (path: string, { from, into }: TakenFolder) =>
@@ -115,7 +122,7 @@ export function relocated(record: TakenOver, folders: readonly string[], exists:
 
 const FOLDER_SETTINGS = ["log.dirs", "log.dir", "metadata.log.dir", "cordoned.log.dirs"] as const;
 
-/** The absolute paths of `log.dirs`, and of the metadata's folder. */
+/** Returns the absolute paths of `log.dirs` and of the metadata directory. */
 export function foldersIn(given: ReadonlyMap<string, string>, environment: Environment) {
   const values = new Map(given);
   resolveValues(values, environment, (name) => FOLDER_SETTINGS.some((one) => one === name));
@@ -125,7 +132,7 @@ export function foldersIn(given: ReadonlyMap<string, string>, environment: Envir
   return { data, metadata: paths("metadata.log.dir")[0] ?? null, cordoned: settings.list("cordoned.log.dirs") };
 }
 
-/** Changes Kafka's settings to the node's, if its folders were taken over. @throws SettingsError */
+/** Converts Kafka's settings to the node's settings if its directories were taken over. @throws SettingsError */
 export function applyTakeover(values: Values, environment: Environment): TakenOver | null {
   const { data, metadata } = foldersIn(values, environment);
   const record = findTakenOver(metadata === null ? data : [...data, metadata]);
@@ -135,7 +142,7 @@ export function applyTakeover(values: Values, environment: Environment): TakenOv
   return record;
 }
 
-/** Puts our folders in the place of Kafka's. Folders that were added since stay as they are. */
+/** Replaces Kafka's directories with Kontiki's in the settings. Directories added after the takeover are unchanged. */
 export function redirect(
   values: Values,
   environment: Environment,
@@ -151,17 +158,17 @@ export function redirect(
 
 const ACCEPTS = "kontiki.controller.accepts";
 const CONTROLLERS = "controller.listener.names";
-/** A list of the user's gets the entry of the controllers' listener from the overlay, and no other. */
+/** List settings to which the overlay adds only the controller listener's entry, if the user has set the list. */
 const BY_LISTENER: readonly string[] = ["listeners", "listener.security.protocol.map"];
-/** A setting of the user's that makes one of the overlay needless. */
+/** Maps an overlay setting to the user setting that makes it unnecessary. */
 const INSTEAD: Readonly<Record<string, string>> = {
   "node.id": "broker.id",
   "controller.quorum.voters": "kontiki.quorum.size",
 };
 
-/** What the user has set, then or since, comes first. */
+/** Applies the overlay. The user's explicit settings take precedence over its defaults. */
 export function applyOverlay(values: Values, overlay: Overlay): void {
-  if (values.get("broker.id")?.trim() === "-1") values.delete("broker.id"); // Kafka's word for a generated id
+  if (values.get("broker.id")?.trim() === "-1") values.delete("broker.id"); // in Kafka, -1 requests a generated id
   const given = new Map(values);
   const isGiven = (name: string) => (given.get(name) ?? "").trim() !== "";
   for (const [name, value] of Object.entries(overlay)) {
@@ -171,7 +178,8 @@ export function applyOverlay(values: Values, overlay: Overlay): void {
   const nameOf = (entry: string) => entry.split(":")[0]?.trim().toUpperCase();
   const controllers = listOf(values.get(CONTROLLERS) ?? "").map(nameOf);
   const hasOwnListener = listOf(given.get("listeners") ?? "").some((entry) => nameOf(entry) === controllers[0]);
-  if (hasOwnListener && !isGiven(ACCEPTS)) values.delete(ACCEPTS); // it was meant for the overlay's, on loopback
+  // The default applies only to the overlay's own loopback listener.
+  if (hasOwnListener && !isGiven(ACCEPTS)) values.delete(ACCEPTS);
   for (const name of BY_LISTENER) {
     const own = listOf(values.get(name) ?? "");
     const missing = listOf(overlay[name] ?? "").filter(
@@ -181,7 +189,7 @@ export function applyOverlay(values: Values, overlay: Overlay): void {
   }
 }
 
-/** Why the node must not start on these folders, and what to do; null if it may. */
+/** Returns why the node must not start on these directories and how to fix it, or null if it may start. */
 export function takeoverProblem({ state, folders }: TakenOver): string | null {
   const place = folders[0]?.from ?? "this node's log directory";
   if (state === "begun" || state === "built")
@@ -191,7 +199,7 @@ export function takeoverProblem({ state, folders }: TakenOver): string | null {
   if (state !== "done") return null;
   for (const folder of folders) {
     const { from } = folder;
-    if (readIfPossible(`${from}/${META_PROPERTIES}`) === null) continue; // its disk has failed, or is not mounted
+    if (readIfPossible(`${from}/${META_PROPERTIES}`) === null) continue; // the disk has failed or is not mounted
     if (hasKafkaRun(folder, readIfPossible(`${from}/${HIGH_WATERMARKS}`)))
       return `Kafka has run on ${from} since the takeover, and may have records that this node lacks. Run "kontiki takeover undo" to keep Kafka's records and delete this node's, or "kontiki takeover finish" to keep this node's records and delete Kafka's`;
     if (listFolder(ourFolderIn(from)) === null)
@@ -200,7 +208,7 @@ export function takeoverProblem({ state, folders }: TakenOver): string | null {
   return null;
 }
 
-/** One disk of several may have failed. */
+/** Returns null on read errors, because one of several disks may have failed. */
 function readIfPossible(path: string): string | null {
   try {
     return readTextFile(path);

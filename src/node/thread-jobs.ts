@@ -1,4 +1,4 @@
-/** The jobs of real nodes. Worker threads load this module, and only the one that parses schemas loads their formats. */
+/** The worker jobs of real nodes. Every worker thread loads this module, so the schema parsers are imported lazily. */
 import { SCHEMA_JOB, schemaJobOf } from "../broker/schemas/parsing/job.js";
 import { zstdDecoder } from "../platform/host/zstd-decoder.js";
 import type { JobTable } from "../platform/world/world.js";

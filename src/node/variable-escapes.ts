@@ -28,9 +28,10 @@ export function applyEscapes(given: Given, environment: Environment): readonly s
   const literal: string[] = [];
   for (const { name, value, variable } of withBackslashes(given, environment)) {
     const isUnambiguous = name.endsWith("sasl.jaas.config") && "wrong" in readJaas(value);
+    // The PEM parser handles escaped newlines itself.
     if (choice === "true" || (choice === undefined && isUnambiguous))
       given.values.set(name, unescapeVariable(value, variable));
-    else if (choice === undefined && !value.includes("-----BEGIN")) literal.push(variable); // PEM reads the same
+    else if (choice === undefined && !value.includes("-----BEGIN")) literal.push(variable);
   }
   return literal;
 }

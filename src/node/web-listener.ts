@@ -1,4 +1,7 @@
-/** What the console and the schema registry share: a setting that says where HTTP is served, and a listener whose logins they use. */
+/**
+ * HTTP listener helpers shared by the console and the schema registry, which both use a broker listener's
+ * authentication settings.
+ */
 import { addressText } from "../platform/world/address.js";
 import { NetworkFault } from "../platform/world/network.js";
 import { type Address, isLoopback, isWildcard, readAddress } from "./addresses.js";
@@ -10,7 +13,11 @@ export interface WebListener {
   readonly at: Address;
 }
 
-/** `8080` is on loopback, `:8080` on all interfaces. @param forPath the advice if it has a path. @throws SettingsError */
+/**
+ * Parses an address. `8080` binds to loopback, and `:8080` to all interfaces.
+ * @param forPath the advice to give if the address has a path
+ * @throws SettingsError
+ */
 export function readWebListener(text: string, setting: string, forPath: string): WebListener {
   const [, given, rest = ""] = /^(?:(\w+):\/\/)?(.*?)\/?$/s.exec(text) ?? [];
   const scheme = given?.toLowerCase() ?? null;
@@ -20,12 +27,12 @@ export function readWebListener(text: string, setting: string, forPath: string):
   return { scheme, at: readAddress(/^\d+$/.test(rest) ? `localhost:${rest}` : rest, setting, text) };
 }
 
-/** Does it check who its clients are, by a login or by certificates? */
+/** Whether the listener authenticates clients, with SASL or certificates. */
 export function isGuarded({ security: { sasl, tls } }: ListenerConfig): boolean {
   return sasl !== null || (tls?.clients ?? "none") !== "none";
 }
 
-/** Is `at` open to no more people than the listener is? */
+/** Whether binding to `at` exposes no more network interfaces than the listener does. */
 export function isWithin(at: Address, { bind: { host } }: ListenerConfig): boolean {
   return isLoopback(at.host) || isEverywhere(host) || host === at.host;
 }

@@ -1,6 +1,7 @@
 /**
- * Clients that connect to a wrong port: that of the controllers, or the one for metrics. The protocol there has no error that they would show, so the node logs the client's address,
- * and where to connect instead. One line for each client and protocol, since clients reconnect at once.
+ * Logs clients that connect to the controller or metrics port by mistake. Those protocols cannot return an error that
+ * the client would display, so the node logs the client's address and the correct port. Lines are deduplicated by
+ * client and protocol, because clients reconnect immediately.
  */
 import { protocolOf, type ClientProtocol } from "../broker/server/foreign-protocols.js";
 import { RefusalLog } from "../broker/server/refusal-log.js";
@@ -22,7 +23,7 @@ const NAMED_MAX = 3;
 export class WrongPort {
   readonly #log: RefusalLog;
 
-  /** @param port its purpose, for the message. @param advice where to connect instead */
+  /** @param port a description of the port, for the message @param advice returns where to connect instead */
   constructor(
     clock: Pick<Clock, "nowMs">,
     readonly logger: Pick<Logger, "warn">,
@@ -45,7 +46,7 @@ export class WrongPort {
 
 export const NO_BROKER = "clients must connect to a broker listener";
 
-/** The listeners for clients: of this node's broker, or else of another one. */
+/** Returns advice that lists the client listeners of this node's broker or, failing that, of another broker. */
 export function whereClientsConnect(
   image: Pick<MetadataImage, "broker" | "brokers">,
   { nodeId, interBrokerListener }: Pick<BrokerConfig, "nodeId" | "interBrokerListener">,

@@ -22,7 +22,7 @@ import { OWN_ZOOKEEPER } from "./folders.js";
 export interface EnsembleMember {
   readonly id: number;
   readonly host: string;
-  /** Where the members speak to each other. */
+  /** The port for communication between ensemble members. */
   readonly quorumPort: number;
 }
 
@@ -32,17 +32,17 @@ export interface ZooKeeperProcess {
   readonly port: number;
   readonly data: string;
   readonly id: number;
-  /** This member too; none for a lone server. */
+  /** All members, including this server. Empty for a standalone server. */
   readonly ensemble: readonly EnsembleMember[];
   readonly tickMs: number;
-  /** How long a leader may be silent. */
+  /** The time without contact from the leader before an election starts. */
   readonly electionMs: number;
   readonly level: LogLevel;
 }
 
 const CLOSE_MAX_MS = 10_000;
 const IMPATIENT_MS = 1_000;
-/** How long nodes that stop together with this server may take to give back what they have here. */
+/** After the parent process exits, how long to wait for the stopping nodes to close their sessions. */
 const LAST_MAX_MS = 20_000;
 const LOOK_MS = 100;
 
@@ -97,7 +97,7 @@ export async function runZooKeeper(options: ZooKeeperProcess): Promise<void> {
   let askedMs = -Infinity;
   onStopSignal(() => {
     const nowMs = world.clock.nowMs();
-    if (closing && nowMs - askedMs >= IMPATIENT_MS) exit(1, log); // a second signal ends the process at once
+    if (closing && nowMs - askedMs >= IMPATIENT_MS) exit(1, log); // a second signal ends the process immediately
     if (!closing) askedMs = nowMs;
     stop();
   });
@@ -116,7 +116,10 @@ export async function runZooKeeper(options: ZooKeeperProcess): Promise<void> {
   print(`serving ZooKeeper's protocol at ${at} as ${server.status().mode ?? "a member"}\n`);
 }
 
-/** The name of this member may not be one of the machine itself, so it listens on all interfaces, unless it is a loopback address. */
+/**
+ * Listens on all interfaces unless the host is a loopback address, because the member's name may not be a local
+ * address.
+ */
 async function openHub({ host, quorumPort }: EnsembleMember): Promise<Carrier> {
   const { RpcHub } = await import("../platform/host/rpc/hub.js"); // a single server needs no gRPC
 

@@ -15,14 +15,14 @@ type Given<Name extends keyof typeof Run> = Omit<Parameters<(typeof Run)[Name]>[
 
 const PLACE = "Backup location: a directory or s3://bucket/prefix";
 
-/** May be repeated, or a list with commas. */
+/** Parses an option that can be repeated or given as a comma-separated list. */
 export const partsOf = (parts: readonly Part[]) =>
   offering(parts, ((text: string, before: readonly Part[] = []) => [
     ...before,
     ...text.split(",").map(parsed(oneOf(...parts))),
   ]) as (text: string) => readonly Part[]);
 
-/** Null: all. An empty name, as from a variable that is not set, must not mean that. */
+/** Returns the --topic names, or null for all topics. An empty value, as from an unset shell variable, is an error. */
 export function topicsOf({ topic }: { readonly topic?: readonly string[] }): readonly string[] | null {
   const names = topic?.flatMap(commaList) ?? null;
   if (names?.length === 0) throw new UsageError("--topic is empty; omit the option to select all topics");

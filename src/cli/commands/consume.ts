@@ -9,10 +9,10 @@ import { place, separator } from "../options.js";
 import { registryOptions } from "./registry-options.js";
 import type { Given } from "../runs/consume.js";
 
-/** Records that are counted from the end are held in memory, or their offsets are. */
+/** Limits reads relative to the log end, because those records or their offsets are held in memory. */
 const LAST_MOST = 1_000_000;
 
-/** A place, or kcat's `end`, `s@1798761599000` and `-10`. @throws UsageError */
+/** Parses a start position, including kcat's forms `end`, `s@1798761599000` and `-10`. @throws UsageError */
 function from(given: string): From {
   const text = given.trim();
   if (!/^-\d+$/.test(text)) return place(text === "end" ? "latest" : text.replace(/^s@/, "@"));
@@ -123,7 +123,7 @@ export function consumeCommand(program: Command): void {
     .addOption(
       new Option("--from-beginning", "For compatibility with kafka-console-consumer.sh").conflicts("from").hideHelp(),
     )
-    .overrides("--json", "--key-separator") // JSON has the key in a field of its own
+    .overrides("--json", "--key-separator") // JSON output has a separate field for the key
     .examples(
       "kontiki consume orders --from -1h --no-follow",
       "kontiki consume orders --last 10 --no-follow --json",

@@ -96,7 +96,7 @@ export function copyCommand(program: Command): void {
       const groups = given.groups ? (given.group ?? null) : [];
       const users = await storedUsersOf(given);
       const { runCopy } = await import("../runs/copy.js");
-      command.aimSuggestionsAt(null); // only errors say which of the two clusters they are about
+      command.aimSuggestionsAt(null); // only errors identify which cluster a suggested command should target
       await runCopy(from, given, { ...given, topics, exclude, groups, users }).catch((error: unknown) => {
         if (error instanceof UserError && error.cluster !== null)
           command.aimSuggestionsAt(error.cluster === "source" ? from.bootstrap : given.bootstrap);
@@ -105,7 +105,10 @@ export function copyCommand(program: Command): void {
     });
 }
 
-/** The source has no default address. @throws UsageError, SettingsError */
+/**
+ * Returns the connection options of the source cluster, which has no default address.
+ * @throws UsageError, SettingsError
+ */
 async function sourceOf({ from, fromConfig }: Given): Promise<ClusterOptions> {
   const { openClientFile } = await import("../connect/client-options.js");
   const clientFile = fromConfig === undefined ? undefined : openClientFile(fromConfig);

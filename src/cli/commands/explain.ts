@@ -52,7 +52,7 @@ async function explained(client: KafkaClient, subject: Subject, bootstrap: strin
   return explanationResult(await advised(client, subject, bootstrap));
 }
 
-/** `orders 3`, `orders-3` or `orders:3`. @throws UsageError */
+/** Parses `orders 3`, `orders-3` or `orders:3`. @throws UsageError */
 export function partitionIn(first: string, second: string | undefined): TopicPartition {
   const [, topic, index = ""] = second === undefined ? (/^(.+)[-:](\d+)$/.exec(first) ?? []) : ["", first, second];
   if (topic !== undefined && /^\d+$/.test(index) && Number(index) <= INT32_MOST)

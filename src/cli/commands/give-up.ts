@@ -1,4 +1,4 @@
-/** `kontiki topics give-up`. */
+/** `kontiki topics give-up`, which accepts data loss to bring a partition back online. */
 import { type Command, integerBetween } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { numberRanges } from "../../platform/format/lists.js";
@@ -39,7 +39,7 @@ export function giveUpCommand(topics: Command): void {
     });
 }
 
-/** @throws UsageError for a topic without partitions: none is given up that was not named */
+/** @throws UsageError if no partitions are listed, because data loss must be accepted explicitly for each partition */
 function partitionsIn(text: string): readonly TopicPartition[] {
   const [, topic, ranges = ""] = /^([^:]+):(.+)$/.exec(text) ?? [];
   const partitions = numberRanges(ranges);

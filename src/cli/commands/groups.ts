@@ -29,7 +29,7 @@ interface ResetGiven {
   readonly json?: boolean;
 }
 
-/** Names of these options in kafka-consumer-groups.sh, for its users. */
+/** Hidden options for compatibility with kafka-consumer-groups.sh. */
 const namesInKafka = () =>
   [
     new Option("--to-earliest"),

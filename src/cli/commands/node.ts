@@ -34,7 +34,7 @@ export function logLevel(): LogLevel {
   return (["debug", "info", "warn", "error", "silent"] as const).find((level) => level === given) ?? "info";
 }
 
-/** A misspelt format would silently hide the lines that a log collector waits for. */
+/** Rejects an unknown log format, because a typo would silently produce lines that a log collector cannot parse. */
 export function checkLogFormat(): void {
   const given = environment()["KONTIKI_LOG_FORMAT"];
   if (logFormat(given, false) === null)

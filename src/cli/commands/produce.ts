@@ -105,7 +105,7 @@ export function produceCommand(program: Command): void {
       (words.schema ?? words.keySchema) === undefined
     )
       throw new UsageError("--raw-values, --skip-rule and --allow-incomplete require --schema or --key-schema");
-    // Without this the lines would be stored as text, which no consumer with that registry expects.
+    // Otherwise the lines would be stored as plain text, which consumers that use this registry do not expect.
     if (
       !isJson &&
       command.getOptionValueSource("registry") === "cli" &&
@@ -116,16 +116,16 @@ export function produceCommand(program: Command): void {
   });
 }
 
-/** The first `=` ends the name. @throws UsageError */
+/** Parses `name=value`, splitting at the first `=`. @throws UsageError */
 function header(text: string): { readonly key: string; readonly value: Uint8Array | null } {
   const cut = text.indexOf("=");
-  // With a colon, a value was meant, as in HTTP and in rpk.
+  // A colon without `=` suggests that the user meant `name:value`, as in HTTP and rpk.
   if (cut === 0 || text === "" || (cut < 0 && text.includes(":")))
     throw new UsageError("must be name=value, such as source=shop");
   return cut < 0 ? { key: text, value: null } : { key: text.slice(0, cut), value: Buffer.from(text.slice(cut + 1)) };
 }
 
-/** kcat says -1 for `auto`. @throws UsageError */
+/** Accepts -1 for `auto`, as kcat does. @throws UsageError */
 function partition(text: string): number | "auto" | "keep" {
   const word = text.trim().toLowerCase();
   if (word === "auto" || word === "keep") return word;

@@ -95,7 +95,7 @@ function entityOf(options: Given): QuotaEntity {
   return entity;
 }
 
-/** Without options that are left out. */
+/** Removes the entries whose value is undefined. */
 function given<V>(options: { readonly [name: string]: V | undefined }): { readonly [name: string]: V } {
   return Object.fromEntries(
     Object.entries(options).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),

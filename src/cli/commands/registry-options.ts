@@ -6,7 +6,7 @@ export interface RegistryOptions {
   readonly registryCa?: string;
 }
 
-/** The URL has no parser, whose errors would quote it with its password. */
+/** --registry has no argument parser, because a parse error would print the URL including its password. */
 export function registryOptions(command: Command): Command {
   const about =
     "Schema registry URL (default: the cluster's registry). Put credentials in the URL, in KONTIKI_REGISTRY_LOGIN as USER:PASSWORD, or in KONTIKI_REGISTRY_TOKEN";

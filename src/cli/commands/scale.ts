@@ -43,7 +43,7 @@ export function scaleCommand(program: Command): void {
       "With --before: the nodes' new configuration; the change is rejected if the configuration is invalid; repeatable",
       repeatable,
     )
-    // The chart sets these in the environment, which an image of an older build ignores.
+    // The Helm chart passes these options as environment variables, which images of older versions ignore.
     .addOption(
       new Option(
         "--revision <name>",

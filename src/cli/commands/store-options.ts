@@ -1,4 +1,4 @@
-/** The options of commands that open a store. Credentials are not among them: other users can read a command line. */
+/** The S3 options of backup commands. Credentials are not options, because other users can read a command line. */
 import { oneOf } from "../../tools/common/input-values.js";
 import { type Command, Option, parsed } from "../command-line.js";
 

@@ -1,4 +1,4 @@
-/** The options by which `copy` and `export` get users from Kafka's metadata. Its readers are loaded only then. */
+/** The options with which `copy` and `export` read users from Kafka's metadata. The readers are loaded on demand. */
 import { UsageError, UserError } from "../../client/cluster/errors.js";
 import { commaList } from "../../platform/format/lists.js";
 import type { StoredUsers } from "../../tools/access/stored-users.js";
@@ -9,7 +9,7 @@ export interface StoredUsersOptions {
   readonly zookeeperData?: readonly string[];
 }
 
-/** @param what the command does with the users */
+/** @param what the start of the help text, which describes what the command does with the users */
 export function storedUsersOptions(command: Command, what: string): Command {
   return command
     .option(

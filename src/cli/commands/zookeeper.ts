@@ -70,7 +70,11 @@ function readEnsemble(text: string): readonly Listed[] {
   return listed;
 }
 
-/** ZooKeeper's own files name the quorum's port first. Which is which shows in this server's entry, by its --port. @throws UsageError */
+/**
+ * Parses --ensemble. ZooKeeper's own configuration lists the quorum port first, so both port orders are accepted. The
+ * order is inferred from where --port appears in this server's entry.
+ * @throws UsageError
+ */
 export function ensembleOf({
   id,
   port,

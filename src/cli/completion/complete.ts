@@ -1,11 +1,11 @@
-/** Answers one Tab of a shell. */
+/** Handles one Tab completion request from a shell. */
 import { environment, exit, homePath, pause, printBytes } from "../../platform/host/process/process.js";
 import type { Command } from "../command-line.js";
 import { type Candidate, type Place, placeOf } from "./expected.js";
 import { candidateLines, type Request } from "./shells.js";
 import { splitWords } from "./words.js";
 
-/** The shell does not react meanwhile. */
+/** The timeout for fetching names from the cluster. It is short because the shell blocks meanwhile. */
 const CLUSTER_MAX_MS = 1_000;
 const CANDIDATES_MAX = 10_000;
 
@@ -22,7 +22,7 @@ export async function complete(program: Command, request: Request): Promise<neve
   return exit(0); // a connection may still be pending
 }
 
-/** @param isCopy `kontiki copy` names topics and groups of its source */
+/** @param isCopy whether the command is `kontiki copy`, whose topics and groups belong to the source cluster */
 async function candidatesAt(
   { expected, values, given }: Place,
   { isCopy }: { isCopy: boolean },
@@ -47,6 +47,6 @@ async function candidatesAt(
     const bootstrap = isNamed || clientFile === undefined ? preset : clientFile.bootstrap(preset);
     return await namesInCluster({ ...options, bootstrap }, kind);
   };
-  const names = lookUp().catch(() => []); // the command itself will say what is wrong
+  const names = lookUp().catch(() => []); // the command will report the error when it runs
   return (await Promise.race([names, pause(CLUSTER_MAX_MS).then(() => [])])).map((word) => ({ word }));
 }

@@ -1,6 +1,6 @@
 /**
- * What may stand at the cursor, read from the commands themselves. A value is known by its choices, or by its name: `<file>`, `<dir>`, `--topic`,
- * `<group>`. So a new command is completed without a word about it here.
+ * Determines the valid completions at the cursor from the command definitions. A value's kind is inferred from its
+ * choices or its name (`<file>`, `<dir>`, `--topic`, `<group>`), so new commands need no changes here.
  */
 import type { Argument, Command, Option } from "../command-line.js";
 import type { Reader } from "../../tools/common/input-values.js";
@@ -16,17 +16,17 @@ export type Expected =
 
 export interface Place {
   readonly expected: Expected;
-  /** What stands before the value in the word at the cursor, such as `--topic=`. */
+  /** The part of the current word that precedes the value, such as `--topic=`. */
   readonly prefix: string;
-  /** Values of options, from the line, the environment or their defaults, by the name of their attribute. */
+  /** Option values from the command line, the environment or defaults, keyed by attribute name. */
   readonly values: ReadonlyMap<string, string>;
-  /** The values that are on the line. */
+  /** Only the option values given on the command line. */
   readonly given: ReadonlyMap<string, string>;
 }
 
 const NOTHING: Expected = { kind: "words", candidates: [] };
 
-/** @param words after the program's name; the last is at the cursor */
+/** @param words the words after the program name, ending with the word at the cursor */
 export function placeOf(
   program: Command,
   words: readonly string[],
@@ -104,7 +104,8 @@ function optionsOf(command: Command): Expected {
 }
 
 function choicesOf({ argChoices, parseArg }: Option | Argument): Expected | null {
-  const words = argChoices ?? (parseArg as Reader<unknown> | undefined)?.words; // commander keeps the parser as it was given
+  // Commander stores the parser unwrapped, so its `words` are still attached.
+  const words = argChoices ?? (parseArg as Reader<unknown> | undefined)?.words;
   return words === undefined ? null : { kind: "words", candidates: words.map((word) => ({ word })) };
 }
 

@@ -1,13 +1,16 @@
 /**
- * The shells' end of completion. Each script passes the line up to the cursor to `kontiki __complete`, and reads the answer: a first line with
- * `words`, `files` or `folders`, then a line for each candidate. Users keep these scripts across upgrades, so that exchange must not change.
+ * The shell completion scripts. Each passes the line up to the cursor to `kontiki __complete` and reads the output: a
+ * first line of "words", "files" or "folders", then one line per candidate. Users keep these scripts across upgrades,
+ * so this protocol must not change.
  */
 import type { Candidate } from "./expected.js";
 import { splitWords } from "./words.js";
 
 export type Shell = "bash" | "zsh" | "fish";
 
-/** `eval` sees only the first word, which the user typed: it may be an alias, or begin with a tilde. The bash of macOS has no `compopt`. */
+/**
+ * `eval` expands only the command name, which may be an alias or start with a tilde. bash on macOS has no `compopt`.
+ */
 const BASH = `# Completion of kontiki for bash. In ~/.bashrc: eval "$(kontiki completion bash)"
 _kontiki() {
   local line=\${COMP_LINE:0:COMP_POINT} replaced=$2 kind= word
@@ -71,16 +74,18 @@ export const SCRIPTS: { readonly [shell in Shell]: string } = { bash: BASH, zsh:
 
 export interface Request {
   readonly shell: Shell;
-  /** Up to the cursor. */
+  /** The command line up to the cursor. */
   readonly line: string;
-  /** The end of the line that bash replaces: its words also begin after `=`, `:` and an open quote. */
+  /** The suffix of the line that bash will replace. bash also starts a new word after `=`, `:` and an opening quote. */
   readonly replaced: string;
 }
 
-/** Any client can name a group. Control characters would end the line, or steer the terminal. */
+/**
+ * Any client can create a group whose name has control characters, which could end the line or control the terminal.
+ */
 const isPrintable = ({ word }: Candidate): boolean => word !== "" && !/\p{Cc}/u.test(word);
 
-/** @param candidates whole words that begin with the one at the cursor */
+/** @param candidates complete words that start with the partial word at the cursor */
 export function candidateLines(request: Request, candidates: readonly Candidate[]): readonly string[] {
   const printable = candidates.filter(isPrintable);
   if (request.shell === "bash") return printable.flatMap(({ word }) => forBash(request, word));
@@ -90,7 +95,7 @@ export function candidateLines(request: Request, candidates: readonly Candidate[
   });
 }
 
-/** Unlike the other shells, bash inserts a candidate as it is. */
+/** Escapes a candidate for bash, which unlike the other shells inserts it verbatim. */
 function forBash({ line, replaced }: Request, word: string): readonly string[] {
   const kept = splitWords(line.slice(0, line.length - replaced.length));
   const rest = word.slice(kept.words.at(-1)?.length ?? 0);

@@ -1,7 +1,7 @@
 /** Splits a command line as shells do, without expanding anything. */
 
 export interface Typed {
-  /** Without their quotes. The last is the one at the cursor: empty after a space. */
+  /** The unquoted words. The last is the word at the cursor, and is empty after a space. */
   readonly words: readonly string[];
   /** Whether the line ends within quotes. */
   readonly isQuoted: boolean;

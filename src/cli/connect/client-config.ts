@@ -1,12 +1,13 @@
 /**
- * Reads the file of `--command-config`, in the format of Kafka's own tools or of kcat.
+ * Reads the `--command-config` file, in the format of Kafka's own tools or of kcat.
  *
  *   security.protocol=SASL_SSL
  *   sasl.mechanism=SCRAM-SHA-512
- *   sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="secret";
+ *   sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \
+ *     username="alice" password="secret";
  *   ssl.truststore.location=ca.pem
  *
- * Settings that are not supported here are rejected if the connection would be less secure without them.
+ * Unsupported settings are rejected if ignoring them would make the connection less secure.
  */
 import { loadClientSettings } from "../../node/load-settings.js";
 import { tlsIdentity } from "../../node/security/tls-security.js";
@@ -28,7 +29,7 @@ import type { Address, ClientSecurity } from "../../client/cluster/kafka-client.
 type Environment = Readonly<Record<string, string | undefined>>;
 
 const PROTOCOLS = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"] as const;
-/** Java classes that would take part in the login or the encryption. */
+/** Settings that name Java classes for authentication or encryption, which Kontiki cannot load. */
 const FOREIGN = [
   "sasl.client.callback.handler.class",
   "security.providers",
@@ -40,17 +41,20 @@ const FOREIGN = [
 export interface ClientFile extends ClientSettings {
   /** The file has no settings, for example because the program that writes it has failed. */
   readonly isEmpty?: boolean;
-  /** The brokers that the file names, or else `fallback`. @throws UsageError if the file names them unclearly */
+  /**
+   * Returns the brokers in the file, or `fallback` if it has none.
+   * @throws UsageError if they are ambiguous or malformed
+   */
   bootstrap(fallback: string): string;
   /** @throws UsageError, SettingsError */
   security(bootstrap: readonly Address[]): ClientSecurity;
 }
 
-/** Any other name may be part of a secret, such as a password on a line of its own. */
+/** Only names that look like settings are printed. Others may be secrets, such as a password on its own line. */
 const PRINTABLE_NAME = /^[a-z]+([._-][a-z]+)+$/i;
 
 /**
- * @param given a client's file, or the settings of a node, whose files are separated by commas
+ * @param given a client configuration file, or a comma-separated list of a node's configuration files
  * @throws UsageError, SettingsError
  */
 export function readClientFile(given: string, environment: Environment): ClientFile {
@@ -161,7 +165,8 @@ const MODULES: Readonly<Record<SaslLogin["mechanism"], string>> = {
 const MECHANISMS = ["PLAIN", ...SCRAM_MECHANISMS, "OAUTHBEARER"] as const;
 
 function readLogin(value: Value, wrong: Wrong): SaslLogin {
-  const [name, password] = [value("kontiki.admin.user"), value("kontiki.admin.password")]; // as in a node's settings
+  // As in a node's configuration.
+  const [name, password] = [value("kontiki.admin.user"), value("kontiki.admin.password")];
   const isAdministrator = name !== null && password !== null && value("sasl.jaas.config") === null;
   const given = value("sasl.mechanism") ?? (isAdministrator ? "SCRAM-SHA-512" : null);
   const mechanism = MECHANISMS.find((one) => one === given);
@@ -200,7 +205,10 @@ function readLogin(value: Value, wrong: Wrong): SaslLogin {
 
 const TOKEN_URL = "sasl.oauthbearer.token.endpoint.url";
 
-/** `token="..."` in the login module, or the file named by Kafka's own setting. Options that begin with `extension_` are sent as extensions. */
+/**
+ * Takes the token from `token="..."` in the login module, or from the file in `sasl.oauthbearer.token.endpoint.url`.
+ * Options that begin with `extension_` are sent as SASL extensions.
+ */
 function bearer({ options }: Pick<LoginModule, "options">, value: Value, wrong: Wrong): SaslLogin {
   const extensions = new Map(
     [...options].flatMap(([name, text]) => (/^extension_./.test(name) ? [[name.slice(10), text] as const] : [])),

@@ -1,6 +1,6 @@
 /**
- * Classifies the settings of a client file, by Java's names. A setting that no list names is reported as ignored, so
- * misspelled and future settings need no entry. docs/reference/client-files.md describes this for users.
+ * Classifies the settings in a client configuration file, using the Java client's names. Unlisted settings are reported
+ * as ignored, so misspelled and future settings need no entry. See docs/reference/client-files.md.
  */
 type Values = ReadonlyMap<string, string>;
 
@@ -34,7 +34,7 @@ const IMPLIED = anyOf(`enable.ssl.certificate.verification=true partitioner=murm
   partitioner.class=*.DefaultPartitioner *serializer=org.apache.kafka.*.String* *serializer=org.apache.kafka.*.Byte*
   auto.offset.reset=earliest auto.offset.reset=smallest auto.offset.reset=beginning`);
 
-/** Settings that matter only to some commands. `client-options.ts` decides about them. */
+/** Settings that apply only to some commands. client-options.ts handles them. */
 export const OF_PRODUCERS = anyOf("partitioner partitioner.class partitioner.ignore.keys *.serializer");
 export const OF_CONSUMERS = anyOf("group.* auto.offset.reset partition.assignment.strategy *.deserializer");
 export const OF_REGISTRY = anyOf("schema.registry.* basic.auth.* bearer.auth.*");

@@ -1,10 +1,10 @@
-/** In the image, commands connect by default to the broker of their own container. */
+/** In the container image, commands connect to the same container's broker by default. */
 import { isInImage } from "../../platform/host/process/container.js";
 import { environment } from "../../platform/host/process/process.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** @returns `host:port` of one client listener; null outside the image, or if the variables name none */
+/** @returns `host:port` of a client listener; null outside the container image, or if the variables define none */
 export function containerBroker(variables: Environment = isInImage() ? environment() : {}): string | null {
   const list = (name: string, otherwise = "") =>
     (variables[`KAFKA_CFG_${name}`] || variables[`KAFKA_${name}`] || otherwise).replace(/\s/g, "").split(",");
@@ -19,7 +19,7 @@ export function containerBroker(variables: Environment = isInImage() ? environme
       return [{ name: name.toUpperCase(), address: `${isLocal ? "127.0.0.1" : host}:${port}` }];
     },
   );
-  // Existing commands, and their --command-config, rely on a listener that the usual default reaches.
+  // Keep the usual default if it reaches a listener, because existing scripts and their --command-config rely on it.
   if (listeners.some(({ address }) => /^(127\.0\.0\.1|localhost):909[234]$/.test(address))) return null;
   const protocols = upper("LISTENER_SECURITY_PROTOCOL_MAP", "PLAINTEXT:PLAINTEXT");
   return (listeners.find(({ name }) => protocols.includes(`${name}:PLAINTEXT`)) ?? listeners[0])?.address ?? null;

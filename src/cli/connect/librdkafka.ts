@@ -30,9 +30,12 @@ export function readClientProperties(text: string): Properties {
 }
 
 export interface ClientSettings {
-  /** By Java's names. If the two spellings of a setting disagree, librdkafka's remains as an unknown setting. */
+  /**
+   * The values, keyed by Java client names. If both names of a setting are present with different values, the
+   * librdkafka name is kept as an unknown setting.
+   */
   readonly values: ReadonlyMap<string, string>;
-  /** The name under which the file has a setting. */
+  /** Maps a Java client name back to the name used in the file. */
   readonly spelling: (name: string) => string;
 }
 

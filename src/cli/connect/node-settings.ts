@@ -1,4 +1,7 @@
-/** Takes address, protocol, trust and the administrator's login from a node's own settings, where --command-config names those instead of a client's file. */
+/**
+ * Derives the address, security protocol, TLS trust and admin credentials from a node's configuration, if
+ * --command-config points to a node's file instead of a client's.
+ */
 import type { ListenerConfig } from "../../node/config.js";
 import { isWildcard } from "../../node/addresses.js";
 import { readInputFile } from "../../platform/host/disk/input-file.js";

@@ -1,4 +1,4 @@
-/** The registry of a command: that of --registry, or else the cluster's. */
+/** Opens the schema registry for a command: the registry given by --registry, or otherwise the cluster's. */
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -10,13 +10,15 @@ import { readFileOf } from "../../tools/common/input-file.js";
 import type { RegistryOptions } from "../commands/registry-options.js";
 import { type ClusterOptions, type QuorumNeed, withCluster, withWorld } from "../run-command.js";
 
-/** Longer than a Kontiki looks for the registry's leader. */
+/** Longer than the time that a Kontiki node spends looking for the registry leader. */
 const STALL_MS = 40_000;
 const CA_MAX_BYTES = 4 << 20;
 
 const isRegistryNamed = ({ registry = "" }: RegistryOptions): boolean => registry !== "";
 
-/** For a command that needs the registry alone: with --registry it does not connect to the cluster, and has no client. */
+/**
+ * For commands that need only the registry. With --registry, no cluster connection is opened and `client` is undefined.
+ */
 export function withRegistry<T>(
   options: ClusterOptions & RegistryOptions,
   run: (registry: RegistryClient, client?: KafkaClient) => Promise<T>,
@@ -26,7 +28,7 @@ export function withRegistry<T>(
   return withCluster(options, needs, (client) => withRegistryOf(client, options, (registry) => run(registry, client)));
 }
 
-/** Nothing connects before the first call. The connection is its own, so a slow registry delays no other request. */
+/** The registry client connects lazily and uses its own connection, so a slow registry delays no other requests. */
 export async function withRegistryOf<T>(
   client: KafkaClient,
   options: RegistryOptions,
@@ -44,7 +46,9 @@ export async function withRegistryOf<T>(
   }
 }
 
-/** For a command that does without: it gets null where there is no registry, and an error if a named one is not there. */
+/**
+ * For commands where the registry is optional. Passes null if there is none, but fails if --registry is unreachable.
+ */
 export function withRegistryIfAny<T>(
   client: KafkaClient,
   options: RegistryOptions,

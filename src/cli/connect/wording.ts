@@ -1,10 +1,10 @@
-/** Faults of connections for a person at the command line: which option or which line of their file may help. */
+/** Formats connection errors for the command line, with advice on which option or setting to change. */
 import { faultText, type FaultFormatter } from "../../client/cluster/fault-text.js";
 import type { BrokerFault } from "../../client/cluster/faults.js";
 import type { ClientSecurity } from "../../client/cluster/kafka-client.js";
 import type { LoginRefusal } from "../../client/connection/sasl-login.js";
 
-/** The options by which a command takes one cluster. */
+/** The names of the options that specify a cluster. */
 export interface OptionNames {
   readonly bootstrap: string;
   readonly config: string;

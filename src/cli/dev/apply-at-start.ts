@@ -1,4 +1,4 @@
-/** `kontiki dev -f`: the file of a production cluster on a small one without logins. */
+/** `kontiki dev -f`: applies a production cluster's file to a small local cluster without authentication. */
 import { forDevelopment, problemsText } from "../../tools/cluster-file/cluster-file.js";
 import { loadClusterFiles, type LoadedFile } from "../../tools/cluster-file/load.js";
 import { print } from "../../platform/host/process/process.js";
@@ -15,7 +15,7 @@ const TIMEOUT_MS = 30_000;
 
 interface FileAtStart {
   readonly hasFailed: boolean;
-  /** Once the nodes run. If it fails it says why, and stops them. */
+  /** Applies the file once the nodes are running. On failure, prints the error and stops the nodes. */
   apply(bootstrap: string, nodes: { readonly stopping: boolean; stop(): void }, then: () => void): void;
 }
 

@@ -1,17 +1,17 @@
-/** The console of `kontiki dev`. The supervising process serves it, so that it shows the death of any node. */
+/** The web console of `kontiki dev`. The supervisor process serves it, so it stays available when any node dies. */
 import type { LogLine } from "../../node/console/api-call.js";
 import { serveLocalConsole } from "../../node/console/local.js";
 import { environment, print } from "../../platform/host/process/process.js";
 import { NetworkFault, type Remote } from "../../platform/world/network.js";
 import { note } from "../output/note.js";
 
-/** Not 8080, which the developer's own program may want a minute later. */
+/** Avoids 8080, which the developer's own application may need. */
 const DEFAULT_PORT = 9089;
 
 /**
- * @param wanted a port; another one is taken if it is in use
- * @param taken the ports of others, which may not listen yet
- * @returns its address; null if it cannot listen
+ * @param wanted the preferred port; a free port is used if it is taken
+ * @param taken ports reserved for other servers, which may not be listening yet
+ * @returns the console's URL, or null if it cannot listen
  */
 export async function startDevConsole(
   wanted: number | undefined,
@@ -23,7 +23,7 @@ export async function startDevConsole(
   };
   const allowsChanges = !Object.entries(environment()).some(
     ([name, value]) => /^(KAFKA_(CFG_)?)?KONTIKI_CONSOLE_CHANGES$/.test(name) && /^\s*false\s*$/i.test(value ?? ""),
-  ); // the nodes refuse a value that is no boolean
+  ); // the nodes reject a non-boolean value
   const first = wanted ?? DEFAULT_PORT;
   for (const port of taken.includes(first) ? [0] : [first, 0]) {
     try {

@@ -1,4 +1,6 @@
-/** `kontiki control`: one request to the control API, for where there is no curl, as in our image. */
+/**
+ * `kontiki control`: sends one request to the control API, for environments without curl, such as the container image.
+ */
 import { askLocally } from "../../platform/host/http/local.js";
 import { exitCode, onOutputClosed, print, printError } from "../../platform/host/process/process.js";
 import { NetworkFault } from "../../platform/world/network.js";
@@ -16,7 +18,7 @@ interface Request {
   readonly json: string | undefined;
 }
 
-/** Statuses that say that the request is wrong. */
+/** The HTTP statuses that indicate an invalid request. */
 const WRONG: readonly number[] = [400, 404, 405, 413];
 
 export async function control({ method, path, json = "" }: Request, { port, ascii }: ControlOptions): Promise<void> {
@@ -33,7 +35,8 @@ export async function control({ method, path, json = "" }: Request, { port, asci
   const answer = parsed(body, port);
   onOutputClosed(() => undefined);
   if (status === 200) return print(ascii === true ? escaped(body) : body);
-  printError(`kontiki: ${String(answer?.error ?? `status ${status}`)}\n`); // as it is: `fail` would add advice to names of errors in it
+  // Printed directly, because `fail` would add advice for error names in the text.
+  printError(`kontiki: ${String(answer?.error ?? `status ${status}`)}\n`);
   exitCode(WRONG.includes(status) ? USAGE : 1);
 }
 

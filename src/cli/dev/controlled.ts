@@ -1,4 +1,4 @@
-/** `kontiki dev --control`: a test cluster in this process, which tests in any language steer over HTTP. */
+/** `kontiki dev --control`: an in-process test cluster that tests in any language can control over HTTP. */
 import { loadSettings } from "../../node/load-settings.js";
 import { REGISTRY_PORT } from "../../node/schemas/setting.js";
 import { isSettingName } from "../../node/settings.js";
@@ -28,7 +28,7 @@ import { UserError, UsageError } from "../../client/cluster/errors.js";
 import { note } from "../output/note.js";
 
 export interface ControlledOptions extends DevOptions {
-  /** The port of the control API; 0: a free one. */
+  /** The port of the control API, or 0 for any free port. */
   readonly control: number;
   readonly clock?: "real" | "manual";
   readonly host?: string;
@@ -37,7 +37,7 @@ export interface ControlledOptions extends DevOptions {
 
 const IMPATIENT_MS = 1_000;
 
-/** @param hasData whether --data was given: it has a default */
+/** @param hasData whether --data was given explicitly instead of defaulted */
 export async function runControlled(options: ControlledOptions, { hasData }: { hasData: boolean }): Promise<void> {
   if (hasData)
     throw new UsageError(
@@ -52,14 +52,14 @@ export async function runControlled(options: ControlledOptions, { hasData }: { h
       "--console: console requests would trigger the faults injected into a test cluster: remove --console or --control",
     );
   let url = "";
-  // This refuses a wrong file.
+  // Called only to validate the file.
   if (options.file !== undefined)
     (await import("./apply-at-start.js")).fileAtStart(options.file, options.nodes, {
       hasRegistry: options.schemas !== false,
     });
   const usual = { ...clusterOptions(options), ...(await registryOptions(options)) };
   const session = new Session(usual, (cluster) => print(readyText(cluster, url)));
-  onOutputClosed(() => undefined); // the cluster runs on when the output is closed
+  onOutputClosed(() => undefined); // keep the cluster running if stdout is closed
   const { port } = await serveControl(session, options.control).catch(portInUse("--control"));
   url = `http://127.0.0.1:${port}`;
   closeOnStop(session);
@@ -80,14 +80,14 @@ function clusterOptions({ nodes, port, clock, host, file }: ControlledOptions): 
     checkOptions(given);
   } catch (error) {
     if (!isErrorNamed(error, "RangeError") && !isErrorNamed(error, "TypeError")) throw error;
-    throw new UsageError(`--${error.message}`); // it begins with the name, which the option has too
+    throw new UsageError(`--${error.message}`); // the message starts with the option's name
   }
   const events = new NodeEvents(print, (ms, then) => void deadline(ms, then));
   const log = (line: string) => events.line((JSON.parse(line) as { node: number }).node, line);
   return { ...given, settings: settingsOfEnvironment(), log };
 }
 
-/** With --port 0 several clusters may start at once, and all would find the usual port free. */
+/** With --port 0, the registry also uses a free port, because concurrent clusters would race for the default port. */
 async function registryOptions(options: ControlledOptions): Promise<TestClusterOptions> {
   const { schemas: wanted, port, nodes, control, host = "localhost" } = options;
   if (wanted === false) return {};
@@ -99,7 +99,7 @@ async function registryOptions(options: ControlledOptions): Promise<TestClusterO
   return { schemas: true };
 }
 
-/** As a node reads them. Those that make the nodes a cluster are overridden, as without --control. */
+/** Reads settings from the environment as a node does. Cluster topology settings are ignored, as without --control. */
 function settingsOfEnvironment(): Settings {
   const { settings, warnings } = loadSettings(null, environment());
   for (const warning of warnings) note(warning);
@@ -133,7 +133,7 @@ function closeOnStop(session: Session): void {
     );
   };
   onNpmGone(stop);
-  // Under npm one Ctrl-C may arrive twice. Only a later one ends a close that waits for a call.
+  // Under npm, one Ctrl-C may be delivered twice. Only a later signal aborts a shutdown that is waiting for a request.
   onStopSignal(() => (sinceMs !== null && uptimeMs() - sinceMs >= IMPATIENT_MS ? exit(1) : stop()));
 }
 

@@ -1,4 +1,4 @@
-/** `kontiki dev`: a cluster on this machine, one process per node, with a line for each event. */
+/** `kontiki dev`: runs a local cluster with one process per node, and prints a line for each event. */
 
 import type { Coordinator } from "../../node/coordinator-settings.js";
 import { nodeSettings } from "../../node/dev-settings.js";
@@ -33,16 +33,16 @@ export interface DevOptions {
   readonly port: number;
   readonly data: string;
   readonly ephemeral?: boolean;
-  /** Applied before the cluster is reported as ready. */
+  /** Cluster files to apply before the cluster is reported as ready. */
   readonly file?: readonly string[];
   readonly coordination: Coordinator;
-  /** `zookeeper.connect` of a running ensemble; left out: a server is started if the nodes need one. */
+  /** The `zookeeper.connect` string of a running ensemble. If omitted, a server is started when needed. */
   readonly zookeeper?: string;
-  /** Milliseconds until a killed node starts again; left out: never. */
+  /** The delay in milliseconds before a killed node restarts. If omitted, nodes are not restarted. */
   readonly restartAfter?: number | "never";
-  /** The console's port; false: there is none. */
+  /** The console's port, or false to disable the console. */
   readonly console?: number | false;
-  /** The schema registry's port; false: there is none. */
+  /** The schema registry's port, or false to disable the registry. */
   readonly schemas?: number | false;
 }
 
@@ -73,7 +73,7 @@ export async function runDev(options: DevOptions): Promise<void> {
   const zookeeper = coordination === "raft" ? null : (options.zookeeper ?? addressText(own));
 
   let stopRequestedMs = 0;
-  onOutputClosed(() => undefined); // the nodes run on when the output is closed
+  onOutputClosed(() => undefined); // keep the nodes running if stdout is closed
   const showReady = ([url, registry]: readonly [string | null, string | null]) =>
     print(readyText(ports, processes, options, { data, zookeeper, url, registry }));
   const ready = () => void Promise.all([consoleUrl, registryUrl]).then(showReady);
@@ -89,9 +89,9 @@ export async function runDev(options: DevOptions): Promise<void> {
   const settings = ports.map(
     (_, index) =>
       nodeSettings({ index, count: nodes, ports, controllerPorts: above, data, zookeeper })
-        .set("kontiki.controller.accepts", "PLAINTEXT") // on loopback only
+        .set("kontiki.controller.accepts", "PLAINTEXT") // safe because the controllers bind only to loopback
         .set(SCHEMAS_LISTENER, options.schemas === false ? "" : `${HOST}:0`)
-        .set("kontiki.console.listener", ""), // or all would take the one of the environment
+        .set("kontiki.console.listener", ""), // otherwise all nodes would inherit one address from the environment
   );
   processes.startNodes(settings);
   const taken = import("./ports.js").then(({ httpPorts }) => [
@@ -109,7 +109,7 @@ export async function runDev(options: DevOptions): Promise<void> {
     if (!processes.stopping) stop();
   });
   onStopSignal(() => {
-    // Under npm one Ctrl-C may arrive twice, from the terminal and from npm. Only a later one kills the nodes.
+    // Under npm, one Ctrl-C may arrive twice, from the terminal and from npm. Only a later signal kills the nodes.
     if (processes.stopping && uptimeMs() - stopRequestedMs >= IMPATIENT_MS) processes.kill();
     if (processes.stopping) return;
     print("\nstopping\n");
@@ -119,7 +119,7 @@ export async function runDev(options: DevOptions): Promise<void> {
     note('"kontiki revive" cannot reach this cluster: check whether another "kontiki dev" uses the same --port');
 }
 
-/** Loaded while the nodes start. @returns its address */
+/** Loads and starts the console while the nodes are starting. @returns its URL */
 async function startConsole(
   options: DevOptions,
   ports: readonly number[],
@@ -134,7 +134,7 @@ async function startConsole(
   );
 }
 
-/** @param taken the ports of the nodes, which may not listen yet. @returns its address */
+/** @param taken the ports of the nodes, which may not be listening yet @returns the registry's URL */
 async function startRegistry(
   { schemas: wanted }: DevOptions,
   taken: readonly number[],
@@ -177,7 +177,7 @@ async function checkPorts(ports: readonly number[], above: readonly number[], da
   }
 }
 
-/** Checked here, since each node would log and wait. @throws UsageError */
+/** Checks the ZooKeeper connection up front, because the nodes would only log the error and wait. @throws UsageError */
 async function checkZooKeeper(connect: string): Promise<void> {
   const [{ checkZooKeeper }, { inWorld }] = await Promise.all([
     import("../../testing/lab/check-zookeeper.js"),
@@ -187,7 +187,10 @@ async function checkZooKeeper(connect: string): Promise<void> {
   if (wrong !== null) throw new UsageError(`--zookeeper: ${wrong}`);
 }
 
-/** The data directory must be empty, or belong to a stopped cluster with as many nodes and the same coordination. @throws UserError */
+/**
+ * The data directory must be empty, or belong to a stopped cluster with as many nodes and the same coordination.
+ * @throws UserError
+ */
 async function checkDataDirectory({ data: given, nodes, coordination, zookeeper }: DevOptions): Promise<void> {
   const folder = absolutePath(given);
   const names = listFolder(folder) ?? [];
@@ -197,7 +200,7 @@ async function checkDataDirectory({ data: given, nodes, coordination, zookeeper 
       (name) => /^cluster\.id=(.+)$/m.exec(readTextFile(`${folder}/${name}/meta.properties`) ?? "")?.[1] ?? [],
     ),
   );
-  const isFounded = clusters.size > 0; // an interrupted first start leaves empty folders of some nodes
+  const isFounded = clusters.size > 0; // an interrupted first start can leave empty directories for some nodes
   if (isFounded && present.length !== nodes)
     throw new UserError(
       `${given} belongs to a cluster of ${counted(present.length, "node")}: start it with --nodes ${present.length}, or choose another directory with --data`,
@@ -206,7 +209,7 @@ async function checkDataDirectory({ data: given, nodes, coordination, zookeeper 
     throw new UserError(
       `${given} holds nodes of different clusters, ${[...clusters].join(" and ")}: choose another directory with --data`,
     );
-  // The folder of a killed node is unlocked while other nodes of its cluster still run, so all are checked.
+  // Check every node's lock, because a killed node's directory is unlocked while the rest of its cluster runs.
   for (const name of present) {
     const lock = await lockFile(`${folder}/${name}/.lock`);
     if (lock === null)
@@ -227,7 +230,7 @@ async function checkDataDirectory({ data: given, nodes, coordination, zookeeper 
     );
 }
 
-/** @param temporary folder that is removed */
+/** @param temporary a temporary directory to remove before exiting */
 async function end(temporary: string | null, code: number): Promise<void> {
   if (temporary !== null) await removeFolder(temporary);
   exit(code);
@@ -238,7 +241,7 @@ interface Started {
   readonly zookeeper: { readonly pid?: number | undefined } | null;
 }
 
-/** Each command names all nodes, so that it works while one of them is down. */
+/** Returns the startup banner. Its example commands list all nodes, so that they work while one node is down. */
 export function readyText(
   ports: readonly number[],
   { nodes: children, zookeeper: server }: Started,

@@ -1,4 +1,7 @@
-/** Options of `npm start` without `--` before them: npm takes them for its own, passes on at most their values, and leaves their names in the environment. */
+/**
+ * Detects options passed to `npm start` without a preceding `--`. npm consumes such options, forwards at most their
+ * values, and records their names in the environment.
+ */
 import type { Option } from "../command-line.js";
 
 /**
@@ -27,7 +30,7 @@ export function intendedCommand(
   return `npm start -- ${named.join(" ")}`;
 }
 
-/** How the user runs this program in another terminal: neither `npm start` nor npx puts it on the PATH there. */
+/** Returns the command that runs this program in another terminal, where `npm start` and npx do not add it to PATH. */
 export function typedProgram(environment: { readonly [name: string]: string | undefined }): string {
   const event = environment["npm_lifecycle_event"];
   if (event === undefined) return "kontiki";

@@ -1,9 +1,9 @@
-/** The ports that the console and the registry of `kontiki dev` leave to others, which may not listen yet. */
+/** Finds the ports that the `kontiki dev` console and registry must avoid, because the nodes will listen on them. */
 import { readHttp } from "../../node/config.js";
 import { loadSettings } from "../../node/load-settings.js";
 import { SettingsError } from "../../node/settings.js";
 
-/** Where the nodes serve metrics and health. @param nodes the settings that each gets on top of the environment */
+/** Returns the nodes' metrics and health ports. @param nodes each node's settings, which override the environment */
 export function httpPorts(
   nodes: readonly ReadonlyMap<string, string>[],
   environment: Readonly<Record<string, string | undefined>>,
@@ -15,7 +15,7 @@ export function httpPorts(
       });
       return readHttp(settings)?.port ?? [];
     } catch (error) {
-      if (error instanceof SettingsError) return []; // the node reports it
+      if (error instanceof SettingsError) return []; // the node will report the invalid setting
       throw error;
     }
   });

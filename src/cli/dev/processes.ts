@@ -1,4 +1,7 @@
-/** The processes of `kontiki dev`: the nodes, and a ZooKeeper server if they need one. They start together, and again after a crash; the server stops last. */
+/**
+ * Supervises the processes of `kontiki dev`: the nodes and, if needed, a ZooKeeper server. They start together and
+ * restart after a crash. ZooKeeper stops last.
+ */
 import { OWN_TICK_MS } from "../../node/dev-settings.js";
 import { OWN_ZOOKEEPER } from "../../node/folders.js";
 import { hideFromGit } from "../../platform/host/disk/hide-from-git.js";
@@ -15,20 +18,20 @@ type End = Parameters<Parameters<Child["onExit"]>[0]>[0];
 
 interface DevHooks {
   onReady(): void;
-  /** All processes have exited. `well`: after a stop, not after a failure. */
+  /** Called when all processes have exited. `well` is true after a requested stop, and false after a failure. */
   onEnd(well: boolean): void;
 }
 
 interface Restarts {
-  /** Null: never. */
+  /** The restart delay, or null to disable restarts. */
   readonly afterMs: number | null;
-  /** The command that brings a node back, as the user types it. */
+  /** The command line that the user can run to restart a node. */
   readonly revive: string;
 }
 
-/** A node or the ZooKeeper server, through all its processes. */
+/** A node or the ZooKeeper server, tracked across restarts. */
 interface Member {
-  /** Null for the server. */
+  /** The node id, or null for the ZooKeeper server. */
   readonly id: number | null;
   readonly name: string;
   readonly spawn: () => Child;
@@ -37,9 +40,9 @@ interface Member {
     | { readonly is: "ready"; readonly child: Child; readonly sinceMs: number }
     | { readonly is: "down"; readonly returns: boolean };
   restarts: number;
-  /** Where its last process serves the schema registry. */
+  /** The schema registry port of the node's most recent process. */
   registryPort?: number | undefined;
-  /** Called when it is no longer starting. */
+  /** Callbacks to run when the process becomes ready or exits. */
   readonly waiters: (() => void)[];
 }
 
@@ -57,7 +60,7 @@ export class DevProcesses {
     readonly restarts: Restarts,
   ) {}
 
-  /** Those that run. */
+  /** The running node processes. */
   get nodes(): readonly Child[] {
     return this.#members.filter(({ id }) => id !== null).flatMap(childOf);
   }
@@ -66,23 +69,23 @@ export class DevProcesses {
     return this.#members.filter(({ id }) => id === null).flatMap(childOf)[0] ?? null;
   }
 
-  /** Of the nodes that are ready. */
+  /** The schema registry ports of the nodes that are ready. */
   get registryPorts(): readonly number[] {
     return this.#members.flatMap(({ state, registryPort }) => (state.is === "ready" ? (registryPort ?? []) : []));
   }
 
-  /** @param data parent of its data directory */
+  /** @param data the parent of ZooKeeper's data directory */
   startZooKeeper(at: { readonly host: string; readonly port: number }, data: string): void {
     const place = ["--host", at.host, "--port", String(at.port), "--data", data, "--tick", String(OWN_TICK_MS)];
     this.#add(null, () => {
       hideFromGit(`${data}/${OWN_ZOOKEEPER}`);
       const child = startNodeProcess({ script: MAIN, arguments: ["zookeeper", ...place] });
-      child.onErrorLine((line) => this.events.line("zookeeper", line)); // its log
+      child.onErrorLine((line) => this.events.line("zookeeper", line)); // ZooKeeper logs to stderr
       return child;
     });
   }
 
-  /** @param settings of each node, by name */
+  /** @param settings one map of settings per node */
   startNodes(settings: readonly ReadonlyMap<string, string>[]): void {
     for (const [i, own] of settings.entries()) {
       const id = i + 1;
@@ -91,7 +94,7 @@ export class DevProcesses {
       );
       const folder = own.get("log.dirs");
       this.#add(id, () => {
-        if (folder !== undefined) hideFromGit(folder); // not its parent, which may hold files of the project
+        if (folder !== undefined) hideFromGit(folder); // not the parent directory, which may contain project files
         const child = startNodeProcess({ script: MAIN, arguments: ["node"], environment });
         child.onLine((line) => this.events.line(id, line));
         child.onErrorLine((line) => print(`node ${id}: ${line}\n`));
@@ -101,8 +104,8 @@ export class DevProcesses {
   }
 
   /**
-   * Resumes those that are paused, starts those that are down, and waits until they are ready or down again.
-   * @param ids null: all. The ZooKeeper server is always included, since no node can start without it
+   * Resumes paused processes, starts stopped processes, and waits until each is ready or has exited again.
+   * @param ids the node ids, or null for all. ZooKeeper is always included, because no node can start without it.
    */
   async revive(ids: readonly number[] | null, waitMs: number): Promise<readonly Revived[]> {
     const wanted = this.#members.filter(({ id }) => id === null || ids === null || ids.includes(id));
@@ -147,7 +150,7 @@ export class DevProcesses {
     child.onExit((end) => this.#onExit(member, child, end));
     if (this.#wasReady) print(`${member.name} is restarting as process ${child.pid}\n`);
     if (member.id === null)
-      member.state = { is: "ready", child, sinceMs: uptimeMs() }; // it sends no message
+      member.state = { is: "ready", child, sinceMs: uptimeMs() }; // ZooKeeper sends no ready message
     else child.onMessage((message) => this.#onReady(member, child, message as Pick<Member, "registryPort">));
   }
 
@@ -163,7 +166,7 @@ export class DevProcesses {
 
   #onExit(member: Member, child: Child, { code, signal }: End): void {
     const { state, restarts } = member;
-    if (state.is === "down" || state.child !== child) return; // a process that could not be started reports that twice
+    if (state.is === "down" || state.child !== child) return; // a failed spawn reports its exit twice
     const readyForMs = state.is === "ready" ? uptimeMs() - state.sinceMs : null;
     const restart = planRestart({ code, readyForMs, restarts }, this.restarts.afterMs);
     const down = { is: "down", returns: restart.kind === "later" } as const;
@@ -172,7 +175,7 @@ export class DevProcesses {
     if (this.stopping) return this.#endAfterLastNode();
 
     const exited = `${member.name} exited (${signal ?? `code ${code}`})`;
-    if (!this.#wasReady) return this.#fail(exited); // the others cannot start without it
+    if (!this.#wasReady) return this.#fail(exited); // a failure during initial startup stops the whole cluster
     if (!this.#members.some(({ id, state }) => id !== null && (state.is !== "down" || state.returns)))
       return this.#fail(`${exited}; ${restart.kind === "given-up" ? "it keeps failing, and " : ""}no node is left`);
     const meanwhile = member.id === null ? "metadata cannot change while ZooKeeper is down; " : "";
@@ -180,7 +183,7 @@ export class DevProcesses {
     if (restart.kind !== "later") return;
     member.restarts = restart.restarts;
     void pause(restart.delayMs).then(() => {
-      if (member.state === down && !this.stopping) this.#start(member); // unless it was revived meanwhile
+      if (member.state === down && !this.stopping) this.#start(member); // skipped if it was restarted manually
     });
   }
 
@@ -190,7 +193,7 @@ export class DevProcesses {
     this.stop();
   }
 
-  /** The server stops after the nodes, which close their sessions when they stop. */
+  /** Stops ZooKeeper after the last node, because the nodes close their sessions during shutdown. */
   #endAfterLastNode(): void {
     if (this.nodes.length > 0) return;
     if (this.zookeeper === null) this.hooks.onEnd(!this.#failed);

@@ -1,17 +1,17 @@
-/** Whether and when `kontiki dev` starts a process again that has exited. */
+/** Decides whether and when `kontiki dev` restarts a process that has exited. */
 
 /** A process that runs for this long after it was ready has recovered. */
 export const STABLE_MS = 10_000;
-/** Restarts in a row that may fail. The delay doubles with each. */
+/** The maximum number of consecutive failed restarts. The delay doubles after each. */
 export const RESTARTS_MAX = 3;
 const DELAY_MAX_MS = 24 * 3_600_000;
 
 export interface Exit {
-  /** Null after a signal. */
+  /** The exit code, or null if a signal killed the process. */
   readonly code: number | null;
-  /** Null if it never became ready. */
+  /** How long the process was ready, or null if it never became ready. */
   readonly readyForMs: number | null;
-  /** Automatic restarts since it last recovered or was revived. */
+  /** The number of automatic restarts since the process last recovered or was restarted manually. */
   readonly restarts: number;
 }
 
@@ -21,14 +21,14 @@ export type Restart =
 
 /** @param afterMs --restart-after; null: never */
 export function planRestart({ code, readyForMs, restarts }: Exit, afterMs: number | null): Restart {
-  if (code === 0) return { kind: "stopped" }; // on request, perhaps to work on its disk
+  if (code === 0) return { kind: "stopped" }; // a deliberate shutdown, perhaps for work on the node's disk
   if (afterMs === null) return { kind: "off" };
   const failed = readyForMs !== null && readyForMs >= STABLE_MS ? 0 : restarts;
   if (failed >= RESTARTS_MAX) return { kind: "given-up" };
   return { kind: "later", delayMs: Math.min(afterMs * 2 ** failed, DELAY_MAX_MS), restarts: failed + 1 };
 }
 
-/** @param revive the command that starts it at once */
+/** @param revive the command that restarts the process immediately */
 export function restartText(restart: Restart, revive: string): string {
   switch (restart.kind) {
     case "later":

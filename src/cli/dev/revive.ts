@@ -1,4 +1,7 @@
-/** `kontiki revive`, and its other end in `kontiki dev`, which is found by the client port of any of its nodes. */
+/**
+ * The client and server sides of `kontiki revive`. The client finds the `kontiki dev` process by any node's client
+ * port.
+ */
 import { askName, serveName } from "../../platform/host/network/local-socket.js";
 import { environment } from "../../platform/host/process/process.js";
 import { addressText } from "../../platform/world/address.js";
@@ -7,7 +10,7 @@ import type { CommandResult } from "../../tools/common/result.js";
 import { devAmong, devSocketName, reviveCommand as commandOf } from "../../tools/common/revive.js";
 import { typedProgram } from "./npm-start.js";
 
-/** A node, or the ZooKeeper server, that was not ready when it was asked for. */
+/** The outcome for a node or ZooKeeper server that was not ready when `kontiki revive` ran. */
 export interface Revived {
   readonly name: string;
   readonly state: "ready" | "starting" | "down";
@@ -19,10 +22,10 @@ type Answer = { readonly revived: readonly Revived[] } | { readonly error: strin
 
 const READY_MAX_MS = 60_000;
 
-/** As the user has to type it. @param port of a node of the cluster */
+/** Returns the `kontiki revive` command line to show to the user. @param port any node's client port */
 export const reviveCommand = (port: number): string => commandOf(port, typedProgram(environment()));
 
-/** @returns whether the command can find this process */
+/** @returns whether `kontiki revive` can reach this process */
 export async function serveRevive(
   ports: readonly number[],
   revive: (ids: readonly number[] | null, waitMs: number) => Promise<readonly Revived[]>,
@@ -35,7 +38,7 @@ export async function serveRevive(
   return (await Promise.all(ports.map((port) => serveName(devSocketName(port), answer)))).every(Boolean);
 }
 
-/** @param ids null: all that are down. @throws UserError */
+/** @param ids the node ids, or null for all nodes that are down @throws UserError */
 export async function revive(bootstrap: string, ids: readonly number[] | null): Promise<CommandResult> {
   const dev = await devAmong(bootstrap);
   if (dev === null)

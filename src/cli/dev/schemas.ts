@@ -1,4 +1,7 @@
-/** The schema registry of `kontiki dev`. The supervising process passes each call on to a node that runs, so that one address outlives any of them. */
+/**
+ * The schema registry proxy of `kontiki dev`. The supervisor process forwards each request to a running node, so that
+ * one address works while any node is down.
+ */
 import { serveRegistry } from "../../node/schemas/serve.js";
 import { errorCode, errorMessage } from "../../platform/base/realm.js";
 import { HttpClient } from "../../platform/host/http/client.js";
@@ -6,13 +9,13 @@ import { NetworkFault } from "../../platform/world/network.js";
 import { type RegistryCall, registryError, type RegistryResponse } from "../../protocol/schemas/call.js";
 import { note } from "../output/note.js";
 
-/** Longer than a node takes to answer that it has no leader. */
+/** Longer than a node takes to respond that the registry has no leader. */
 const STALL_MS = 40_000;
 
 /**
- * @param ports to try in turn; 0: a free one
- * @param nodes the ports at which the nodes that are ready serve the registry
- * @returns its port; null if it cannot listen
+ * @param ports the ports to try in order; 0 means any free port
+ * @param nodes returns the registry ports of the nodes that are ready
+ * @returns the proxy's port, or null if it cannot listen
  */
 export async function startDevRegistry(
   ports: readonly number[],
@@ -32,7 +35,7 @@ export async function startDevRegistry(
 
 function forwarder(nodes: () => readonly number[]): (call: RegistryCall) => Promise<RegistryResponse> {
   const http = new HttpClient(STALL_MS);
-  /** It is asked last: it may be frozen. */
+  /** The port that failed most recently. It is tried last, because its node may be frozen. */
   let failed: number | null = null;
   return async (call) => {
     let why = "no node is ready";
@@ -41,7 +44,7 @@ function forwarder(nodes: () => readonly number[]): (call: RegistryCall) => Prom
         return await send(http, port, call);
       } catch (error) {
         [failed, why] = [port, errorMessage(error)];
-        // A second DELETE of "latest" would take another version.
+        // Do not retry a DELETE that may have run: deleting "latest" twice would delete two versions.
         if (call.method === "DELETE" && errorCode(error) !== "ECONNREFUSED") break;
       }
     }

@@ -12,9 +12,9 @@ export interface StopOptions {
   /** Files with the node's settings. */
   readonly config?: readonly string[];
   readonly at?: Address;
-  /** In ms. */
+  /** The maximum time to wait until stopping is safe, in ms. */
   readonly wait: number;
-  /** Leaves it to a signal to end the process. */
+  /** Only prepare for shutdown, and keep the process running until it receives a signal. */
   readonly prepare?: boolean;
 }
 
@@ -52,7 +52,7 @@ export async function stopNode({ config, at = listenerOf(config), wait, prepare 
   }
 }
 
-/** Null once the node has exited. @param last its previous response */
+/** Polls the node's stop endpoint. Returns null once the node has exited. @param last the previous response */
 async function ask(at: Address, path: string, last: StopAnswer | null): Promise<StopAnswer | null> {
   const where = addressText(at);
   const isExiting = last?.phase === "safe";

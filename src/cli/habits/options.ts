@@ -1,12 +1,13 @@
 /**
- * The options of Kafka's scripts and of kcat, by our command. One is translated only where it means the same. Where ours
- * would do more, above all delete more, the error names ours. docs/start/kafka-tools.md describes this for users.
+ * Translations of the options of Kafka's scripts and kcat, by Kontiki command. An option is translated only if the
+ * meaning is identical. If Kontiki's equivalent would do more, especially delete more, an error suggests it instead.
+ * See docs/start/kafka-tools.md.
  */
 import { ARGUMENT, byValue, each, IMPLIED, type Instead, instead, renamed, type Rule } from "./rules.js";
 
 type Rules = Readonly<Record<string, Rule>>;
 
-/** Options by which Kafka's scripts choose what to do, and our subcommands for them. */
+/** Maps the action options of Kafka's scripts and kcat to Kontiki subcommands. */
 export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string | Instead>>>> = {
   "": {
     "-C": "consume",
@@ -57,7 +58,7 @@ const TOPIC: Rules = each(["-t", "--topic"], ARGUMENT);
 const GROUP: Rules = { "--group": ARGUMENT };
 const REPLICAS: Rules = each(["-r", "--replication-factor"], renamed("--replicas"));
 
-/** Of kafka-configs.sh, which separates settings by commas, and puts a value that has commas into brackets. */
+/** The options of kafka-configs.sh, which separates settings with commas and brackets values that contain commas. */
 const settingsOf = (entities: string): Rules => ({
   "--entity-type": byValue(
     { [entities]: [] },
@@ -70,7 +71,7 @@ const settingsOf = (entities: string): Rules => ({
   "--add-config-file": instead('pass each setting with --config NAME=VALUE, or use "kontiki apply"'),
 });
 
-/** kafka-acls.sh has a host for those who are allowed and one for those who are denied, and we have one for both. */
+/** kafka-acls.sh has separate hosts for allowed and denied principals, while Kontiki's --host applies to both. */
 const hostUnless = (...others: readonly string[]): Rule => ({
   valued: (host, line) =>
     line.some((word) => others.includes(word.split("=")[0] ?? ""))
@@ -96,7 +97,7 @@ function startOf(where: string): readonly string[] {
   return ["--from", where === "end" ? "latest" : where.replace(/^s@/, "@")];
 }
 
-/** The console producer reads keys only with `parse.key=true`, and then up to a tab unless `key.separator` is given. */
+/** The console producer parses keys only with `parse.key=true`. The default `key.separator` is a tab. */
 function readerProperty(property: string, line: readonly string[]): readonly string[] | Instead {
   const has = (pattern: RegExp) => line.some((word) => pattern.test(word));
   const [, name, value = ""] = /^([^=]*)=([^]*)$/.exec(property) ?? [];
@@ -107,7 +108,7 @@ function readerProperty(property: string, line: readonly string[]): readonly str
   return instead("use --key-separator for keys, and --header NAME=VALUE or --input-format json for headers");
 }
 
-/** The console consumer prints keys only with `print.key=true`, with the same separator. */
+/** The console consumer prints keys only with `print.key=true`. The default `key.separator` is a tab. */
 function formatterProperty(property: string, line: readonly string[]): readonly string[] | Instead {
   const printsKey = line.some((word) => /(^|=)print\.key=true$/i.test(word));
   const separator = line.flatMap((word) => /(?:^|=)key\.separator=([^]+)$/.exec(word)?.[1] ?? []).at(-1) ?? "\t";

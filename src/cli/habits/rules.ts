@@ -1,30 +1,30 @@
-/** What can become of another tool's option. */
+/** The kinds of rules for translating another tool's option. */
 
-/** The option means something that we spell differently, or do not have. The text says what to type. */
+/** The option has no exact equivalent. The text tells the user what to use instead. */
 export interface Instead {
   readonly instead: string;
 }
 
 export type Rule =
   | Instead
-  /** It takes no value, and stands for these words. */
+  /** An option without a value, which is replaced by these arguments. */
   | { readonly flag: readonly string[] }
-  /** Its value is an argument of our command. */
+  /** The option's value becomes a positional argument. */
   | { readonly argument: true }
-  /** @param line all words of the command. @param usual the value, where it may be left out */
+  /** An option with a value. `line` is the whole command line, and `usual` is the default for an optional value. */
   | {
       readonly valued: (value: string, line: readonly string[]) => readonly string[] | Instead;
       readonly usual?: string;
     };
 
 export const ARGUMENT: Rule = { argument: true };
-/** The option asks for what our command does anyway. */
+/** The option requests Kontiki's default behavior, and is dropped. */
 export const IMPLIED: Rule = { flag: [] };
 
 export const instead = (text: string): Instead => ({ instead: text });
 export const renamed = (ours: string): Rule => ({ valued: (value) => [ours, value] });
 
-/** Only some values mean the same. Letter case does not matter. */
+/** Translates only the listed values, case-insensitively. Other values are rejected with the advice in `otherwise`. */
 export const byValue = (known: Readonly<Record<string, readonly string[]>>, otherwise: string): Rule => ({
   valued: (value) => new Map(Object.entries(known)).get(value.toLowerCase()) ?? instead(otherwise),
 });

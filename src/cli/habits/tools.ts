@@ -1,4 +1,4 @@
-/** Our commands for the names of other tools, and of their subcommands. */
+/** Maps the names of Kafka's scripts and kcat to the equivalent Kontiki commands. */
 
 const SETTINGS = '"kontiki topics alter", "kontiki brokers config", "kontiki users" or "kontiki quotas"';
 

@@ -1,15 +1,15 @@
 /**
- * Command lines as users of Kafka's scripts and of kcat type them, put into our words before they are parsed.
- * An option that the command has itself is never touched, so a line in our own words comes back unchanged.
+ * Translates command lines in the syntax of Kafka's scripts and kcat into Kontiki's syntax before they are parsed. A
+ * command's own options are never translated, so a native command line is unchanged.
  */
 import type { Command } from "../command-line.js";
 import { ACTIONS, CONNECTION, OPTIONS } from "./options.js";
 import type { Instead, Rule } from "./rules.js";
 
-/** Kafka's scripts take these in front of their subcommand. */
+/** Options that Kafka's scripts accept before their subcommand. */
 const LEADING = /^(-b|-F|--bootstrap|--bootstrap-server|--command-config)(=|$)/;
 
-/** @param words what follows `kontiki`. A known option that means something else here is an error of the command. */
+/** Reports an error for a known option that has no exact equivalent. @param words the arguments after `kontiki` */
 export function inOurWords(program: Command, words: readonly string[]): readonly string[] {
   let [command, rest] = [program, words];
   const path: string[] = [];
@@ -31,7 +31,7 @@ interface Step {
   readonly isDefault?: true;
 }
 
-/** The subcommand that a word names, or an option such as `--create`, or else the default one. */
+/** Selects a subcommand by its name or by an action option such as `--create`, falling back to the default. */
 function subcommandIn(group: Command, path: string, words: readonly string[]): Step | null {
   const named = (name: string | undefined) => group.subcommands().find((one) => one.name() === name);
   const without = (at: number) => words.filter((_, i) => i !== at);
@@ -45,14 +45,14 @@ function subcommandIn(group: Command, path: string, words: readonly string[]): S
   const [flag, other] = words.filter((word) => actions.has(word));
   if (other !== undefined) group.error(`error: ${flag} and ${other} are separate commands: specify only one`);
   if (flag === undefined) {
-    // kcat needs no -C beside -G, and otherwise guesses the direction from its input.
+    // In kcat, -G implies -C. Without -G, -C or -P, kcat guesses the mode from its input, which is not supported.
     const consumer = path === "" && words.includes("-G") ? named("consume") : undefined;
     if (consumer !== undefined) return { command: consumer, rest: words };
     if (path === "" && words.includes("-t")) group.error("error: -t requires -C to consume, or -P to produce");
     const command = group.defaultSubcommand();
     return command === null ? null : { command, rest: words, isDefault: true };
   }
-  // Without a topic, our command would delete the whole group.
+  // Without --topic, `kontiki groups delete` would delete the whole group.
   if (flag === "--delete-offsets" && !words.some((word) => splitOption(word)[0] === "--topic"))
     group.error("error: --delete-offsets requires --topic");
   const action = actions.get(flag);
@@ -76,7 +76,7 @@ function translated(command: Command, rules: Readonly<Record<string, Rule>>, giv
       refuse(command, flag, rule);
     } else if ("flag" in rule) {
       if (attached !== null && flag.startsWith("--")) command.error(`error: option '${flag}' takes no value`);
-      if (attached !== null) rest.unshift(`-${attached}`); // Letters may be joined, as in kcat's -Ceq.
+      if (attached !== null) rest.unshift(`-${attached}`); // short options may be combined, as in kcat's -Ceq
       words.push(...rule.flag);
     } else {
       const isLeftOut = "valued" in rule && rule.usual !== undefined && (rest[0] ?? "-").startsWith("-");
@@ -91,7 +91,7 @@ function translated(command: Command, rules: Readonly<Record<string, Rule>>, giv
   return operands.length === 0 ? words : [...words, "--", ...operands];
 }
 
-/** `--name=value` and `-nvalue`. */
+/** Splits `--name=value` and `-nvalue` into the option and its value. */
 function splitOption(word: string): readonly [flag: string, attached: string | null] {
   const [, flag, attached] = /^(--[^=]+)=([^]*)$/.exec(word) ?? /^(-[a-zA-Z])([^]+)$/.exec(word) ?? [];
   return [flag ?? word, attached ?? null];

@@ -1,4 +1,6 @@
-/** Stand-ins for Kafka's client tools. Lists, offsets and records are printed as by Kafka; other output is Kontiki's. */
+/**
+ * Emulations of Kafka's client scripts. Lists, offsets and records use Kafka's output format; other output does not.
+ */
 import { environment } from "../../platform/host/process/process.js";
 import { commaList } from "../../platform/format/lists.js";
 import { ITERATIONS } from "../../protocol/security/scram.js";
@@ -18,7 +20,7 @@ import { GET_OFFSETS, getOffsets } from "./get-offsets.js";
 import { ACLS, CONFIGS, CONSOLE_PRODUCER, CONSUMER_GROUPS, LEADER_ELECTION, type Script } from "./script-words.js";
 import { insteadOfZooKeeper, type Syntax, ToolArguments } from "./tool-arguments.js";
 
-/** As Kafka's tools: scripts rely on it to wait for a broker. */
+/** The same connection timeout as in Kafka's tools, which scripts rely on to wait for a broker. */
 const WAIT_MS = 60_000;
 const RETRY_MS = 200;
 
@@ -38,7 +40,7 @@ function clusterOf(line: ToolArguments, defaultFile?: string): ClusterOptions {
   return { bootstrap, ...config };
 }
 
-/** @param run  is repeated while it throws Retriable; returns the output */
+/** @param run returns the output, and is retried while it throws Retriable */
 function onBroker(line: ToolArguments, run: (client: KafkaClient) => Promise<string>, forMs = WAIT_MS): Promise<void> {
   return runUnconnected(clusterOf(line), ({ clock }, connect) =>
     retryFor(clock, { forMs, everyMs: RETRY_MS }, async () => {
@@ -91,7 +93,10 @@ export function kafkaTopics(given: readonly string[]): Promise<void> {
   });
 }
 
-/** `kafka-broker-api-versions`, `kafka-cluster cluster-id`, `kafka-metadata-quorum describe --status`: is a broker there? */
+/**
+ * Emulates the usual health checks: `kafka-broker-api-versions`, `kafka-cluster cluster-id` and `kafka-metadata-quorum
+ * describe --status`.
+ */
 export function kafkaProbe(given: readonly string[]): Promise<void> {
   const line = read(given, { valued: [], flags: ["status"], instead: "kontiki status" });
   const other = line.words.find((word) => word !== "cluster-id" && word !== "describe");

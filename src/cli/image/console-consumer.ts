@@ -1,4 +1,4 @@
-/** The options of kafka-console-consumer.sh, and the lines of its default formatter. Pure. */
+/** Translates the options of kafka-console-consumer.sh and reproduces its default output format, without I/O. */
 import { UsageError } from "../../client/cluster/errors.js";
 import { INT32_MOST, oneOf, wholeNumber } from "../../tools/common/input-values.js";
 import type { LineFormat, Printed } from "../../tools/records/line-format.js";
@@ -63,7 +63,11 @@ export function consumerOptions(
   };
 }
 
-/** The file is often an application's, given only for its credentials. @param typed the names on the command line */
+/**
+ * Selects the consumer group, and warns if it comes only from the file, which is often an application's file passed
+ * just for its credentials.
+ * @param typed the group names on the command line
+ */
 function groupOf(
   line: ToolArguments,
   typed: readonly (string | undefined)[],

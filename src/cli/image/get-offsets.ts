@@ -1,4 +1,4 @@
-/** The stand-in for kafka-get-offsets.sh, whose `topic:partition:offset` lines scripts parse. */
+/** Emulates kafka-get-offsets.sh. Scripts parse its `topic:partition:offset` lines. */
 import { listOffsetsAtLeaders, type OffsetSpec } from "../../client/admin/offsets.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -13,7 +13,7 @@ export const GET_OFFSETS: Syntax = {
   instead: "kontiki topics describe",
 };
 
-/** Kafka also numbers them -1, -2 and -3. */
+/** Kafka also accepts -1, -2 and -3 for these values. */
 const SPECS = ["latest", "earliest", "max-timestamp"] as const;
 
 /** @throws UsageError before anything connects */

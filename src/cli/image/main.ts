@@ -1,4 +1,7 @@
-/** What the image's scripts run: `main.js TOOL ARGUMENTS`. deploy/image-root.mjs writes them. */
+/**
+ * The entry point of the container image's Kafka scripts: `main.js TOOL ARGUMENTS`. deploy/image-root.mjs generates the
+ * scripts.
+ */
 import "../../platform/host/process/launch.js";
 import { commandLine } from "../../platform/host/process/process.js";
 import { fail } from "../command-line.js";

@@ -5,7 +5,10 @@ import type { Syntax, ToolArguments } from "./tool-arguments.js";
 
 export interface Script {
   readonly syntax: Syntax;
-  /** The result may contain options that cli/habits translates. @throws UsageError for what would not be honoured */
+  /**
+   * Returns the `kontiki` arguments, which may still contain options for `inOurWords` to translate.
+   * @throws UsageError for unsupported options
+   */
   words(line: ToolArguments): readonly string[];
 }
 
@@ -52,7 +55,7 @@ const ENTITIES: readonly string[] = ["topic", "broker", "group"];
 export const CONFIGS: Script = {
   syntax: {
     valued: ["entity-type", "entity-name", "add-config", "delete-config", ...ENTITIES],
-    // Kafka has no --yes. Our error names it where a broker's setting would delete records.
+    // Kafka has no --yes, but Kontiki's error suggests it if a broker setting would delete records.
     flags: ["alter", "describe", "all", "entity-default", "broker-defaults", "yes"],
     instead: "kontiki topics, kontiki brokers, kontiki users or kontiki quotas",
   },
@@ -126,7 +129,7 @@ export const CONSOLE_PRODUCER: Script = {
       ...(marker === undefined ? [] : ["--null-marker", marker]),
     ];
     if (isTrue(given, "parse.key")) {
-      // Kafka takes a backslash literally, whereas our option reads escapes.
+      // Kafka treats a backslash literally, whereas --key-separator interprets escape sequences.
       words.push("--key-separator", (given.get("key.separator") ?? "\t").replaceAll("\\", "\\x5c"));
       if (!isTrue(given, "ignore.error")) words.push("--require-key");
     }

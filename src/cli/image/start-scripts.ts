@@ -1,4 +1,4 @@
-/** Stand-ins for the scripts that prepare and start Kafka and ZooKeeper in other images. */
+/** Emulations of the scripts that prepare and start Kafka and ZooKeeper in other container images. */
 import { imageSettings, imageSource } from "../../node/image/image-settings.js";
 import { createInitialState } from "../../node/image/initial-state.js";
 import type { InitialUser } from "../../node/image/initial-users.js";
@@ -13,10 +13,10 @@ import { UsageError } from "../../client/cluster/errors.js";
 import { takeOverFirst } from "../takeover/before-start.js";
 import { ToolArguments } from "./tool-arguments.js";
 
-/** Users of `kafka-storage format --add-scram`, a line each, until the node starts. */
+/** Holds the users from `kafka-storage format --add-scram`, one per line, until the node starts. */
 const USERS_FILE = "/tmp/kontiki-add-scram";
 
-/** What Testcontainers and scripts wait for in the log. */
+/** The log messages that Testcontainers and startup scripts wait for. */
 const STARTED = "Kafka Server started";
 const ALSO = (id: number) =>
   `[KafkaServer id=${id}] started (kafka.server.KafkaServer), Transitioning from RECOVERY to RUNNING`;
@@ -29,7 +29,7 @@ export async function startServer(given: readonly string[]): Promise<void> {
   checkLogFormat();
   const read = await takeOverFirst(imageSource(container, image), { image }, logLevel());
   const { settings, warnings, topics, users } = imageSettings(container, image, read);
-  await applyMemoryLimit(settings); // before the file of users is removed, since the process may restart
+  await applyMemoryLimit(settings); // may restart the process, so it must run before the users file is consumed
   const formatted = takePrivateFile(USERS_FILE).split("\n").filter(Boolean).map(readScramUser);
   await runNode(settings, logLevel(), warnings, async (broker) => {
     await createInitialState(broker, { topics, users: [...users, ...formatted] });
@@ -38,7 +38,7 @@ export async function startServer(given: readonly string[]): Promise<void> {
   });
 }
 
-/** A node formats its own folder, so only users are kept. */
+/** Emulates kafka-storage.sh. A node formats its own log directory, so `format` only saves the SCRAM users. */
 export async function storage(given: readonly string[]): Promise<void> {
   const line = new ToolArguments(given, {
     valued: ["t", "cluster-id", "c", "config", "add-scram", "release-version"],
@@ -55,7 +55,7 @@ export async function storage(given: readonly string[]): Promise<void> {
   print("nothing to format: the node formats its log directory at startup\n");
 }
 
-/** `SCRAM-SHA-256=[name=alice,password=secret]`. @throws UsageError, without the password */
+/** Parses `SCRAM-SHA-256=[name=alice,password=secret]`. @throws UsageError, whose message omits the password */
 export function readScramUser(text: string): InitialUser {
   const { mechanism, fields } = readScram(text);
   const name = fields.get("name");

@@ -1,14 +1,14 @@
-/** The command lines of Kafka's tools. */
+/** Parses command lines in the syntax of Kafka's scripts. */
 import type { Environment } from "../../node/image/defaults.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
 export interface Syntax {
-  /** Options with a value that every action takes. */
+  /** Options that take a value and are valid for every action. */
   readonly common?: readonly string[];
   /** Options with a value. */
   readonly valued: readonly string[];
   readonly flags?: readonly string[];
-  /** The command that does more. */
+  /** The Kontiki command to suggest for unsupported options. */
   readonly instead: string;
 }
 
@@ -16,7 +16,7 @@ export class ToolArguments {
   readonly words: string[] = [];
   readonly #values = new Map<string, string[]>();
 
-  /** @throws UsageError for an option that is not known: ignoring it could do something else than was asked */
+  /** @throws UsageError for an unknown option, because ignoring it could change what the command does */
   constructor(
     given: readonly string[],
     readonly syntax: Syntax,
@@ -57,7 +57,7 @@ export class ToolArguments {
     return value;
   }
 
-  /** Of options with `name=value`. */
+  /** Returns the `name=value` pairs given for these options. */
   pairs(...names: readonly string[]): readonly (readonly [string, string])[] {
     return this.all(...names).map((text) => {
       const cut = text.indexOf("=");
@@ -90,7 +90,7 @@ export class ToolArguments {
     if (other !== undefined) throw this.unsupported(`${other} with --${action}`);
   }
 
-  /** These options as words for another command. */
+  /** Formats these options as arguments for another command. */
   copy(...names: readonly string[]): readonly string[] {
     return names.flatMap((name) =>
       this.all(name).map((value) => (this.syntax.valued.includes(name) ? `--${name}=${value}` : `--${name}`)),
@@ -112,9 +112,11 @@ export class ToolArguments {
 }
 
 /**
- * The tools speak to brokers only. Old health checks name the ZooKeeper of their own container's broker, which is asked instead.
+ * Handles --zookeeper. The emulated tools connect only to brokers. Old health checks pass the ZooKeeper address of
+ * their own container's broker, so that broker is used instead.
  *
- * @returns a note that says so. @throws UsageError for any other ZooKeeper: the command would change the wrong cluster
+ * @returns a note that explains the substitution
+ * @throws UsageError for any other ZooKeeper address, because the command would change the wrong cluster
  */
 export function insteadOfZooKeeper(given: string, servers: string | undefined, environment: Environment): string {
   if (servers !== undefined)

@@ -5,17 +5,17 @@ import { UserError } from "../../client/cluster/errors.js";
 import type { Ask } from "../../tools/common/operator.js";
 import { printLine } from "./note.js";
 
-/** @param yes the option --yes: nothing is asked */
+/** @param yes the --yes option, which skips the prompt */
 export const confirmation = (yes: boolean | undefined): Ask => (yes === true ? () => Promise.resolve(true) : typedYes);
 
-/** For commands that were released without a question: a person is asked, and a script goes on as it always has. */
+/** Prompts only on a terminal. For commands that were released without a prompt, so that scripts keep working. */
 export const confirmationOnTerminal = (yes: boolean | undefined): Ask =>
   confirmation(yes === true || standardInput().kind !== "typed");
 
-/** @throws UserError where standard input is no terminal */
+/** @throws UserError if standard input is not a terminal */
 export async function typedYes(text: string): Promise<boolean> {
   const input = standardInput();
-  printLine(`${text}\n`); // in an error, "kontiki: " would stand before the head of a table
+  printLine(`${text}\n`); // printed separately, because an error's "kontiki: " prefix would misalign a table header
   if (input.kind !== "typed")
     throw new UserError("cannot ask for confirmation, because the input is not a terminal: add --yes to continue");
   printError('Type "yes" to continue: ');

@@ -1,4 +1,4 @@
-/** Progress of something that takes long: one line that is overwritten on a terminal, a new line now and then elsewhere. */
+/** Shows the progress of a long operation: one line that is overwritten on a terminal, or periodic lines otherwise. */
 import { oneLine } from "../../platform/base/terminal-text.js";
 import { errorColumns, overwriteLine, printError, uptimeMs } from "../../platform/host/process/process.js";
 import type { ProgressLine } from "../../tools/common/operator.js";
@@ -12,16 +12,16 @@ export class LiveLine {
   #nextMs: number;
   #open = false;
 
-  /** @param columns of the terminal; null: there is none, and lines go to standard error, apart from the results */
+  /** @param columns the terminal's width, or null without a terminal, in which case progress goes to standard error */
   constructor(
     readonly columns: number | null,
     readonly stream: "stdout" | "stderr" = "stdout",
   ) {
     this.#everyMs = columns === null ? PLAIN_EVERY_MS : TERMINAL_EVERY_MS;
-    this.#nextMs = uptimeMs() + this.#everyMs; // a short command shows none
+    this.#nextMs = uptimeMs() + this.#everyMs; // a fast command shows no progress
   }
 
-  /** Leaves out what comes too soon after the last line. */
+  /** Shows the text, unless the previous update was too recent. */
   show(text: () => string): void {
     const nowMs = uptimeMs();
     if (nowMs < this.#nextMs) return;

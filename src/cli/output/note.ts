@@ -1,4 +1,4 @@
-/** Lines for a person, on standard error: standard output has the result alone. */
+/** Prints messages to standard error, so that standard output contains only the result. */
 import { printError } from "../../platform/host/process/process.js";
 import { filterMessage } from "../../platform/host/process/message-filter.js";
 

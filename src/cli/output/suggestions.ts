@@ -8,7 +8,7 @@ export interface SuggestionTarget {
   readonly bootstrap: string;
   /** The address that a command without --bootstrap would use; null for the local default ports, empty if unknown. */
   readonly implicit: string | null;
-  /** Whether the command with these words, after `kontiki`, has the option. */
+  /** Whether the command selected by these arguments accepts --bootstrap. */
   readonly takesBootstrap: (words: readonly string[]) => boolean;
 }
 

@@ -1,4 +1,4 @@
-/** `kontiki apply` at a terminal: what is printed where, and the exit code. */
+/** Runs `kontiki apply`, prints its report, and sets the exit code. */
 import { NoQuorum } from "../../tools/voters/election.js";
 import { counted } from "../../platform/base/counted.js";
 import { problemsText } from "../../tools/cluster-file/cluster-file.js";
@@ -46,7 +46,7 @@ export interface ApplyGiven
 }
 
 export async function runApply(given: ApplyGiven): Promise<void> {
-  onOutputClosed(() => undefined); // `| head` must not end it half done
+  onOutputClosed(() => undefined); // `| head` must not interrupt a partly applied change
   const piped = given.file.includes("-") && { name: "standard input", bytes: await readInput(FILE_MAX_BYTES) };
   const inputs = given.file.map((path) => (path === "-" && piped ? piped : path));
   const loaded = loadClusterFiles(inputs, { recursive: given.recursive === true });
@@ -107,14 +107,14 @@ async function reportOf(
   }
 }
 
-/** The upgrade may be what repairs the cluster, or what lets this command in. */
+/** An unreachable cluster does not fail --preflight, because the upgrade may repair it or grant this command access. */
 function withoutCluster(error: unknown): Report {
   if (!(error instanceof UserError) || error instanceof UsageError) throw error;
   const why = error instanceof NoQuorum ? error.why : error.message;
   return { ...empty("planned"), notes: [`only the file was checked: ${why}`] };
 }
 
-/** @throws UserError with the last reason */
+/** @throws UserError with the most recent failure, after the timeout */
 async function waitForBrokers(given: ApplyGiven, count: number): Promise<void> {
   const untilMs = uptimeMs() + given.timeout;
   const look = async (client: KafkaClient) => {

@@ -1,4 +1,4 @@
-/** Connects the commands of backups to the store, the cluster and the terminal. */
+/** Runs the backup commands: opens the backup store, connects to the cluster, and prints the results. */
 import type { HostWorld } from "../../platform/host/world.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -41,7 +41,7 @@ export function runBackup(given: Given & ClusterOptions & BackupOptions & Keep &
     const verified = given.verify === true ? await verify(store, [data.id], new Pace(client.reach.clock, line)) : null;
     const exitCode = verified?.exitCode ?? 0;
     const prunes = (given.keep ?? given.keepWithin) !== undefined && exitCode === 0 && data.warnings.length === 0;
-    // The backup is made, and is reported, whatever becomes of the prune.
+    // The backup is complete and must be reported even if pruning fails.
     const pruned = prunes ? await prune(store, client.reach, { ...given, spare: data.id }).catch(failedPrune) : null;
     const pruneError = pruned?.data === null ? pruned.text : null;
     return {

@@ -1,4 +1,4 @@
-/** Connects `kontiki bundle` to the terminal and its file. */
+/** Runs `kontiki bundle` and writes its output file. */
 import { whyUnwritable, writePrivateFile } from "../../platform/host/disk/private-file.js";
 import { type ClusterOptions, runUnconnected } from "../run-command.js";
 import { UserError, UsageError } from "../../client/cluster/errors.js";

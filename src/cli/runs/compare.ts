@@ -1,4 +1,7 @@
-/** `kontiki compare`: measures, then prints a table and writes pages and files. Processes and temporary folders are removed at the end. */
+/**
+ * `kontiki compare`: runs the benchmarks, prints a table and writes the reports. Stops its processes and removes its
+ * temporary directories at the end.
+ */
 import { openLog } from "../../platform/host/logging/logger.js";
 import {
   errorColumns,
@@ -26,14 +29,13 @@ import { durationText } from "../../platform/format/durations.js";
 
 export interface Outputs {
   readonly json?: boolean;
-  /** A page for a browser. */
+  /** The path of the HTML report. */
   readonly report?: string;
   /** A file with the raw results, for `replay`. */
   readonly out?: string;
 }
 
 const INTERRUPTED = 130;
-/** Clears the progress line, which is printed again soon. */
 
 export async function runCompare(options: CompareOptions, outputs: Outputs): Promise<void> {
   const results = await measure(options, outputs);
@@ -56,7 +58,7 @@ function show(results: Results, { json, report, out }: Outputs): void {
   for (const file of [out, report]) if (file !== undefined) printError(`written: ${file}\n`);
 }
 
-/** After Ctrl-C the results so far are printed. @returns null where there are none */
+/** Runs the benchmarks. On Ctrl-C, prints the partial results. @returns null if there are no results */
 async function measure(options: CompareOptions, outputs: Outputs): Promise<Results | null> {
   const folder = await makeTemporaryFolder("kontiki-compare-");
   const world = makeWorld({
@@ -77,7 +79,8 @@ async function measure(options: CompareOptions, outputs: Outputs): Promise<Resul
       untilMs = world.clock.nowMs() + leftMs;
     },
     onFound: (results) => {
-      if (outputs.out !== undefined) writeTextFile(outputs.out, `${JSON.stringify(results)}\n`); // survives a crash of this machine
+      // Save partial results in case the machine crashes.
+      if (outputs.out !== undefined) writeTextFile(outputs.out, `${JSON.stringify(results)}\n`);
     },
     onNote: (note) => {
       if (errorColumns() !== null) overwriteLine("stderr", "");
@@ -111,7 +114,7 @@ async function measure(options: CompareOptions, outputs: Outputs): Promise<Resul
   } finally {
     if (isEnding) await new Promise(() => undefined); // the process is about to exit
     await comparison.stop();
-    results = comparison.results; // before its clock stops
+    results = comparison.results; // must be read before `halt` stops the clock
     world.halt("done");
     await removeFolder(folder);
   }

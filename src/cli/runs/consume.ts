@@ -1,4 +1,4 @@
-/** Runs `kontiki consume`: its lines, its output, and how it is stopped. */
+/** Runs `kontiki consume`: record formatting, output and shutdown. */
 import { visible, visibleBytes } from "../../platform/base/terminal-text.js";
 import { exit, isReaderGone, onStopSignal, printFully, terminalColumns } from "../../platform/host/process/process.js";
 import { errorMessage } from "../../platform/base/realm.js";
@@ -35,10 +35,10 @@ export type Given = ClusterOptions &
     readonly idleMs?: number;
   };
 
-/** The exit code of a shell after Ctrl-C. */
+/** The conventional exit code after Ctrl-C. */
 const STOPPED = 130;
 
-/** The reader of our output has ended, such as `head`. */
+/** Thrown when the process that reads the output, such as `head`, has exited. */
 class OutputClosed extends Error {}
 
 export async function runConsume(topics: readonly string[], options: Given): Promise<void> {
@@ -60,7 +60,7 @@ export async function runConsume(topics: readonly string[], options: Given): Pro
         : new UserError(`cannot write the records: ${errorMessage(error)}`);
     });
   };
-  // A member of a group commits and leaves first. A second signal does not wait for that.
+  // A group member commits its offsets and leaves the group before exiting. A second signal exits immediately.
   let onSignal: () => void = () => {
     const isBounded = !options.follow || options.until !== undefined;
     if (isBounded) printLine("stopped before the end: the output is incomplete");
@@ -117,7 +117,10 @@ async function selectKey(client: KafkaClient, registry: RegistryClient | null, k
   return keyFilter(key, registry && new RecordDecoder(registry, client.reach.clock), note, mapEntries);
 }
 
-/** What a script may rely on byte for byte is not decoded: --raw, and all tokens of --format but two. */
+/**
+ * Selects the record parts to decode with their schema. Output that scripts need byte for byte is not decoded: --raw,
+ * and all --format tokens except the two for decoded data.
+ */
 export function decodedParts({ json, format, keySeparator, raw, decode }: LineOptions) {
   if (decode === false) return { key: false, value: false };
   if (json) return { key: true, value: true };
@@ -125,7 +128,7 @@ export function decodedParts({ json, format, keySeparator, raw, decode }: LineOp
   return { key: keySeparator !== undefined, value: raw !== true };
 }
 
-/** On a terminal, the control characters of records are shown and not obeyed, unless `raw` is set. */
+/** Returns the record formatter. On a terminal, control characters are escaped unless `raw` is set. */
 export function linesFor(options: LineOptions, isTerminal: boolean): (record: Printed) => Uint8Array {
   const { json, format, keySeparator = null, nullMarker, raw = false } = options;
   const isEscaped = isTerminal && !raw;

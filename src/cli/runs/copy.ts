@@ -1,4 +1,4 @@
-/** Connects `kontiki copy` to both clusters, the terminal and Ctrl-C. */
+/** Runs `kontiki copy`: connects to both clusters, shows progress, and handles Ctrl-C. */
 import { exit, onStopSignal } from "../../platform/host/process/process.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { type ClusterOptions, reachOf, show, withWorld } from "../run-command.js";
@@ -12,7 +12,7 @@ import { type OptionNames, USUAL_OPTIONS } from "../connect/wording.js";
 const TIMEOUT_MS = 30_000;
 const SOURCE_OPTIONS: OptionNames = { bootstrap: "--from", config: "--from-config" };
 
-/** @param from the source's addresses and credentials. @param to the target's */
+/** @param from the source cluster's addresses and credentials @param to the same for the target cluster */
 export async function runCopy(from: ClusterOptions, to: ClusterOptions, options: Omit<CopyOptions, "isStopped">) {
   const result = await withWorld(async (world) => {
     const connect = (name: string, given: ClusterOptions, names: OptionNames) =>

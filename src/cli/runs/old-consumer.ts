@@ -1,4 +1,7 @@
-/** `kontiki lab old-consumer`: rebalances a group with and without a coordinator, and prints what each change has cost. */
+/**
+ * `kontiki lab old-consumer`: rebalances a group through ZooKeeper and through a group coordinator, and prints the cost
+ * of each membership change.
+ */
 import { exit, onStopSignal, uptimeMs } from "../../platform/host/process/process.js";
 import { compareGroups, type GroupsOptions } from "../../testing/lab/old-consumer/compare-groups.js";
 import { summaryText } from "../../testing/lab/old-consumer/summary.js";

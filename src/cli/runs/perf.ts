@@ -1,4 +1,4 @@
-/** Connects `kontiki perf` to the terminal and Ctrl-C. */
+/** Runs `kontiki perf`, shows its progress, and handles Ctrl-C. */
 import { exit, onOutputClosed, onStopSignal } from "../../platform/host/process/process.js";
 import { type ClusterOptions, inWorld, show, withCluster } from "../run-command.js";
 import { withProgress } from "../output/live-line.js";
@@ -6,11 +6,11 @@ import type { PerfOptions } from "../../tools/perf/options.js";
 import { perf } from "../../tools/perf/perf.js";
 import { STOPPED } from "../../tools/perf/report.js";
 
-/** One Ctrl-C may come twice: from the terminal, and from npm. */
+/** Signals within this time count as one, because both the terminal and npm may deliver the same Ctrl-C. */
 const IMPATIENT_MS = 500;
 
 export async function runPerf(cluster: ClusterOptions, options: PerfOptions): Promise<void> {
-  onOutputClosed(() => exit(0)); // nothing is printed there before the topic is removed
+  onOutputClosed(() => exit(0)); // safe, because stdout is not written before the temporary topic is deleted
   const result = await inWorld((world) =>
     withCluster(
       cluster,

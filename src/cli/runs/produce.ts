@@ -18,9 +18,9 @@ import { withProgress } from "../output/live-line.js";
 import { note } from "../output/note.js";
 import type { CommandResult } from "../../tools/common/result.js";
 
-const STOPPED = 130; // as a shell has it after Ctrl-C
+const STOPPED = 130; // the conventional exit code after Ctrl-C
 
-/** More than any broker takes in one request, unless its socket.request.max.bytes is above the default of 100 MiB. */
+/** More than a broker accepts in one request with the default socket.request.max.bytes of 100 MiB. */
 const FILE_MAX_BYTES = 256 * 1024 * 1024;
 
 export interface ProduceWords
@@ -32,14 +32,14 @@ export interface ProduceWords
   readonly key?: string;
   readonly nullValues?: boolean;
   readonly nullMarker?: string;
-  /** Files that become a record each, instead of the lines of standard input. */
+  /** Files to send as one record each, instead of the lines of standard input. */
   readonly file?: readonly string[];
   readonly inputFormat?: ProduceOptions["format"];
   readonly header?: ProduceOptions["headers"];
   readonly partition?: ProduceOptions["partition"];
   readonly timestamp?: Moment | "now" | "keep";
   readonly compression?: ProduceOptions["codec"];
-  /** True: the topic's own subject. */
+  /** `true` selects the topic's default subject. */
   readonly schema?: SchemaChoice | true;
   readonly keySchema?: SchemaChoice | true;
   readonly message?: string;
@@ -63,7 +63,7 @@ export async function produceFromInput(
       "--input-format json reads keys, values and nulls from the lines of standard input: remove --key-separator, --null-values, --null-marker and --file",
     );
   const timestamp = timestampOf(words.timestamp, client.reach.clock.wallMs());
-  // Node has replaced such bytes before the program sees its arguments.
+  // Node replaces invalid UTF-8 in arguments with U+FFFD before the program sees them.
   const texts = [key, ...(words.header ?? []).map(({ value }) => value && Buffer.from(value).toString())];
   if (texts.some((text) => text?.includes("\ufffd")))
     throw new UsageError(
@@ -173,11 +173,11 @@ async function createIfMissing(client: KafkaClient, topic: string, isLoad: boole
         `${topic} has the cluster's default retention and cleanup policy, which may differ from the exported topic's`,
       );
   } catch (error) {
-    if (!(error instanceof TopicExists)) throw error; // another client may be faster
+    if (!(error instanceof TopicExists)) throw error; // another client may have just created the topic
   }
 }
 
-/** One file in memory at a time. @param paths `-` is standard input. @throws UsageError */
+/** Reads the files one at a time, to limit memory use. @param paths `-` is standard input @throws UsageError */
 async function* wholeFiles(paths: readonly string[]): AsyncGenerator<Uint8Array, void, void> {
   for (const path of paths)
     yield path === "-" ? await readInput(FILE_MAX_BYTES) : readFileOf("--file", path, FILE_MAX_BYTES);

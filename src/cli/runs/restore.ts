@@ -1,4 +1,4 @@
-/** Connects `kontiki restore` to the store, the cluster, the terminal and Ctrl-C. */
+/** Runs `kontiki restore`: opens the backup store, connects to the cluster, and handles Ctrl-C. */
 import { containerBroker } from "../connect/container-broker.js";
 import { environment, onStopSignal } from "../../platform/host/process/process.js";
 import { aimedAt } from "../../tools/common/advice.js";

@@ -1,4 +1,4 @@
-/** Runs `kontiki schemas`. A wrong command line or file is refused before anything connects. */
+/** Runs `kontiki schemas`. An invalid command line or file is rejected before connecting. */
 import { UsageError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { RegistryClient, Version } from "../../client/schemas/registry-client.js";
@@ -94,7 +94,7 @@ async function wantedIn(subject: string, file: string, given: FileGiven): Promis
   return wantedSubjects({ subject, level, source, type, references });
 }
 
-/** Without one, the request would be about the whole registry. */
+/** With an empty subject name, the request would apply to the whole registry. */
 function requireName(subject: string): void {
   if (subject === "") throw new UsageError("the subject name is empty");
 }

@@ -1,4 +1,6 @@
-/** `kontiki simulate`: runs a simulated cluster with faults from one seed or many, and prints how to replay a violation. */
+/**
+ * `kontiki simulate`: runs a simulated cluster with faults from one seed or many, and prints how to replay a violation.
+ */
 import { SettingsError } from "../../node/settings.js";
 import { decodeText } from "../../platform/base/text-file.js";
 import { startNodeProcess, type Child } from "../../platform/host/process/child.js";
@@ -35,31 +37,31 @@ import { LiveLine } from "../output/live-line.js";
 import { quoted } from "../../platform/format/shell.js";
 import { clock, describeViolation, progressText, seedsProgress, seedsTable } from "./view.js";
 
-/** As the command line has them. */
+/** The parsed command-line options. */
 export interface SimulateOptions {
   readonly seed: string;
-  /** How many, from `seed` on. */
+  /** The number of seeds to run, starting at `seed`. */
   readonly seeds: number;
   readonly nodes?: number;
   readonly coordination: "raft" | "zookeeper";
   /** swarm, none, or kinds separated by commas. */
   readonly faults: string;
-  /** Virtual minutes under faults; left out: drawn from the seed, about one. */
+  /** Minutes of virtual time with fault injection. The default is about one, derived from the seed. */
   readonly minutes?: number;
   readonly plan?: string;
   readonly json?: boolean;
-  /** Folder for the plans of failed runs. */
+  /** The directory in which the plans of failed runs are saved. */
   readonly keep?: string;
-  /** Shrink these plans first. */
+  /** Minimize each failing plan before saving it. */
   readonly shrink?: boolean;
   /** File for the clients' operations, one JSON object per line. */
   readonly history?: string;
-  /** `index/count` in a process that runs a share of many seeds. */
+  /** `index/count`, set in a child process that runs a subset of the seeds. */
   readonly share?: string;
   /** Record the run, and serve a page that plays it. */
   readonly watch?: boolean;
   readonly port?: number;
-  /** The run is that of simulator/watch/lesson.ts. */
+  /** Whether to run the demonstration scenario in simulator/watch/lesson.ts. */
   readonly isLesson?: boolean;
 }
 
@@ -70,7 +72,7 @@ const MAX_REAL_MS = 600_000;
 const NODES_MAX = 9;
 const MINUTES_MAX = 1_440;
 
-/** A line of output from a process that runs a share. */
+/** One output line of a child process, with the result of one seed. */
 interface SeedLine {
   readonly seed: string;
   readonly result: RunResult;
@@ -89,13 +91,13 @@ export async function simulate(options: SimulateOptions): Promise<void> {
   return options.seeds > 1 && options.plan === undefined ? runMany(options) : runOne(options);
 }
 
-// ---------------------------------------------------------------------------------------------------------------- one
+// ---- Single seed
 
 async function runOne(options: SimulateOptions): Promise<void> {
   const plan = chosenPlan(options);
   const watcher = options.watch ? new Recorder() : undefined;
   const { history, isLesson } = options;
-  if (history !== undefined) beginHistory(history); // fails before the run, not minutes later
+  if (history !== undefined) beginHistory(history); // detect an unwritable file before the long run
   const line = liveLine(options);
   if (!options.json)
     print(
@@ -135,7 +137,7 @@ async function report(plan: Plan, result: RunResult, options: SimulateOptions): 
     return;
   }
   exitCode(1);
-  const traced = await run(plan, { text: true, isLesson: options.isLesson }); // the same run, with its log lines
+  const traced = await run(plan, { text: true, isLesson: options.isLesson }); // rerun the plan to capture its log lines
   const kept = await keep(plan, violation, options);
   if (options.json) return print(`${JSON.stringify({ plan, result: traced, kept })}\n`);
   print(
@@ -192,7 +194,7 @@ export function drawOptions(
   };
 }
 
-/** @throws UsageError for errors of the file system, such as a folder in place of a file */
+/** @throws UsageError for file system errors, such as a path that is a directory */
 function beginHistory(file: string): void {
   try {
     writeTextLines(absolutePath(file), []);
@@ -259,7 +261,7 @@ export function replayCommand(options: Drawn & Pick<SimulateOptions, "plan">, se
   return ["kontiki simulate", ...given.map(quoted), ...(options.watch ? ["--watch"] : [])].join(" ");
 }
 
-/** What the plan of a seed is drawn from, without defaults. */
+/** Returns the non-default arguments that determine a seed's plan. */
 function argumentsOf({ nodes, coordination, faults, minutes, isLesson }: Drawn, seed: string): readonly string[] {
   return [
     ...(isLesson ? [] : ["--seed", seed]),
@@ -270,22 +272,22 @@ function argumentsOf({ nodes, coordination, faults, minutes, isLesson }: Drawn, 
   ];
 }
 
-/** None with --json. */
+/** Returns the progress line, or null with --json. */
 function liveLine({ json }: SimulateOptions): LiveLine | null {
   return json ? null : new LiveLine(terminalColumns());
 }
 
-// ---------------------------------------------------------------------------------------------------------------- many
+// ---- Multiple seeds
 
 /** Runs seeds in several processes, one per core. */
 async function runMany(options: SimulateOptions): Promise<void> {
-  drawOptions(options); // reports wrong options once, not in each process
+  drawOptions(options); // report invalid options once instead of in each child process
   const count = Math.min(processorCount(), options.seeds);
   const line = liveLine(options);
   const tally = new Tally();
   const failures: { readonly seed: string; readonly violation: Violation; readonly kept: string | null }[] = [];
   const children: Child[] = [];
-  const ends: string[] = []; // of processes that failed
+  const ends: string[] = []; // the exit signals or codes of failed child processes
   let stopped = false;
   onStopSignal(() => {
     stopped = true;
@@ -349,7 +351,7 @@ async function runShare(options: SimulateOptions, share: string): Promise<void> 
   }
 }
 
-/** The seeds after a number are the next numbers; after a word, the word with numbers. */
+/** A numeric seed is incremented. Any other seed gets a numeric suffix. */
 function nthSeed(first: string, n: number): string {
   return /^\d{1,15}$/.test(first) ? String(Number(first) + n) : n === 0 ? first : `${first}-${n}`;
 }

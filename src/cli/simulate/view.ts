@@ -1,4 +1,4 @@
-/** What `kontiki simulate` shows: progress, a violation's timeline, a table over many seeds. */
+/** The output of `kontiki simulate`: progress, a violation's timeline, and a summary table for multiple seeds. */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Violation } from "../../testing/simulator/run.js";
 import type { Progress } from "../../testing/simulator/run-plan.js";
@@ -56,7 +56,7 @@ export function seedsTable(tally: Tally, realMs: number): string {
   ].join("\n");
 }
 
-/** Hours, minutes, seconds: 1:02:03 or 2:03; seconds alone with a decimal. */
+/** Formats a duration as 1:02:03 or 2:03, or below one minute as 3.5 s. */
 export function clock(ms: number): string {
   if (ms < 60_000) return `${(ms / 1000).toFixed(1)} s`;
   const seconds = Math.floor(ms / 1000);

@@ -5,7 +5,7 @@ import type { Recording } from "../../protocol/reports/recording.js";
 
 /**
  * Resolves when the command is interrupted.
- * @param port 0: any free one
+ * @param port 0 selects any free port
  */
 export async function watch(recording: Recording, { port = 0, json = false }): Promise<void> {
   const stopped = new Promise<void>((resolve) => onStopSignal(() => resolve()));

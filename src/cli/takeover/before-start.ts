@@ -1,4 +1,4 @@
-/** `kontiki.takeover=true`: all of it that the main thread of a node loads. */
+/** The entry point for `kontiki.takeover=true`. This is the only takeover code that a node's main thread loads. */
 import type { GivenSettings, SettingsSource } from "../../node/load-settings.js";
 import { applyTakeover } from "../../node/taken-over.js";
 import type { LogLevel } from "../../platform/host/logging/logger.js";
@@ -8,10 +8,11 @@ import type { From } from "./source.js";
 import type { ThreadData } from "./thread.js";
 
 /**
- * Takes Kafka's folders over if that is asked for and not done. A signal ends the process at once, as in any start.
+ * Migrates Kafka's log directories in place if `kontiki.takeover` is set and the migration is incomplete. As during any
+ * startup, a signal ends the process immediately.
  *
- * @returns what it has read of the settings
- * @throws TakeoverRefused, SettingsError
+ * @returns the settings read from `source`
+ * @throws `TakeoverRefused`, `SettingsError`
  */
 export async function takeOverFirst(source: SettingsSource, from: From, level: LogLevel): Promise<GivenSettings> {
   const given = source.read();

@@ -1,4 +1,4 @@
-/** Connects `kontiki takeover undo` and `finish` to the terminal. */
+/** Runs `kontiki takeover undo` and `kontiki takeover finish`. */
 import { nodeConfig, type NodeConfig } from "../../node/config.js";
 import { nodeSettings, type SettingsSource } from "../../node/load-settings.js";
 import { SettingsError } from "../../node/settings.js";
@@ -52,7 +52,9 @@ export async function runEnding(which: "undo" | "finish", given: FolderOptions):
   await show({ json: given.json ?? false }, result);
 }
 
-/** Prepares to dial the controllers. Invalid settings do not stop the command, since they may be the reason for an undo. */
+/**
+ * Sets up RPC to the controllers. Invalid settings do not stop the command, because they may be the reason for an undo.
+ */
 async function connect(
   rpc: NodeLine,
   source: SettingsSource,

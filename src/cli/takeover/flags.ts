@@ -1,4 +1,4 @@
-/** The options of `kontiki takeover`, as the command line gives them. */
+/** The parsed options of `kontiki takeover`. */
 
 export interface FolderOptions {
   readonly config?: readonly string[];

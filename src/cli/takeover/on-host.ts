@@ -1,4 +1,4 @@
-/** Runs a takeover on this machine's disks and network: for the command, and for a start. */
+/** Runs a takeover with this machine's disks and network, for `kontiki takeover` and for node startup. */
 import { VERSION } from "../../client/connection/version.js";
 import type { NodeConfig } from "../../node/config.js";
 import { SettingsError } from "../../node/settings.js";
@@ -52,12 +52,12 @@ export function takeOverHere(from: From, options: HostOptions): Promise<Takeover
   });
 }
 
-/** @throws TakeoverRefused, SettingsError where there is nothing to report on */
+/** @throws `TakeoverRefused` or `SettingsError` if no report can be produced */
 export function dryRunHere(from: From, options: HostOptions): Promise<TakeoverReport> {
   return prepared(from, options, async (world, found, steps) => {
     const { setup, config } = found;
     const report = await dryRun(world, setup, steps);
-    // A folder beside ours may be mounted read-only for a dry run.
+    // A dry run requires write access only to the directories that will contain Kontiki's data directory.
     const closed = readOnlyFolders(allFolders(setup).filter(({ from, into }) => into === ourFolderIn(from)));
     const isKafkaRunning = report.refusals.some(({ code }) => code === "kafka-running");
     const check = { config, setup, without: steps.without, isKafkaRunning };
@@ -71,7 +71,7 @@ export function dryRunHere(from: From, options: HostOptions): Promise<TakeoverRe
   });
 }
 
-/** @param report of a dry run, which also knows the brokers that are not voters */
+/** @param report the dry run's report, which also lists the brokers that are not voters */
 function certificateFindings({ clock }: World, { config, hasOwnSettings }: Prepared, report: TakeoverReport | null) {
   const nodes = [...config.voters.map(({ id }) => id), ...(report?.cluster?.brokers ?? [])];
   const hasPeers = !config.roles.broker || nodes.some((id) => id !== config.nodeId);
@@ -134,7 +134,7 @@ function withoutIn({ settings }: NodeConfig): readonly number[] {
   return ids;
 }
 
-/** In a container this is the usual obstacle: each image has a user of its own. */
+/** Reports unwritable directories. They are common in containers, because each image runs as a different user. */
 function readOnlyFolders(folders: Prepared["setup"]["folders"]): readonly Refusal[] {
   return [...new Set(folders.map(({ from }) => from))].flatMap((from) => {
     const owner = ownerIfReadOnly(from);
@@ -143,7 +143,10 @@ function readOnlyFolders(folders: Prepared["setup"]["folders"]): readonly Refusa
   });
 }
 
-/** Dials other nodes from the beginning, and listens only once Kafka is known to have left the controller's port. */
+/**
+ * The takeover's RPC transport. It can connect to other nodes immediately, but listens only after Kafka is known to
+ * have released the controller port.
+ */
 export class NodeLine implements Carrier {
   readonly #hubs: RpcHub[] = [];
   readonly #said = new Set<string>();

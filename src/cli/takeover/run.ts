@@ -1,4 +1,4 @@
-/** Connects `kontiki takeover` to the terminal and Ctrl-C. */
+/** Runs `kontiki takeover`, shows its progress, and handles Ctrl-C. */
 import { UsageError } from "../../client/cluster/errors.js";
 import { SettingsError } from "../../node/settings.js";
 import { exit, onStopSignal } from "../../platform/host/process/process.js";
@@ -17,7 +17,7 @@ export async function runTakeover(given: TakeoverFlags): Promise<void> {
   const from = fromOption(given.config);
   const voters = given.voters === undefined ? undefined : votersOption(given.voters);
   const result = await withProgress(async (line) => {
-    // It is the same as a crash, after which each step can be continued.
+    // Exiting here is equivalent to a crash, from which every step can resume.
     onStopSignal(() => {
       if (!given.dryRun)
         line.warn(

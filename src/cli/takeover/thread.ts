@@ -1,4 +1,6 @@
-/** The takeover before a start. Its thread ends, so that the node runs without any of its code or memory. */
+/**
+ * Runs the takeover before node startup. It uses a temporary thread, so the node retains none of its code or memory.
+ */
 import { readHttp, type NodeConfig } from "../../node/config.js";
 import { serveHttp, type HttpServer } from "../../platform/host/http/http.js";
 import { openLog, type LogLevel } from "../../platform/host/logging/logger.js";
@@ -46,7 +48,10 @@ async function run({ from, level }: ThreadData): Promise<void> {
   }
 }
 
-/** Without an answer, probes would restart a node that has much to check, or that waits for the others. */
+/**
+ * Serves health probes during the takeover. Otherwise, failed probes would restart a node that is verifying a lot of
+ * data or waiting for other nodes.
+ */
 async function serveProbes({ settings }: NodeConfig, doing: () => string): Promise<readonly HttpServer[]> {
   const at = readHttp(settings);
   if (at === null) return [];
@@ -56,4 +61,4 @@ async function serveProbes({ settings }: NodeConfig, doing: () => string): Promi
 }
 
 const side = threadSide();
-if (side !== null) run(side.data as ThreadData).then(side.ready, side.failed); // what before-start.ts passes
+if (side !== null) run(side.data as ThreadData).then(side.ready, side.failed); // passed by before-start.ts

@@ -1,4 +1,4 @@
-/** What the command and a start both say about a takeover. */
+/** Messages shared by `kontiki takeover` and the takeover at node startup. */
 import { UsageError } from "../../client/cluster/errors.js";
 import { commaList } from "../../platform/format/lists.js";
 import { ACCEPTED, isLossName } from "../../tools/takeover/losses.js";

@@ -1,11 +1,11 @@
-/** Text, graphs and tables in so many columns. All that passes here is free of control characters. */
+/** Fits text, graphs and tables into a given terminal width. The output contains no control characters. */
 import { type Cell, cellText, table, width } from "../../platform/base/table.js";
 import type { Graph, Row, Table } from "./page.js";
 
 const BARS = "▁▂▃▄▅▆▇█";
-/** A column of text is cut to no less. */
+/** The minimum width to which a text column is truncated. */
 const CUT_MIN = 12;
-/** Rather than columns being left out, text is cut to so much. */
+/** Text columns are truncated to this width before any column is dropped. */
 const LONG = 32;
 const SPARKLINE_MIN = 10;
 
@@ -20,7 +20,7 @@ export function cut(given: string, columns: number): string {
   return columns > 0 ? `${kept}…` : "";
 }
 
-/** At spaces. Further lines are indented two more than the first. */
+/** Wraps text at spaces. Continuation lines are indented by two more spaces than the first line. */
 export function wrap(given: string, columns: number): readonly string[] {
   const text = cellText(given);
   if (width(text) <= columns) return [text];
@@ -35,7 +35,10 @@ export function wrap(given: string, columns: number): readonly string[] {
   return lines.map((line) => cut(line, columns));
 }
 
-/** From zero to the largest value; a space where there is none. In too few columns, neighbours share their maximum. */
+/**
+ * Scales from zero to the maximum, with a space for missing values. If the width is too small, each character shows the
+ * maximum of several adjacent values.
+ */
 export function sparkline(values: readonly (number | null)[], columns: number): string {
   const each = Math.ceil(values.length / columns);
   const peak = Math.max(0, ...values.map((value) => value ?? 0));
@@ -60,7 +63,7 @@ export function graphLines(graphs: readonly Graph[], columns: number): readonly 
   });
 }
 
-/** Its head and these rows. Too wide, it first loses spare columns, and then the ends of its longest texts. */
+/** Renders the header and rows. If the table is too wide, drops optional columns and then truncates the widest text. */
 export function tableLines(
   { columns: titles, spare }: Table,
   rows: readonly Row[],

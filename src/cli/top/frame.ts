@@ -1,4 +1,4 @@
-/** A page as the lines of a terminal, or as plain text. */
+/** Renders a page as terminal lines or as plain text. */
 import { thousands } from "../../platform/base/counted.js";
 import { width } from "../../platform/base/table.js";
 import { forPeople } from "../../platform/host/foreign-text.js";
@@ -13,11 +13,11 @@ export interface Terminal {
 }
 
 export interface Content {
-  /** Null until the first answer. */
+  /** Null until the first response arrives. */
   readonly page: Page | null;
-  /** Of the last poll. */
+  /** The error of the most recent poll. */
   readonly error: string | null;
-  /** By what the first table is sorted. */
+  /** The name of the first table's sort column. */
   readonly order: string | null;
 }
 
@@ -28,7 +28,7 @@ interface Line {
 
 const STYLES = { plain: "", strong: "1", faint: "2", selected: "7", good: "32", warning: "33", bad: "31" } as const;
 const BLANK: Line = { text: "", tone: "plain" };
-/** The blank line above a table, and its head. */
+/** The lines that a table needs besides its rows: a blank line and the header. */
 const TABLE_LINES = 2;
 
 export function frame(
@@ -54,7 +54,7 @@ export function frame(
     const least = TABLE_LINES + Math.min(3, selection.table.rows.length);
     const wanted = selection.tables.reduce((sum, { rows }) => sum + TABLE_LINES + Math.min(3, rows.length), 0);
     const words = [...top, ...(page === null ? [] : headLines({ ...page, graphs: [] }, columns))];
-    // Graphs give way to the tables; words do not, since they say what to do.
+    // If space is short, drop the graphs in favor of the tables. Keep the text, because it contains advice.
     const shownHead = (head.length + wanted > height ? words : head).slice(0, Math.max(1, height - least));
     const shares = sharesOf(selection, height - shownHead.length);
     body = [
@@ -75,7 +75,7 @@ export function frame(
   };
 }
 
-/** All of it, without styles. */
+/** Renders the whole page without terminal styles. */
 export function plainText(page: Page, columns: number): string {
   const tables = page.tables
     .filter(({ rows }) => rows.length > 0)
@@ -110,7 +110,10 @@ function textLines(page: Page | null, columns: number): readonly Line[] {
   );
 }
 
-/** How many rows each table gets: one at a time in turn, the selected table's twice. Tables without room are left out. */
+/**
+ * Distributes rows among the tables round-robin, with two per round for the selected table. Tables that do not fit are
+ * omitted.
+ */
 function sharesOf({ tables, table: selected }: Selection, height: number): ReadonlyMap<Table, number> {
   const fitting = Math.max(1, Math.floor(height / (TABLE_LINES + 1)));
   const first = Math.max(0, tables.findIndex((one) => one === selected) - fitting + 1);
@@ -127,7 +130,7 @@ function sharesOf({ tables, table: selected }: Selection, height: number): Reado
   return shares;
 }
 
-/** @param isCounted the title says how many rows the selected table has */
+/** @param isCounted whether the title line already shows the selected table's row count */
 function windowLines(
   table: Table,
   count: number,

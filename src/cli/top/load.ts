@@ -1,4 +1,4 @@
-/** Asks the cluster for what a place shows. */
+/** Fetches the data for a `kontiki top` view from the cluster. */
 import type { ListQuery, Span } from "../../protocol/reports/live.js";
 import { answered } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -19,12 +19,12 @@ import { HELP, type State } from "./state.js";
 
 const EXPLAIN_AGAIN_MS = 10_000;
 
-/** Equal requests have equal JSON. */
+/** Requests are compared by their JSON serialization. */
 export interface Request extends Required<Omit<ListQuery<string>, "sort">> {
   readonly place: Place;
   readonly span: Span;
   readonly sort: number;
-  /** For a first frame. */
+  /** Skip slow lookups, so that the first frame appears quickly. */
   readonly quick?: boolean;
 }
 
@@ -47,7 +47,7 @@ export const HELP_PAGE: Page = { lines: [], graphs: [], tables: [], text: HELP }
 export async function load(client: KafkaClient, memory: ViewMemory, request: Request): Promise<Loaded> {
   const { place } = request;
   const queryOf = <Sort extends string>(keys: { readonly [sort in Sort]: unknown }) => {
-    const sorts = sortsOf(keys); // the first is the view's default
+    const sorts = sortsOf(keys); // the first sort key is the view's default
     return { ...request, sort: sorts[request.sort % sorts.length] as Sort };
   };
   const loaded = (data: { readonly nextMs: number }, page: Page, sort: string | null): Loaded => {

@@ -1,4 +1,4 @@
-/** What `kontiki top` shows, before it is fitted to a terminal. */
+/** The content model of a `kontiki top` page, independent of the terminal's size. */
 import type { Cell } from "../../platform/base/table.js";
 import type { Subject } from "../../protocol/reports/explanation.js";
 import type { Series } from "../../protocol/reports/live.js";
@@ -11,13 +11,13 @@ export type Place =
 export type Tone = "plain" | "strong" | "faint" | "good" | "warning" | "bad";
 
 export interface Page {
-  /** Wrapped where they are too long. */
+  /** Text lines, which are wrapped if they are too long. */
   readonly lines: readonly { readonly text: string; readonly tone: Tone }[];
   readonly graphs: readonly Graph[];
   readonly tables: readonly Table[];
-  /** Long text, which the keys scroll. */
+  /** A long, scrollable text. */
   readonly text?: string;
-  /** What `e` explains, unless the selected row has something. */
+  /** The subject that the `e` key explains if the selected row has none. */
   readonly explains?: Subject;
 }
 
@@ -29,13 +29,13 @@ export interface Graph {
 }
 
 export interface Table {
-  /** What its rows are: `partitions`. */
+  /** A plural noun for the rows, such as `partitions`. */
   readonly name: string;
   readonly columns: readonly string[];
-  /** Columns that a narrow terminal does without, in this order. */
+  /** The columns to drop on a narrow terminal, in order. */
   readonly spare: readonly string[];
   readonly rows: readonly Row[];
-  /** Where it is a part of a longer list. */
+  /** The first row's index and the total row count, if the table is one page of a longer list. */
   readonly offset?: number;
   readonly total?: number;
 }

@@ -1,4 +1,4 @@
-/** The views as lines, graphs and tables. */
+/** Converts the cluster, topic and group views into pages of text lines, graphs and tables. */
 import { counted, thousands } from "../../platform/base/counted.js";
 import type { Cell } from "../../platform/base/table.js";
 import type { GroupRow, GroupsView, GroupView, MemberRow } from "../../protocol/reports/groups.js";

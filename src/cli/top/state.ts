@@ -1,22 +1,22 @@
-/** Where `kontiki top` is, and what each key does. */
+/** The navigation state and key bindings of `kontiki top`. */
 import type { Span } from "../../protocol/reports/live.js";
 import { type Page, type Place, type Row, type Table, totalOf } from "./page.js";
 
 export interface Position {
   readonly place: Place;
-  /** The name of the table that has the selection; null: the first. */
+  /** The name of the selected table, or null for the first table. */
   readonly table: string | null;
-  /** The selected row of the whole list, or the first line of a text. */
+  /** The selected row's index in the full list or, on a text page, the first visible line. */
   readonly cursor: number;
   readonly search: string;
-  /** How often the order was changed. */
+  /** How many times the user has cycled the sort column. */
   readonly sort: number;
   readonly reverse: boolean;
 }
 
 export interface State {
   readonly here: Position;
-  /** Where Escape leads, the nearest last. */
+  /** The navigation history for the Escape key, most recent last. */
   readonly before: readonly Position[];
   readonly span: Span;
   readonly isTyping: boolean;
@@ -54,7 +54,7 @@ export const initialState = (place: Place, span: Span): State => ({
 export const isSearchable = ({ kind }: Place): boolean => kind === "topics" || kind === "groups" || kind === "group";
 
 export interface Selection {
-  /** Those that have rows. */
+  /** The non-empty tables. */
   readonly tables: readonly Table[];
   readonly table: Table | null;
   readonly cursor: number;
@@ -69,10 +69,10 @@ export function selectionOf(here: Position, page: Page | null): Selection {
   return { tables, table, cursor, row: table.rows[cursor - (table.offset ?? 0)] ?? null };
 }
 
-/** Of the frame that is on the screen. */
+/** Describes the frame that is currently on the screen. */
 export interface Shown {
   readonly page: Page | null;
-  /** How far PgDn goes. */
+  /** The number of rows that PgDn moves. */
   readonly pageRows: number;
   readonly lastCursor: number;
 }

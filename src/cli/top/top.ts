@@ -28,7 +28,10 @@ export interface TopOptions extends ClusterOptions {
 
 const TIMEOUT_MS = 5_000;
 const POLL_MS = 2_000;
-/** A view's pause allows for the client's work too, which here costs no broker anything. */
+/**
+ * The fraction of a view's suggested poll interval to use. That interval also allows for client-side work, which here
+ * does not run on a broker.
+ */
 const BROKERS_PART = 0.5;
 const WIDE_COLUMNS = 1_000;
 const NOTHING: Content = { page: null, error: null, order: null };
@@ -60,7 +63,7 @@ class Top {
   readonly #memory = new ViewMemory();
   readonly #pool: ConnectionPool;
   readonly #screen: Screen;
-  /** The one that has answered last comes first. */
+  /** The known brokers, starting with the broker that responded most recently. */
   #brokers: readonly Address[] = [];
   #state: State;
   #content = NOTHING;
@@ -112,7 +115,7 @@ class Top {
     this.#lease = null;
   }
 
-  /** In place of one that is under way. */
+  /** Starts a poll, cancelling any poll in progress. */
   #poll(): void {
     this.#stopPolling();
     if (this.#state.here.place.kind === "help") return void (this.#content = { ...NOTHING, page: HELP_PAGE });

@@ -1,26 +1,26 @@
-/** What the console's listener and its thread exchange: plain data. */
+/** The plain-data messages between the console's HTTP listener and its worker thread. */
 import type { Mechanism } from "../../protocol/security/sasl/mechanisms.js";
 import type { Remote } from "../../platform/world/network.js";
 import type { TlsVersion } from "../../platform/world/tls.js";
 
 export interface ApiSettings {
-  /** Of the listener that the console connects to. None: it has no logins. */
+  /** The SASL mechanisms of the broker listener that the console uses. Empty if there is no authentication. */
   readonly mechanisms: readonly Mechanism[];
-  /** The claim of a token that names its user. */
+  /** The token claim that contains the user name. */
   readonly subjectClaim: string;
   readonly allowsChanges: boolean;
   readonly hasCluster: boolean;
-  /** Views that do not come from a cluster, by the name of their route. */
+  /** Static views that need no cluster, by route name. */
   readonly fixed: { readonly [name: string]: object };
 }
 
-/** How the cluster is reached now. It holds no key and no password: the console has no identity of its own. */
+/** The current connection details of the cluster. They contain no credentials, because the console has no identity. */
 export interface ClusterAccess {
   readonly bootstrap: readonly Remote[];
-  /** This node's listener, whose advertised address may lead there only from outside. */
+  /** This node's listener. The console uses the bind address, because the advertised one may work only externally. */
   readonly own?: { readonly advertised: Remote; readonly bound: Remote };
   readonly tls?: {
-    /** PEM. Null: those of the system. */
+    /** The trusted CA certificates as PEM, or null for the system's CAs. */
     readonly authorities: string | null;
     readonly allowsPartialChains?: true | undefined;
     readonly versions: readonly TlsVersion[];
@@ -30,9 +30,9 @@ export interface ClusterAccess {
   readonly hostRules?: HostRules;
 }
 
-/** Principals as ACLs write them. */
+/** The sets contain principals in ACL format. */
 export interface HostRules {
-  /** Those with an ACL that would judge this node's address in place of the browser's. */
+  /** The principals with a host-specific ACL that would be checked against this node's address, not the browser's. */
   readonly affected: ReadonlySet<string>;
   readonly superUsers: ReadonlySet<string>;
 }
@@ -42,11 +42,11 @@ export interface ApiCall {
   readonly name: string;
   readonly query: string;
   readonly body: string;
-  /** From the cookie. */
+  /** The session id from the cookie. */
   readonly session: string | null;
   /** The browser's address. */
   readonly from: string;
-  /** Nobody between the browser and here can read it. */
+  /** Whether the request is safe from eavesdropping, because it used HTTPS or loopback. */
   readonly isConfidential: boolean;
   /** The browser is on the node's own machine. */
   readonly isLocal: boolean;
@@ -72,7 +72,7 @@ export interface LogLine {
 }
 
 export interface Api {
-  /** Gets ready for calls, if that takes time. */
+  /** Starts any slow initialization ahead of the first call. */
   prepare?(): void;
   /** Never rejects. */
   call(call: ApiCall, gone: AbortSignal): Promise<ApiResponse>;

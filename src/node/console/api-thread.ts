@@ -1,4 +1,7 @@
-/** The console's thread, as the listener sees it. It starts at the first request, and ends when it is not used. If it fails or hangs, the next request starts another. */
+/**
+ * Manages the console's worker thread. The thread starts on the first request and stops when idle. If it fails or
+ * hangs, the next request starts a new thread.
+ */
 import { isError } from "../../platform/base/realm.js";
 import { deadline, pathBeside } from "../../platform/host/process/process.js";
 import { processLimit } from "../../platform/host/process/memory-limits.js";
@@ -8,9 +11,9 @@ import { type Api, type ApiCall, type ApiResponse, type ApiSettings, failure, ty
 export interface ThreadOptions {
   readonly module: string;
   readonly heapMaxMb: number;
-  /** While calls are pending it is pinged so often, and ended if a ping has no answer by the next. */
+  /** The ping interval while calls are pending. The thread is terminated if it has not responded by the next ping. */
   readonly hangMs: number;
-  /** So long after the last call it is ended, unless it has sessions. */
+  /** The thread is stopped this long after the last call, unless it has login sessions. */
   readonly idleMs: number;
 }
 
@@ -21,10 +24,10 @@ const THREAD: ThreadOptions = {
   idleMs: 5 * 60_000,
 };
 
-/** More than the thread works on: this limit is for a thread that is too busy to refuse them. */
+/** Higher than the thread's own limit. It takes effect only if the thread is too busy to reject calls itself. */
 const PENDING_MAX = 128;
 
-/** The argument of `call`; that of `cancel` is the id. */
+/** The argument of the thread's `call` message. The argument of `cancel` is just the id. */
 export interface NumberedCall {
   readonly id: number;
   readonly call: ApiCall;
@@ -64,7 +67,8 @@ export class ApiThread implements Api {
       if (++this.#pending === 1 && this.#thread !== null) this.#watch(this.#thread);
       const thread = (this.#thread ??= this.#start());
       gone.addEventListener("abort", () => void thread.ask("cancel", id).catch(() => undefined));
-      return (await thread.ask("call", { id, call } satisfies NumberedCall)) as ApiResponse; // what console/server/thread.ts answers
+      // console/server/thread.ts responds with this type.
+      return (await thread.ask("call", { id, call } satisfies NumberedCall)) as ApiResponse;
     } catch {
       const doubt = call.method === "POST" ? "; check whether the change was made" : "";
       return failure(503, `the console has failed and is restarting; see the node's log for the cause${doubt}`);
@@ -81,13 +85,14 @@ export class ApiThread implements Api {
     const { module, heapMaxMb } = this.#options;
     const thread = startThread({ module, heapMaxMb, name: "console", data: this.settings });
     thread.rpcPort.close();
-    thread.onMessage((line) => this.log(line as LogLine)); // all that it sends
-    thread.started.catch((cause: unknown) => this.#end(thread, isError(cause) ? (cause.stack ?? "") : String(cause))); // at its end, since it never reports "ready"
+    thread.onMessage((line) => this.log(line as LogLine)); // the thread sends only log lines
+    // `started` rejects when the thread exits, because the thread never reports "ready".
+    thread.started.catch((cause: unknown) => this.#end(thread, isError(cause) ? (cause.stack ?? "") : String(cause)));
     this.#watch(thread);
     return thread;
   }
 
-  /** @param isSilent the last ping has no answer yet */
+  /** @param isSilent returns whether the last ping is still awaiting its response */
   #watch(thread: RoleThread, isSilent = () => false): void {
     const { hangMs, idleMs } = this.#options;
     this.#cancelWatch();
@@ -103,12 +108,12 @@ export class ApiThread implements Api {
           if (hasSessions === false && wasIdle && calls === this.#calls) void this.#end(thread, null);
           else this.#watch(thread);
         },
-        () => undefined, // it has ended
+        () => undefined, // the thread has exited
       );
     });
   }
 
-  /** @param reason of a failure; null for a clean end */
+  /** @param reason the cause of a failure, or null for a clean shutdown */
   async #end(thread: RoleThread, reason: string | null): Promise<void> {
     if (thread !== this.#thread) return;
     this.#thread = null;

@@ -1,4 +1,4 @@
-/** The console of a node, from its settings. Settings with which it would be a way around the cluster's logins or rules prevent the start. */
+/** Parses a node's console settings. Startup fails if they would let the console bypass authentication or ACLs. */
 import type { ListenerTls } from "../../protocol/security/listener-security.js";
 import { type Address, isLoopback } from "../addresses.js";
 import type { BrokerConfig, ListenerConfig } from "../config.js";
@@ -9,7 +9,7 @@ import { isGuarded, isWithin, readWebListener } from "../web-listener.js";
 export interface ConsoleConfig {
   readonly at: Address;
   readonly tls: ListenerTls | null;
-  /** Where the console connects to brokers. */
+  /** The broker listener that the console connects to. */
   readonly listener: ListenerConfig;
   readonly urls: readonly URL[];
   readonly allowsChanges: boolean;
@@ -22,7 +22,7 @@ const KEYSTORE = "kontiki.console.keystore";
 
 type Node = Pick<BrokerConfig, "settings" | "listeners" | "interBrokerListener" | "access">;
 
-/** @returns null: it is off, or the node is no broker. @throws SettingsError */
+/** @returns null if the console is disabled or the node is not a broker @throws SettingsError */
 export function consoleConfig(node: Node): ConsoleConfig | null {
   const { settings, listeners } = node;
   const text = settings.text(LISTENER) ?? "";
@@ -55,7 +55,7 @@ function readUrl(text: string): URL {
   return new URL(text.endsWith("/") ? text : `${text}/`);
 }
 
-/** If any listener checks who its clients are, the console has logins, or does not run. */
+/** If any listener authenticates its clients, the console must use a SASL listener or fail to start. */
 function chooseListener({ settings, listeners, interBrokerListener }: Node): ListenerConfig {
   const hasGuard = listeners.some(isGuarded);
   const flawOf = ({ security: { sasl, tls } }: ListenerConfig): string | null => {
@@ -65,7 +65,8 @@ function chooseListener({ settings, listeners, interBrokerListener }: Node): Lis
       ? "has no authentication, so the console would bypass the authentication of other listeners"
       : null;
   };
-  // Brokers certainly reach each other's inter-broker listener, but people's logins are rather for another one.
+  // Without authentication, prefer the inter-broker listener, which is always reachable. With authentication, prefer
+  // TLS and then another listener, where users are more likely to have credentials.
   const rank = ({ name, security }: ListenerConfig) =>
     hasGuard
       ? 2 * Number(security.tls === null) + Number(name === interBrokerListener)
@@ -119,7 +120,7 @@ function checkPasswords({ at, tls, urls }: ConsoleConfig): void {
   );
 }
 
-/** Without logins, the console must not be open to more people than the listener is. */
+/** Without authentication, the console must not be reachable by more clients than the broker listener is. */
 function checkOpen({ at, listener, urls }: ConsoleConfig, { access }: Node): void {
   const advice = `use just ${at.port} to listen on loopback, or add a SASL listener`;
   if (access !== null && (!isLoopback(at.host) || urls.length > 0))

@@ -1,4 +1,4 @@
-/** Which requests the console takes, by where they come from: pages of other sites are kept out, also if they have pointed a name of theirs at this machine (DNS rebinding). */
+/** Host and Origin checks for console requests. They block cross-site requests, including DNS rebinding attacks. */
 import type { WebRequest } from "../../platform/host/http/web-server.js";
 import { plainAddress } from "../../protocol/security/quotas/address.js";
 
@@ -13,9 +13,9 @@ export interface Site {
 
 type Request = Pick<WebRequest, "method" | "headers" | "from">;
 
-/** @returns why the request is refused, or null */
+/** @returns the reason for rejecting the request, or null */
 export function hostRefusal(site: Site, request: Request): string | null {
-  if (site.hasLogins && site.hasTls) return null; // another site has neither the certificate nor the cookie
+  if (site.hasLogins && site.hasTls) return null; // an attacker's domain has neither the certificate nor the cookie
   const name = hostName(request);
   const isKnown =
     isLocalName(name) ||
@@ -27,11 +27,14 @@ export function hostRefusal(site: Site, request: Request): string | null {
     : "this host name is not allowed: open the console by IP address, or add its URL to kontiki.console.url";
 }
 
-/** For the API. A link from another site may open the page itself. @returns why the request is refused, or null */
+/**
+ * Applies only to API requests, so that other sites can link to the page.
+ * @returns the reason for rejection, or null
+ */
 export function originRefusal(site: Site, { method, headers }: Request): string | null {
   const { origin, host, "sec-fetch-site": fetchSite } = headers;
   const isOwn =
-    fetchSite === undefined // browsers send it only over HTTPS and to localhost
+    fetchSite === undefined // browsers send this header only over HTTPS and to localhost
       ? origin === undefined ||
         origin === `${site.hasTls ? "https" : "http"}://${host}` ||
         site.urls.some((url) => url.origin === origin)
@@ -39,32 +42,37 @@ export function originRefusal(site: Site, { method, headers }: Request): string 
   return isOwn ? null : "cross-origin requests to the console are not allowed; behind a proxy, set kontiki.console.url";
 }
 
-/** Has the browser used HTTPS, to this listener or to a proxy that the operator has declared? */
+/** Whether the browser used HTTPS, either to this listener or to a proxy declared in `kontiki.console.url`. */
 export function isHttps(site: Site, request: Request): boolean {
   if (site.hasTls) return true;
   const { origin, host, "sec-fetch-site": fetchSite, "x-forwarded-proto": forwarded } = request.headers;
   const secure = site.urls.filter(({ protocol }) => protocol === "https:");
   if (origin !== undefined) return secure.some((url) => url.origin === origin);
-  // A second proxy may replace X-Forwarded-Proto by what it has seen itself. Browsers send Sec-Fetch-Site only over HTTPS and to localhost.
+  // A second proxy may overwrite X-Forwarded-Proto with its own inbound protocol. Sec-Fetch-Site is better evidence,
+  // because browsers send it only over HTTPS and to localhost.
   if (fetchSite !== undefined && !isLocalName(hostName(request)) && secure.some((url) => url.host === host))
     return true;
-  if (forwarded !== undefined) return secure.length > 0 && /^https\s*(,|$)/i.test(forwarded); // the first proxy has seen the browser
+  // The first value comes from the proxy closest to the browser.
+  if (forwarded !== undefined) return secure.length > 0 && /^https\s*(,|$)/i.test(forwarded);
   return secure.some((url) => url.host === host || isProxied(request));
 }
 
-/** May it carry a password or a session? */
+/** Whether the connection is secure enough for a password or a session cookie. */
 export function isConfidential(site: Site, request: Request): boolean {
   return isHttps(site, request) || isLocal(request);
 }
 
-/** Is the browser on this machine, or at a forwarded port, with no proxy between them? */
+/** Whether the browser connects from this machine or through a forwarded port, without a proxy. */
 export function isLocal(request: Request): boolean {
   const { origin } = request.headers;
   const names = [hostName(request), ...(origin === undefined ? [] : [nameIn(origin)])];
   return isLocalName(request.from) && names.every(isLocalName) && !isProxied(request);
 }
 
-/** For logs and limits, never for rights: a declared proxy adds its own client to the end of the header. */
+/**
+ * Returns the browser's address for logs and rate limits, never for authorization. Behind a declared proxy, this is the
+ * last entry of X-Forwarded-For.
+ */
 export function browserAddress(site: Site, { headers, from }: Request): string {
   if (site.urls.length === 0) return from;
   return plainAddress(headers["x-forwarded-for"]?.split(",").at(-1)?.trim() ?? "") ?? from;

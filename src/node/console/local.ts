@@ -1,4 +1,4 @@
-/** A console on loopback for a cluster without logins, served by a program beside it, such as `kontiki dev`. */
+/** A loopback console for a cluster without authentication, served by a separate process such as `kontiki dev`. */
 import type { Remote } from "../../platform/world/network.js";
 import type { ApiSettings, LogLine } from "./api-call.js";
 import { ApiThread } from "./api-thread.js";
@@ -11,9 +11,9 @@ export interface LocalConsole {
 
 /** @throws NetworkFault "address-in-use", "failed" */
 export async function serveLocalConsole(options: {
-  /** 0: a free one. */
+  /** 0 selects any free port. */
   readonly port: number;
-  /** None: there is no cluster. */
+  /** Empty if there is no cluster. */
   readonly bootstrap: readonly Remote[];
   readonly allowsChanges?: boolean;
   readonly fixed?: ApiSettings["fixed"];

@@ -1,4 +1,4 @@
-/** The console of a node: it reaches the cluster at this node's own listener. */
+/** The console that a node serves. It connects to the cluster through the node's own listener. */
 import type { HttpServer } from "../../platform/host/http/http.js";
 import { ownAddresses } from "../../platform/host/network/listening.js";
 import type { MetadataImage } from "../../controller/metadata/image.js";
@@ -17,7 +17,7 @@ import { serveConsole } from "./serve.js";
 
 type Broker = Pick<BrokerRole, "addresses" | "coordination">;
 
-/** @param broker null while it starts. @throws SettingsError if it cannot listen */
+/** @param broker returns null while the broker is starting @throws SettingsError if the console cannot listen */
 export async function serveNodeConsole(
   config: ConsoleConfig,
   node: BrokerConfig,
@@ -91,11 +91,11 @@ function accessOf({ listener }: ConsoleConfig, { access }: BrokerConfig): (broke
 }
 
 /**
- * Brokers see the console's connections come from its node, so some ACLs with a host would not hold for a browser. An
- * ACL that allows another address is no way around anything: it does not apply.
+ * Finds the principals that could bypass host-specific ACLs through the console, whose connections come from this
+ * node's address instead of the browser's. An ACL that allows some other address is harmless, since it never matches.
  *
  * @param own this machine's addresses
- * @returns principals that are denied something from some address, or allowed something from this machine
+ * @returns the principals with a deny ACL for any specific host, or an allow ACL for this machine
  */
 export function principalsWithHostRules(
   image: Pick<MetadataImage, "config" | "configured">,

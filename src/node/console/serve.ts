@@ -1,8 +1,9 @@
 /**
- * The console's listener. It serves the page's files itself, and passes the rest on; so the page shows while the thread still starts.
+ * The console's HTTP listener. It serves the static files itself, so the page appears while the worker thread is still
+ * starting, and forwards API requests to that thread.
  *
  *   browser ──▶ guard.ts ──▶ dist/page
- *                  └──▶ api-thread.ts ──▶ src/console/server, on its thread ──Kafka's protocol, as the browser's user──▶ brokers
+ *                  └──▶ api-thread.ts ──▶ src/console/server ──Kafka protocol, as the logged-in user──▶ brokers
  */
 import { createHash } from "node:crypto";
 import type { HttpServer } from "../../platform/host/http/http.js";
@@ -26,7 +27,7 @@ export interface ConsoleOptions extends Omit<Site, "hasTls"> {
   readonly api: Api;
   /** Called for each request of the API. Null while the node starts. */
   readonly cluster: () => ClusterAccess | null;
-  /** Default: that of this build. */
+  /** The directory with the page's static files. Defaults to this build's dist/page. */
   readonly pageFolder?: string;
 }
 
@@ -40,7 +41,7 @@ const POLICY: readonly string[] = [
   "trusted-types 'none'",
 ];
 
-/** Of every response. */
+/** The headers sent with every response. */
 const HEADERS = {
   "content-security-policy": POLICY.join("; "),
   "x-content-type-options": "nosniff",
@@ -59,7 +60,7 @@ const INDEX = "index.html";
 const NO_PAGE =
   "This build does not include the console's web page, because the bundler (rolldown) has no binary for this platform. Install the npm package, which includes the page, or copy dist/page from another build.";
 
-/** Closing it closes the API too. @throws NetworkFault "address-in-use", "failed" */
+/** Closing the returned server also closes the API. @throws NetworkFault "address-in-use", "failed" */
 export async function serveConsole(options: ConsoleOptions): Promise<HttpServer> {
   const { at, tls, api, pageFolder = pathBeside(__dirname, "../../page") } = options;
   const site = { ...options, hasTls: tls !== null };
@@ -76,7 +77,7 @@ type Served = ConsoleOptions & Site;
 
 async function respond(site: Served, files: WebFiles, request: WebRequest, gone: AbortSignal): Promise<WebResponse> {
   const [, whole = "", query = ""] = /^([^?]*)\??(.*)$/s.exec(request.target) ?? [];
-  // A proxy may pass its prefix on, or remove it.
+  // A proxy may either forward or strip its path prefix.
   const prefix = site.urls.map(({ pathname }) => pathname).find((one) => one !== "/" && `${whole}/`.startsWith(one));
   const path = whole.slice((prefix ?? "/").length);
   const refusal = hostRefusal(site, request);
@@ -87,7 +88,7 @@ async function respond(site: Served, files: WebFiles, request: WebRequest, gone:
   if (refusal !== null) return text(403, refusal);
   if (request.method !== "GET" && request.method !== "HEAD")
     return text(405, "only GET is allowed", { allow: "GET, HEAD" });
-  if (prefix === `${whole}/`) return text(308, "moved", { location: prefix }); // the page's addresses are relative
+  if (prefix === `${whole}/`) return text(308, "moved", { location: prefix }); // relative URLs need the trailing slash
   if (path === "") site.api.prepare?.();
   return file(files, path || INDEX, request);
 }
@@ -117,7 +118,7 @@ async function callApi(
       413,
       `the request is too large: the limit is ${BODY_MAX_BYTES >> 20} MiB, and less while the console is busy`,
     );
-  // No page of another site can send this type without a preflight, which is refused.
+  // A cross-site page cannot send this content type without a CORS preflight, which is rejected.
   if (method === "POST" && !/^application\/json\s*(;|$)/i.test(headers["content-type"] ?? ""))
     return failure(415, "send JSON, with Content-Type: application/json");
   const session = new RegExp(`(?:^|; *)${cookieName(request)}=([\\w-]+)`).exec(headers["cookie"] ?? "")?.[1] ?? null;
@@ -148,7 +149,7 @@ function json(site: Site, request: WebRequest, response: ApiResponse): WebRespon
   return { status, headers, body };
 }
 
-/** Without a Path it is for the folder of the request, `api`, below whichever prefix the browser sees. */
+/** The cookie has no Path, so it applies to the request's directory, `api`, under any proxy prefix. */
 function cookie(site: Site, request: WebRequest, session: string | null): string {
   const flags = [...(isHttps(site, request) ? ["Secure"] : []), ...(session === null ? ["Max-Age=0"] : [])];
   return [`${cookieName(request)}=${session ?? ""}`, "HttpOnly", "SameSite=Strict", ...flags].join("; ");

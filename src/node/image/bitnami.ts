@@ -1,4 +1,4 @@
-/** The variables for users and key stores of Bitnami's image, which are no settings. */
+/** Supports the Bitnami image's variables for users and keystores, which are not Kafka settings. */
 import { decodeText } from "../../platform/base/text-file.js";
 import { readInputFile } from "../../platform/host/disk/input-file.js";
 import { listOf } from "../../controller/metadata/setting-value.js";
@@ -7,13 +7,13 @@ import { SettingsError } from "../settings.js";
 import type { Environment, Values } from "./defaults.js";
 import type { InitialUser } from "./initial-users.js";
 
-/** Read here, so no warning calls them ignored. */
+/** The variables handled here, which must not trigger an "ignored" warning. */
 export const BITNAMI_VARIABLES = /^KAFKA_(CLIENT_(USERS|PASSWORDS)|CERTIFICATE_PASSWORD|TLS_(TYPE|CLIENT_AUTH))$/;
 
 const FOLDERS: readonly string[] = ["/opt/bitnami/kafka/config/certs", "/bitnami/kafka/config/certs"];
 const MECHANISMS = "sasl.enabled.mechanisms";
 
-/** Of the node's listeners: names in lower case, with their protocols. */
+/** Returns the name and protocol of each listener, in lower case. */
 function listenersOf(values: Values): readonly (readonly [name: string, protocol: string])[] {
   const pairs = listOf(values.get("listener.security.protocol.map") ?? "").map((one) => one.toLowerCase().split(":"));
   return listOf(values.get("listeners") ?? "").map((one) => {
@@ -22,7 +22,7 @@ function listenersOf(values: Values): readonly (readonly [name: string, protocol
   });
 }
 
-/** Variables that ask for logins or certificates where no listener could. */
+/** Warns about variables that request passwords or certificates although no listener uses SASL or TLS. */
 export function bitnamiWarnings(values: Values, environment: Environment): readonly string[] {
   const unmet = (variable: string, protocols: RegExp, what: string) =>
     /^(none)?$/i.test(environment[variable] ?? "") || listenersOf(values).some(([, one]) => protocols.test(one))
@@ -34,7 +34,11 @@ export function bitnamiWarnings(values: Values, environment: Environment): reado
   ];
 }
 
-/** They become users of the cluster, for PLAIN too: a JAAS configuration would keep a password valid that an administrator has removed. @throws SettingsError */
+/**
+ * Returns the KAFKA_CLIENT_USERS as SCRAM users, which PLAIN also uses. A static JAAS configuration would keep a
+ * password valid after an administrator has removed it.
+ * @throws SettingsError
+ */
 export function addBitnamiUsers(values: Values, environment: Environment): readonly InitialUser[] {
   const listed = (variable: string) => (environment[variable] ?? "").split(/[\s,;]+/).filter((one) => one !== "");
   const [names, passwords] = [listed("KAFKA_CLIENT_USERS"), listed("KAFKA_CLIENT_PASSWORDS")];
@@ -60,7 +64,7 @@ export function addBitnamiStores(values: Values, environment: Environment, exist
   const find = (file: string) => FOLDERS.map((folder) => `${folder}/${file}`).find(exists);
   const ending = environment["KAFKA_TLS_TYPE"]?.trim().toLowerCase() === "pem" ? "pem" : "jks";
   const [keys, key] = [find(`kafka.keystore.${ending}`), ending === "pem" ? find("kafka.keystore.key") : undefined];
-  // As in that image, clients need a certificate unless a variable says otherwise.
+  // As in Bitnami's image, client certificates are required unless a variable overrides that.
   fill("ssl.client.auth", environment["KAFKA_TLS_CLIENT_AUTH"] || (keys === undefined ? "" : "required"));
   for (const [name] of listeners)
     fill(`listener.name.${name}.ssl.client.auth`, environment[`KAFKA_TLS_${name.toUpperCase()}_CLIENT_AUTH`]);

@@ -1,4 +1,7 @@
-/** Completes the settings of the image's default command: with none given it is a single node. Given settings are never changed. */
+/**
+ * Adds defaults for the container image's default command, which without any settings runs a single node. Explicit
+ * settings are never changed.
+ */
 import { listOf } from "../../controller/metadata/setting-value.js";
 import { SettingsError } from "../settings.js";
 
@@ -10,7 +13,7 @@ const VOTERS = "controller.quorum.voters";
 const CONTROLLERS = "controller.listener.names";
 const INTERNAL_FACTORS = ["offsets.topic.replication.factor", "transaction.state.log.replication.factor"] as const;
 
-/** Where volumes are mounted for other images, and the data directory that they have there. */
+/** The volume mount points of other Kafka images, each with the corresponding data directory. */
 const DATA_FOLDERS: readonly (readonly [mount: string, data: string])[] = [
   ["/data", "/data"],
   ["/bitnami/kafka/data", "/bitnami/kafka/data"],
@@ -23,30 +26,35 @@ const DATA_FOLDERS: readonly (readonly [mount: string, data: string])[] = [
   ["/tmp/kafka-logs", "/tmp/kafka-logs"],
 ];
 
-/** The folder and the listeners that Kafka has in those images. @param mounts mount points of the container. @throws SettingsError */
+/**
+ * Adds the log directory and listeners that Kafka uses in those images.
+ * @param mounts the container's mount points
+ * @throws SettingsError
+ */
 export function addPlaces(values: Values, environment: Environment, mounts: readonly string[]): void {
   if (!values.has("log.dir") && !values.has("log.dirs")) values.set("log.dirs", dataFolder(mounts));
   addClientListeners(values, environment);
 }
 
-/** All the rest, after `addPlaces`. */
+/** Adds the remaining defaults. Call it after `addPlaces`. */
 export function addDefaults(values: Values, environment: Environment): void {
   const fill = (name: string, value: string) => void (values.has(name) || values.set(name, value));
-  const hasId = values.has("broker.id") || values.has("node.id"); // one of several brokers needs its own
+  const hasId = values.has("broker.id") || values.has("node.id"); // a multi-broker cluster must set ids
   if (!hasId) values.set("node.id", "1");
   fill("kontiki.advertise.dialled", "true");
   if (values.has("zookeeper.connect") && !values.has("process.roles")) fill("kontiki.coordination", "zookeeper");
   const hasZooKeeper = values.get("kontiki.coordination")?.trim().toLowerCase() === "zookeeper";
   const isAlone = hasZooKeeper ? !hasId || !expectsThree(environment) : addQuorum(values);
   const hasSeveral = ["kontiki.quorum.size", "default.replication.factor"].some((one) => Number(values.get(one)) > 2);
+  // Other brokers may join later, and internal topics then get a replica on each, up to three.
   if (isAlone && !hasSeveral) for (const factor of INTERNAL_FACTORS) fill(factor, "1");
   else if (!hasZooKeeper && !hasSeveral && isOnlyVoter(values) && !asksForReplicas(values))
-    fill("kontiki.brokers.expected", "1"); // other brokers may join it: internal topics get a replica on each, up to three
+    fill("kontiki.brokers.expected", "1");
   if (values.get("transaction.state.log.replication.factor")?.trim() === "1")
     fill("transaction.state.log.min.isr", "1");
 }
 
-/** Never a guess between two volumes: the wrong one would look like a cluster that has lost its records. */
+/** Fails instead of guessing between two volumes, because the wrong choice would look like data loss. */
 function dataFolder(mounts: readonly string[]): string {
   const folders = [...new Set(DATA_FOLDERS.filter(([mount]) => mounts.includes(mount)).map(([, data]) => data))];
   if (folders.length > 1)
@@ -71,7 +79,11 @@ function addClientListeners(values: Values, environment: Environment): void {
     values.set("advertised.listeners", `PLAINTEXT://${host}:${shownPort || port}`);
 }
 
-/** A node that names its controller's listener may be one of several, so it has to name the voters too. @returns whether no other node can reach the quorum */
+/**
+ * Adds a loopback-only single-node quorum, unless a quorum or controller listener is configured. A node with an
+ * explicit controller listener may have peers, so it must list the voters.
+ * @returns whether the quorum was added
+ */
 function addQuorum(values: Values): boolean {
   if (!values.has("process.roles")) values.set("process.roles", "broker,controller");
   if (!values.has(CONTROLLERS)) values.set(CONTROLLERS, "CONTROLLER");
@@ -102,7 +114,7 @@ function isOnlyVoter(values: Values): boolean {
   return voters.length === 1 && rolesOf(values).length === 2;
 }
 
-/** Bitnami's and wurstmeister's images give internal topics one replica by default, the others three. */
+/** Whether internal topics default to three replicas. Bitnami's and wurstmeister's images default to one. */
 function expectsThree(environment: Environment): boolean {
   return !Object.keys(environment).some((name) => /^KAFKA_(CFG_|ADVERTISED_HOST_NAME$|CREATE_TOPICS$)/.test(name));
 }

@@ -1,4 +1,7 @@
-/** The settings of the image's default command, which stands in for the start scripts of Apache's, Confluent's, Bitnami's and wurstmeister's images. */
+/**
+ * Loads the settings for the container image's default command, which replaces the start scripts of Apache's,
+ * Confluent's, Bitnami's and wurstmeister's images.
+ */
 import { shellOutput, type ShellOutput } from "../../platform/host/process/shell-output.js";
 import { settingsSource, type SettingsSource } from "../load-settings.js";
 import { processConfig } from "../process-config.js";
@@ -17,7 +20,7 @@ export interface Container {
   readonly run?: (command: string) => ShellOutput;
 }
 
-/** Where users of those images mount a file of settings. */
+/** The paths at which users of those images mount a configuration file. */
 export const MOUNTED_FILES: readonly string[] = [
   "/opt/kafka/config/server.properties",
   "/opt/kafka/config/kraft/server.properties",
@@ -28,7 +31,7 @@ export const MOUNTED_FILES: readonly string[] = [
   "/mnt/shared/config/server.properties",
 ];
 
-/** Variables that ask for something that does not happen here. */
+/** Variables that have no effect in Kontiki, each with the reason. */
 const UNUSED: readonly (readonly [RegExp, string])[] = [
   [/^(KAFKA_(KRAFT_)?)?CLUSTER_ID$/, "the cluster generates its own id"],
   [/^KAFKA_(HEAP|JVM_PERFORMANCE)_OPTS$/, "Kontiki does not run on a JVM"],
@@ -36,16 +39,16 @@ const UNUSED: readonly (readonly [RegExp, string])[] = [
   [/^KAFKA_(INTER_BROKER|CONTROLLER)_USER$/, "nodes do not authenticate to each other with passwords"],
 ];
 
-/** Start scripts read these, and some are one letter away from a setting. */
+/** Variables for the images' start scripts. They are filtered out, because some look like misspelled settings. */
 const OF_SCRIPTS = /^KAFKA_(ADVERTISED_(HOST_NAME|PORT)|CREATE_TOPICS.*)$/;
 
-/** Of `kafka-server-start`: its file, and its overrides. */
+/** The arguments of `kafka-server-start`: the configuration file and the --override options. */
 export interface StartArguments {
   readonly file?: string;
   readonly overrides?: ReadonlyMap<string, string>;
 }
 
-/** @param read by `imageSource`, where a start has read them already. @throws SettingsError */
+/** @param read the settings from `imageSource`, if startup has already read them @throws SettingsError */
 export function imageSettings(
   container: Container,
   given: StartArguments = {},
@@ -54,7 +57,8 @@ export function imageSettings(
   const source = imageSource(container, given);
   const taken = applyTakeover(read.values, source.environment);
   const report = source.settle(read);
-  const isKept = (variable: string) => /CLUSTER_ID$/.test(variable) && taken !== null; // Kafka's, by its folders
+  // A takeover keeps Kafka's cluster id.
+  const isKept = (variable: string) => /CLUSTER_ID$/.test(variable) && taken !== null;
   const unused = Object.keys(container.environment)
     .filter((variable) => !isKept(variable))
     .flatMap((variable) =>
@@ -114,7 +118,7 @@ export function imageSource(
   };
 }
 
-/** Messages name settings, but the line to change has a variable. */
+/** Appends the matching environment variables to an error that names settings, since the user must edit a variable. */
 function withVariables(message: string, environment: Environment): string {
   const prefix = Object.keys(environment).some((name) => name.startsWith("KAFKA_CFG_")) ? "KAFKA_CFG_" : "KAFKA_";
   const variableOf = (name: string) => {

@@ -1,4 +1,4 @@
-/** Topics and users that a container is to have from its start. Topics that exist are left as they are. */
+/** Creates a container's configured topics and users at startup. Existing topics are left unchanged. */
 import { errorMessage } from "../../platform/base/realm.js";
 import { resultAt } from "../../broker/server/admin.js";
 import { alterSecurity } from "../../broker/server/alter-security.js";
@@ -17,7 +17,7 @@ export interface InitialState {
 
 const RETRY_MS = 500;
 const ATTEMPT_MS = 10_000;
-/** For other brokers, which topics with several replicas need. */
+/** How long to wait for other brokers, which topics with several replicas require. */
 const WAIT_MS = 600_000;
 const WARN_EVERY_MS = 30_000;
 
@@ -42,7 +42,10 @@ export function topicsToCreate(environment: Environment): readonly NewTopic[] {
 
 const TOPIC = /^([^:]+)(?::([1-9]\d{0,6})(?::([1-9]\d{0,3})(?::((?:compact|delete)(?:,(?:compact|delete))?))?)?)?$/;
 
-/** Clients wait for the first attempt: else a login could fail, or a producer create the topic with other partitions. */
+/**
+ * Client requests are delayed until the first attempt ends. Otherwise authentication could fail, or a producer could
+ * auto-create a topic with the wrong partition count.
+ */
 export async function createInitialState(broker: BrokerRole, state: InitialState): Promise<void> {
   const { services } = broker;
   const { clock, logger } = services.world;
@@ -64,7 +67,7 @@ export async function createInitialState(broker: BrokerRole, state: InitialState
   }
 }
 
-/** @returns what is still missing, and why */
+/** @returns a message for each topic or user that could not be created */
 async function attempt(services: BrokerServices, state: InitialState): Promise<readonly string[]> {
   const { coordination } = services;
   const users = userAlterations(coordination.image, state.users, services.world.random);

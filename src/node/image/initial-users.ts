@@ -1,6 +1,7 @@
 /**
- * Users that a container's variables or start script name at each start. The cluster remembers the password that it was last given this way, and sets only a different one:
- * a restart must not undo what an administrator has removed or changed.
+ * Applies the users that a container's variables or start script declare on every start. The cluster remembers the last
+ * password declared this way and applies only a changed password, so that a restart does not undo an administrator's
+ * changes.
  */
 import type { SecurityAlteration } from "../../controller/coordination/admin.js";
 import type { MetadataImage } from "../../controller/metadata/image.js";
@@ -16,10 +17,10 @@ export interface InitialUser {
 
 const SECRET_BYTES = 32;
 
-/** A setting of the user with the empty name, beside the secret for salts. Its value is a credential. */
+/** The key of a remembered credential. Like the salt secret, it is stored as a setting of the empty user name. */
 const givenKey = ({ mechanism, name }: InitialUser) => `initial ${mechanism} ${name}`;
 
-/** To be committed together. */
+/** Returns the metadata changes, which must be committed atomically. */
 export function userAlterations(
   image: Pick<MetadataImage, "config">,
   users: readonly InitialUser[],

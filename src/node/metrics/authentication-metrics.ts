@@ -1,4 +1,4 @@
-/** SASL logins, by the names that Kafka's JMX metrics have on dashboards. Listeners without SASL have none. */
+/** SASL authentication metrics, named like Kafka's exported JMX metrics. Reported only for SASL listeners. */
 import type { AuthenticationCounts } from "../../broker/server/sasl/authentication-counts.js";
 import { samples, type Meter, type MetricType } from "../../platform/world/meter.js";
 

@@ -1,6 +1,6 @@
 /**
- * Metrics of a broker: its own (`kontiki_`), and those that dashboards for Kafka know, by the names of Strimzi's JMX exporter rules and of kafka_exporter. Each node reports what
- * it knows itself, and no two nodes report the same, so that a sum over all nodes is right for the cluster.
+ * Broker metrics: Kontiki's own (`kontiki_`), and Kafka-compatible metrics with the names used by Strimzi's JMX
+ * exporter rules and kafka_exporter. Each value is reported by exactly one node, so sums across nodes are correct.
  */
 import { producerMemory } from "../../broker/log/producers/producer-memory.js";
 import { Recent } from "../../platform/base/recent.js";
@@ -42,7 +42,7 @@ const TRAFFIC: readonly { readonly name: string; readonly help: string; readonly
     of: "failedFetchRequests",
   },
 ];
-/** As Kafka has them. */
+/** The quantiles that Kafka reports. */
 const QUANTILES = ["0.50", "0.75", "0.95", "0.98", "0.99", "0.999"] as const;
 
 export interface ObservedBroker {
@@ -50,7 +50,6 @@ export interface ObservedBroker {
   readonly replicas: ReplicaManager;
   readonly listeners: readonly BrokerListener[];
   readonly address: string;
-  /** Of the brokers among themselves. */
   readonly interBrokerListener: string;
   readonly tls: PeerTls;
 }
@@ -90,7 +89,7 @@ export function observeBroker(broker: ObservedBroker): void {
     byPartition,
   });
   observeGroups(meter, {
-    // Without its lease another broker may coordinate them by now.
+    // If this broker has lost its lease, another broker may already coordinate the groups.
     groups: () => (coordination.leased ? services.groups.summaries() : []),
     ends,
     byPartition,

@@ -1,4 +1,4 @@
-/** Log compaction: by the names under which Kafka's JMX exporter reports its log cleaner, and what is still to be compacted in each log. */
+/** Log compaction metrics: Kafka's log cleaner metrics under their JMX exporter names, and each log's backlog. */
 import { dirtyRatio } from "../../broker/replication/compaction/choose-log.js";
 import type { CompactionState, ReplicaCompaction } from "../../broker/replication/compaction/replica-compaction.js";
 import type { Clock } from "../../platform/world/clock.js";
@@ -6,10 +6,10 @@ import { samples, type Meter, type Scrape } from "../../platform/world/meter.js"
 
 export interface CompactionOptions {
   readonly clock: Pick<Clock, "nowMs">;
-  /** The folders of `log.dirs`. */
+  /** The directories in `log.dirs`. */
   readonly directories: readonly string[];
   readonly directoryOf: (log: CompactionState) => string | null;
-  /** False: sums by topic. */
+  /** If false, metrics are summed by topic. */
   readonly byPartition: () => boolean;
 }
 
@@ -83,7 +83,7 @@ function observeCleaner(meter: Meter, compaction: ReplicaCompaction): void {
 }
 
 interface Waiting extends Pick<CompactionState, "topic" | "dirtyBytes" | "heldBytes" | "heldBy"> {
-  /** Null: all of the topic. */
+  /** Null for a topic's total. */
   readonly partition: number | null;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Metrics of a controller: our own, and those of Kafka. Of the latter the active controller alone reports values, and the others report 0: so a sum over all nodes is right, and so is the
- * largest of them.
+ * Controller metrics, both Kontiki's and Kafka-compatible. For the latter, only the active controller reports values
+ * and the others report 0, so both the sum and the maximum across nodes are correct.
  */
 import type { ActiveStats } from "../../controller/quorum/controller-events.js";
 import type { ClusterImage } from "../../controller/metadata/cluster-image.js";
@@ -58,7 +58,7 @@ export function meterController(
   );
 }
 
-/** No object is made for a partition. */
+/** Scans the metadata columns without allocating an object per partition. */
 function countPartitions(image: ClusterImage): Counts {
   const counts = { offline: 0, notPreferred: 0 };
   for (const { columns } of image.topics()) {

@@ -1,11 +1,14 @@
-/** The folders of `log.dirs`: their room, whether they work, and what was deleted to make room. Kafka's metrics name a folder by the label `logdirectory`; so do ours. */
+/**
+ * Log directory metrics: disk space, health, and data deleted to free space. As in Kafka, the label `logdirectory`
+ * identifies the directory.
+ */
 import type { Room } from "../../broker/log/directory/room.js";
 import type { ReplicaManager } from "../../broker/replication/replica-manager.js";
 import { samples, type Scrape } from "../../platform/world/meter.js";
 import { within } from "../../platform/world/within.js";
 import type { World } from "../../platform/world/world.js";
 
-/** A disk that hangs does not hold up the scrape: it has no numbers. */
+/** The timeout for measuring a disk. A hung disk is omitted instead of blocking the scrape. */
 const DISK_MS = 500;
 
 interface Measured {
@@ -15,7 +18,7 @@ interface Measured {
 
 export function observeDisks({ clock, meter }: World, replicas: ReplicaManager): void {
   const { directories } = replicas;
-  const measuring = new Map<Room, Promise<boolean>>(); // a disk that hangs is asked once
+  const measuring = new Map<Room, Promise<boolean>>(); // at most one measurement is pending per disk
   const measure = async (directory: Measured): Promise<readonly Measured[]> => {
     const { room } = directory;
     const asked =

@@ -1,4 +1,7 @@
-/** Start and end offsets of partitions whatever broker leads them, for consumer lag: one short connection to each leader during a scrape, all at once, with a timeout. */
+/**
+ * Looks up the start and end offsets of partitions on any broker, for consumer lag. A scrape opens one short-lived
+ * connection to each leader, concurrently and with a timeout.
+ */
 import { BufferPool } from "../../platform/base/buffer-pool.js";
 import type { NodeId } from "../../platform/base/ids.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
@@ -8,7 +11,7 @@ import type { PartitionRef } from "../../broker/replication/replicas.js";
 import { NetworkFault } from "../../platform/world/network.js";
 import type { World } from "../../platform/world/world.js";
 
-/** If a leader is slower, the lag of its partitions is missing from this scrape. */
+/** If a leader does not respond in time, the lag of its partitions is omitted from the scrape. */
 const ANSWER_MS = 2_000;
 const TIMESTAMPS = { start: -2n, end: -1n } as const;
 const BOUNDS = ["start", "end"] as const;

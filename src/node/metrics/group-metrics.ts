@@ -1,7 +1,7 @@
 /**
- * Consumer groups, by the names of kafka_exporter. A group's coordinator reports them. Committed offsets are read first and the ends of their partitions after them, in the same
- * scrape, so that no lag is below the truth by more than what was written meanwhile.
- * Groups beyond DETAILED_OFFSETS_MAX are read after the ends, since their offsets are not copied.
+ * Consumer group metrics with kafka_exporter's names, reported by each group's coordinator. A scrape reads the
+ * committed offsets before the end offsets, so lag is understated by at most the records written since. Groups beyond
+ * `DETAILED_OFFSETS_MAX` are read after the end offsets, because their offsets are not copied.
  */
 import type { GroupSummary } from "../../broker/groups/describe.js";
 import { groupBy } from "../../platform/base/group-by.js";
@@ -33,9 +33,9 @@ const METRICS = {
     help: "Groups reported only as per-topic totals, because this broker reports at most 100,000 per-partition offsets.",
   },
 } as const;
-const NAMES = Object.keys(METRICS) as (keyof typeof METRICS)[]; // its own keys
+const NAMES = Object.keys(METRICS) as (keyof typeof METRICS)[];
 
-/** Offsets that get series of their own: 26 MB of text. Groups beyond that have their sums by topic only. */
+/** The maximum number of offsets with per-partition series, about 26 MB of text. Other groups get only topic sums. */
 const DETAILED_OFFSETS_MAX = 100_000;
 
 interface Offset {
@@ -48,7 +48,7 @@ interface Offset {
 export interface ObservedGroups {
   readonly groups: () => Iterable<GroupSummary>;
   readonly ends: Pick<EndOffsets, "find">;
-  /** False: only the sums by topic. */
+  /** If false, only per-topic sums are reported. */
   readonly byPartition: () => boolean;
 }
 
@@ -58,7 +58,7 @@ export function observeGroups(meter: Meter, observed: ObservedGroups, detailedMa
     meter.observe(METRICS[name].name, METRICS[name].help, async (scrape) => (await scrape.share(read))[name]);
 }
 
-/** Finds the partitions that groups read, and copies up to `detailedMax` offsets: first those of groups with members. */
+/** Finds the partitions that groups consume, and copies up to `detailedMax` offsets, starting with non-empty groups. */
 async function survey(groups: ObservedGroups["groups"], detailedMax: number, scrape: Scrape) {
   const wanted = new Map<string, Set<number>>();
   const detailed = new Map<string, readonly Offset[]>();

@@ -1,4 +1,4 @@
-/** The memory budget, by share. */
+/** Metrics for each share (category) of the memory budget. */
 import type { MemoryShare } from "../../platform/world/memory.js";
 import { samples } from "../../platform/world/meter.js";
 import type { World } from "../../platform/world/world.js";

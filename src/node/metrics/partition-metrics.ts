@@ -1,12 +1,15 @@
 /**
- * Metrics of partitions, by Kafka's JMX names and by those of kafka_exporter. A partition's leader reports them, so that sums over all nodes are right; only the size of a log is
- * reported by each node that holds one. Where a line for each partition is too much, `kontiki.metrics.partitions=false` leaves sums by topic, without the label `partition`.
+ * Partition metrics, with Kafka's JMX names and kafka_exporter's names. Only the leader reports them, so sums across
+ * nodes are correct. The exception is log size, which every replica reports. With `kontiki.metrics.partitions=false`,
+ * values are summed by topic and have no `partition` label.
  */
 import type { MetadataImage } from "../../controller/metadata/image.js";
 import type { Replica } from "../../broker/replication/replica.js";
 import { labelText, SampleList, type Meter, type Samples, type Scrape } from "../../platform/world/meter.js";
 
-/** Of a partition led here; in this order. `one`: means nothing as a sum over a topic. */
+/**
+ * The metrics that a leader reports, in the order of `valuesOf`. `one` marks metrics that cannot be summed by topic.
+ */
 const OF_LEADERS: readonly { readonly name: string; readonly help: string; readonly one?: true }[] = [
   {
     name: "kafka_topic_partition_current_offset",
@@ -37,7 +40,7 @@ const PAUSE_AFTER = 16;
 export interface ObservedPartitions {
   readonly replicas: () => Iterable<Replica>;
   readonly image: () => MetadataImage;
-  /** False: sums by topic. */
+  /** If false, metrics are summed by topic. */
   readonly byPartition: () => boolean;
 }
 
@@ -69,7 +72,7 @@ class Table {
     for (let i = 0; i < values.length; i++) this.#columns[i]?.push(values[i] ?? 0);
   }
 
-  /** Adds up what comes with the same key. */
+  /** Adds the values to the running totals of the topic `key`. */
   sum(key: string, values: readonly number[]): void {
     const row = this.#rows.get(key);
     if (row === undefined) {
@@ -93,7 +96,7 @@ async function readReplicas({ replicas, byPartition }: ObservedPartitions, scrap
     const { topic, partition, log } = replica;
     const values = valuesOf(replica);
     if (each) {
-      const labels = `{topic="${topic}",partition="${partition}"}`; // a topic's name has nothing to escape
+      const labels = `{topic="${topic}",partition="${partition}"}`; // topic names never need escaping
       sizes.add(labels, [log.bytes]);
       if (values !== null) leaders.add(labels, values);
     } else {
@@ -104,7 +107,7 @@ async function readReplicas({ replicas, byPartition }: ObservedPartitions, scrap
   return { sizes, leaders };
 }
 
-/** One broker reports what is known of a topic as a whole: the leader of its first partition that has one. */
+/** Only one broker reports a topic's partition count: the leader of the topic's first online partition. */
 async function countPartitions({ replicas, image }: ObservedPartitions, scrape: Scrape): Promise<Samples> {
   const counts = new SampleList();
   let walked = 0;

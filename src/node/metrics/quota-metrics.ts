@@ -1,6 +1,6 @@
 /**
- * Clients that have a quota, by the names that dashboards for Kafka's quotas query: their rates and throttle times. Kafka has a line for every client that ever connected;
- * here only the most recent ones have one.
+ * The rates and throttle times of clients with a quota, under the names that Kafka dashboards use. Kafka has a series
+ * for every client that has connected, while Kontiki reports only the most recent clients.
  */
 import type { ClientQuotas } from "../../broker/server/quotas/client-quotas.js";
 import type { Account } from "../../broker/server/quotas/accounts.js";

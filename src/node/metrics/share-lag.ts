@@ -1,6 +1,6 @@
 /**
- * Lag of share groups, as `kafka-share-groups.sh` computes it (KIP-1226). Kafka has no metric for it, so the names follow those of consumer groups. The share coordinator
- * reports it: a leader knows nothing of a group without members.
+ * Share group lag, computed as in `kafka-share-groups.sh` (KIP-1226). Kafka has no such metric, so the names follow the
+ * consumer group metrics. The share coordinator reports it, because partition leaders have no state for an empty group.
  */
 import type { Uuid } from "../../platform/base/ids.js";
 import { DELIVERY_STATE, type SharePartitionKey, type ShareState } from "../../broker/share/persister.js";
@@ -11,7 +11,7 @@ export interface ObservedShareStates {
   readonly states: () => Iterable<SharePartitionKey & ShareState>;
   readonly topicName: (topicId: Uuid) => string | null;
   readonly ends: Pick<EndOffsets, "find">;
-  /** False: sums by topic, of the partitions that are coordinated here. */
+  /** If false, the share partitions that this broker coordinates are summed by topic. */
   readonly byPartition: () => boolean;
 }
 
@@ -48,7 +48,7 @@ async function readStates({ states, topicName, ends, byPartition }: ObservedShar
   const tables = { start: new SampleTable(names), lag: new SampleTable(names) };
   const add = ({ labels, start, lag }: Row) => {
     tables.start.add(labels, start);
-    // A sum without the partition of a leader that has not answered would look like progress.
+    // Omit the lag if a leader did not respond, because a partial sum would look like progress.
     if (!Number.isNaN(lag)) tables.lag.add(labels, lag);
   };
   const sums = new Map<string, Row>();

@@ -1,4 +1,4 @@
-/** Share partitions and sessions on their leader, by the names that Strimzi's JMX exporter rules give to Kafka's metrics. */
+/** Share partition and share session metrics, reported by partition leaders under Strimzi's JMX exporter names. */
 import type { RequestCounts } from "../../broker/share/counts.js";
 import { countOf, isDone, type InFlight } from "../../broker/share/in-flight/ranges.js";
 import type { SharePartition } from "../../broker/share/share-partition.js";
@@ -60,7 +60,7 @@ const ACK_TYPES = { Accept: "accept", Release: "release", Reject: "reject", Rene
 
 export interface ObservedShare {
   readonly share: Pick<SharePartitions, "partitions" | "sessions" | "counts" | "waitingFetches">;
-  /** False: sums by topic. */
+  /** If false, metrics are summed by topic. */
   readonly byPartition: () => boolean;
 }
 

@@ -1,4 +1,4 @@
-/** The registry's listener, from the node's settings. Settings with which it would be a way around the cluster's logins prevent the start. */
+/** Parses the schema registry's listener settings. Startup fails if they would bypass the cluster's authentication. */
 import type { ListenerTls } from "../../protocol/security/listener-security.js";
 import { type Address, isLoopback } from "../addresses.js";
 import type { BrokerConfig, ListenerConfig } from "../config.js";
@@ -10,7 +10,7 @@ import { SCHEMAS_LISTENER } from "./setting.js";
 export interface RegistryConfig {
   readonly at: Address;
   readonly tls: ListenerTls | null;
-  /** Clients log in as they do there. */
+  /** The broker listener whose authentication settings apply to registry clients. */
   readonly listener: ListenerConfig;
 }
 
@@ -18,7 +18,7 @@ const LOGIN_LISTENER = "kontiki.schemas.login.listener";
 
 type Node = Pick<BrokerConfig, "settings" | "listeners" | "interBrokerListener">;
 
-/** For a node of which `hasRegistry` holds. @throws SettingsError */
+/** Requires that `hasRegistry(node)` is true. @throws SettingsError */
 export function registryConfig(node: Node): RegistryConfig {
   const { settings, listeners } = node;
   const { scheme, at } = readWebListener(settings.text(SCHEMAS_LISTENER) ?? "", SCHEMAS_LISTENER, "remove the path");
@@ -43,7 +43,10 @@ export function registryConfig(node: Node): RegistryConfig {
   return { at, tls: hasTls ? readTls(settings, listener, at) : null, listener };
 }
 
-/** If any listener checks who its clients are, the registry does. People's logins are rather not for the inter-broker listener. */
+/**
+ * If any listener authenticates clients, the registry must too. The inter-broker listener is the last choice, because
+ * users are unlikely to have credentials for it.
+ */
 function chooseListener({ settings, listeners, interBrokerListener }: Node): ListenerConfig {
   const rank = ({ name, security }: ListenerConfig) =>
     4 * Number(name === interBrokerListener) + 2 * Number(security.tls === null) + Number(security.sasl === null);

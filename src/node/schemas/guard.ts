@@ -1,6 +1,6 @@
 /**
- * Keeps web pages out. A page in a browser can send requests to loopback, or with the login that the browser remembers, and can read the
- * responses once it has pointed a name of its own at this machine (DNS rebinding). The registry has no page, so it serves none.
+ * Blocks requests from web pages. A page can send requests to loopback or with the browser's cached credentials, and
+ * can read the responses through DNS rebinding. The registry has no web UI, so no page needs access.
  */
 import type { WebRequest } from "../../platform/host/http/web-server.js";
 import { plainAddress } from "../../protocol/security/quotas/address.js";
@@ -16,12 +16,13 @@ export interface RegistrySite {
 /** Names that no site on the internet can have: `kafka`, `host.docker.internal`. */
 const PRIVATE_NAME = /^[^.]+$|\.internal$/;
 
-/** @returns why the request is refused, or null */
+/** @returns the reason for rejecting the request, or null */
 export function browserRefusal(site: RegistrySite, request: Pick<WebRequest, "headers">): string | null {
   const { origin, "sec-fetch-site": fetchSite = "none", "user-agent": agent = "" } = request.headers;
   if (origin !== undefined || fetchSite !== "none") return "Web pages may not call the schema registry";
-  if (site.hasTls) return null; // another site does not have the certificate
-  // On a network, programs come by names that no broker knows, such as that of a load balancer.
+  if (site.hasTls) return null; // an attacker's domain would not match the certificate
+  // On a non-loopback listener, non-browser clients may use host names unknown to the broker, such as a load
+  // balancer's.
   if (!site.isLoopback && !agent.startsWith("Mozilla/")) return null;
   const name = hostName(request);
   const isKnown =

@@ -1,4 +1,4 @@
-/** Finds out who calls, as the broker's listener would, and passes the call on. */
+/** Authenticates a registry request as the broker's listener would, and forwards it to the registry service. */
 import type { BrokerServices } from "../../broker/server/services.js";
 import { type RegistryCall, registryError, type RegistryResponse } from "../../protocol/schemas/call.js";
 import { ANONYMOUS, type Principal } from "../../protocol/security/principal.js";
@@ -17,7 +17,7 @@ export async function answerAtBroker(
   call: RegistryCall,
   sender: Sender,
 ): Promise<RegistryResponse> {
-  // Until then the broker may know passwords that were removed long ago.
+  // Wait until the broker is ready, because stale metadata may contain passwords that were removed long ago.
   if (!services.admission.isOpen && !(await services.admission.wait())) return NOT_READY;
   const principal = await logIn(services, listener, sender);
   return "status" in principal ? principal : services.schemas.call(call, { principal, host: sender.host });

@@ -1,4 +1,4 @@
-/** The registry's listener of a node. */
+/** Starts a node's schema registry listener. */
 import type { BrokerServices } from "../../broker/server/services.js";
 import type { HttpServer } from "../../platform/host/http/http.js";
 import { addressText } from "../../platform/world/address.js";

@@ -1,5 +1,5 @@
 /**
- * The schema registry's listener. Whatever it refuses has the shape of Confluent's errors, since clients read nothing else.
+ * The schema registry's HTTP listener. All errors use Confluent's format, because clients parse no other.
  *
  *   client ──HTTP(S)──▶ guard.ts ──▶ login.ts ──▶ services.schemas ──▶ the leader of _schemas
  */
@@ -10,11 +10,11 @@ import { type RegistryCall, registryError, type RegistryResponse } from "../../p
 import { type Address, isLoopback } from "../addresses.js";
 import { browserRefusal, type RegistrySite } from "./guard.js";
 
-/** What a request says about its sender. */
+/** The credentials and address of a request's sender. */
 export interface Sender {
-  /** The header. */
+  /** The Authorization header. */
   readonly authorization: string | null;
-  /** Of its trusted certificate. */
+  /** The subject of the client's verified certificate. */
   readonly subject: string | null;
   readonly host: string;
   readonly gone: AbortSignal;
@@ -25,12 +25,15 @@ export interface RegistryOptions {
   readonly tls: TlsServerOptions | null;
   /** Host names of this machine, in lower case. */
   readonly names: readonly string[];
-  /** It does not keep the process alive. */
+  /** If true, the listener does not keep the process alive. */
   readonly unref?: boolean;
   answer(call: RegistryCall, sender: Sender): Promise<RegistryResponse>;
 }
 
-/** A body has room for the largest schema, in which JSON escapes every character once. Each serializer keeps a connection. */
+/**
+ * The body limit fits the largest schema even if JSON escapes every character. The connection limit is high because
+ * each serializer keeps a connection open.
+ */
 export const LIMITS: WebLimits = {
   bodyMaxBytes: 8 * 1024 * 1024,
   allBodiesMaxBytes: 32 * 1024 * 1024,

@@ -1,8 +1,8 @@
-/** All that a node loads of this folder while the registry is off. */
+/** The only module in this directory that a node loads while the registry is disabled. */
 import type { BrokerConfig } from "../config.js";
 
 export const SCHEMAS_LISTENER = "kontiki.schemas.listener";
-/** Confluent's, which clients and their examples expect. */
+/** Confluent's default port, which clients and their examples expect. */
 export const REGISTRY_PORT = 8081;
 
 export function hasRegistry({ settings, listeners }: Pick<BrokerConfig, "settings" | "listeners">): boolean {

@@ -1,4 +1,4 @@
-/** Finds what would keep clients and nodes from accepting a certificate. */
+/** Finds defects that would make clients or other nodes reject a certificate. */
 import type { KeyObject, X509Certificate } from "node:crypto";
 import { groupBy } from "../../platform/base/group-by.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -18,11 +18,11 @@ export interface Defect {
     "handshake" | "server-usage" | "client-usage" | "trust" | "host" | "validity" | "ca-validity" | "expires-soon";
   /** `fatal` fails with every peer, `error` with peers configured like this node, and `warning` only with some. */
   readonly severity: "fatal" | "error" | "warning";
-  /** What is wrong, and the remedy. */
+  /** A description of the defect and its remedy. */
   readonly text: string;
 }
 
-/** The facts about one set of files that are expensive to find. */
+/** The results of the expensive checks on one set of certificate files. */
 export interface Inspection {
   readonly selfTest: SelfTest;
   /** The node's certificate, then its issuers as far as the node has them. */
@@ -97,9 +97,9 @@ export const noHandshake = (reason: string): string =>
   `no TLS handshake is possible with its certificate (${reason}). Use an EC key or an RSA key of at least ${RSA_MIN_BITS} bits, signed with SHA-256, and ssl.cipher.suites that match the key`;
 
 /**
- * The reason to keep the current certificate, if any. A defect that both certificates have is no reason: the cluster
- * evidently works with it, and the current certificate would eventually expire. Once it has, every peer rejects it, so
- * a warning is no reason either.
+ * Returns a reason to reject the new certificate, or null. Defects shared with the current certificate are ignored: the
+ * cluster evidently works with them, and the current certificate will eventually expire. After it has expired, every
+ * peer rejects it, so new warnings are ignored too.
  */
 export function renewalObstacle(current: readonly Defect[], next: readonly Defect[]): string | null {
   const isNew = ({ kind }: Defect) => kind !== "expires-soon" && !current.some((defect) => defect.kind === kind);

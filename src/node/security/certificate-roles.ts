@@ -52,7 +52,7 @@ export function nodePortUses(config: ProcessConfig, brokerIds: BrokerIds): reado
   return [{ ...nodeSecurity.listener, host: address?.host || null, servesClients: false, nodeRoles }];
 }
 
-/** The console or the schema registry, unless it shares the certificates of a Kafka listener. */
+/** The certificate use of the console or the schema registry, unless it shares a Kafka listener's certificates. */
 export function httpsUses(
   name: string,
   server: { readonly tls: ListenerTls | null; readonly listener: ProcessConfig["listeners"][number] } | null,

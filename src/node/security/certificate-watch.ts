@@ -23,7 +23,7 @@ export async function watchCertificates(
 ): Promise<() => readonly ListenerFinding[]> {
   const watches: ListenerWatch[] = [];
   for (const use of uses) watches.push(await ListenerWatch.start(world, use));
-  // Listeners take turns, so that a file that they share is decrypted once.
+  // Poll the listeners sequentially, so that a shared file is decrypted only once.
   const poll = async () => {
     for (const watch of watches) await watch.poll();
     world.clock.after(POLL_MS, () => world.own(poll(), "checking certificates"));

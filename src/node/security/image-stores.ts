@@ -1,6 +1,7 @@
 /**
- * Key stores as the images of Apache and Confluent configure them: variables with names of files in one folder, and of files there with their passwords. Their start scripts
- * translate them to `ssl.keystore.location` and the like, under the same conditions.
+ * Supports the keystore variables of Apache's and Confluent's images, which name store files and password files in one
+ * directory. They are translated to `ssl.keystore.location` and related settings, under the same conditions as in those
+ * images' start scripts.
  */
 import { decodeText } from "../../platform/base/text-file.js";
 import { readInputFile } from "../../platform/host/disk/input-file.js";
@@ -14,7 +15,7 @@ const FOLDER = "/etc/kafka/secrets";
 interface Store {
   readonly setting: "ssl.keystore" | "ssl.truststore";
   readonly file: string;
-  /** By the setting that each is translated to. */
+  /** The password file variables, keyed by the setting that each is translated to. */
   readonly passwords: Readonly<Record<string, string>>;
 }
 
@@ -32,12 +33,12 @@ const TRUSTED: Store = {
   passwords: { "ssl.truststore.password": "KAFKA_SSL_TRUSTSTORE_CREDENTIALS" },
 };
 
-/** Without a listener with TLS they are ignored, as there. @throws SettingsError */
+/** As in those images, the variables are ignored unless a listener uses TLS. @throws SettingsError */
 export function withImageStores(settings: Settings, environment: Environment, folder = FOLDER): SettingsReport {
   const protocols = [...ownProtocols(settings).values()];
   if (!protocols.some((one) => one.endsWith("SSL"))) return { settings, warnings: [] };
   const keys = read(settings, KEYS, environment, folder);
-  // Otherwise the node may rely on the default authorities of the system.
+  // Use the truststore only with client authentication. Otherwise the node may rely on the system's default CAs.
   const asksClients =
     settings.text("ssl.client.auth") !== "none" && (protocols.includes("SSL") || keys.found.length > 0);
   const trusted = asksClients ? read(settings, TRUSTED, environment, folder) : NOTHING;

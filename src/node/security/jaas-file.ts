@@ -1,6 +1,6 @@
 /**
- * The JAAS file that the Java option `java.security.auth.login.config` in `KAFKA_OPTS` names, with users and login modules. Each module becomes the `sasl.jaas.config` of a listener
- * and mechanism, which Kafka treats alike; the settings themselves take precedence.
+ * Loads the JAAS file given by `java.security.auth.login.config` in `KAFKA_OPTS`. Each login module becomes the
+ * equivalent `sasl.jaas.config` of a listener and mechanism. Explicit settings take precedence.
  */
 import { decodeText } from "../../platform/base/text-file.js";
 import { readInputFile } from "../../platform/host/disk/input-file.js";
@@ -15,9 +15,10 @@ import { JAAS, MODULES } from "./sasl-security.js";
 const OPTION = "java.security.auth.login.config";
 
 /**
- * A file that cannot be read causes a warning, and its users cannot log in. The node starts, since it may not need them.
+ * An unreadable file causes a warning, and its users cannot authenticate. The node still starts, because it may not
+ * need those users.
  *
- * @param properties of Java, by name
+ * @param properties the Java system properties
  */
 export function withJaasFile(settings: Settings, properties: ReadonlyMap<string, string>): SettingsReport {
   const given = properties.get(OPTION) ?? "";
@@ -56,7 +57,9 @@ export function withJaasFile(settings: Settings, properties: ReadonlyMap<string,
   return { settings: settings.with(found), warnings: [...new Set(warnings)], warningCodes };
 }
 
-/** An empty JAAS configuration for PLAIN: without any, all users of the cluster could log in. */
+/**
+ * Sets an empty JAAS user list for PLAIN. Without a JAAS configuration, PLAIN would accept all of the cluster's users.
+ */
 function withoutUsers(settings: Settings, logins: readonly Login[]): readonly (readonly [string, string])[] {
   return logins
     .filter(({ listener, mechanism }) => mechanism === "PLAIN" && !settings.of(listener, mechanism).has(JAAS))

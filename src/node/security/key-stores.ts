@@ -1,4 +1,7 @@
-/** The certificates that one listener or client uses. They follow the files, unless the new files are rejected. */
+/**
+ * The certificates of one listener or client. They are reloaded when the files change, unless the new files are
+ * invalid.
+ */
 import { X509Certificate } from "node:crypto";
 import { errorMessage } from "../../platform/base/realm.js";
 import { wallMs } from "../../platform/host/disk/input-file.js";
@@ -83,7 +86,7 @@ export class KeyStores {
     this.#rejected = null;
   }
 
-  /** No content of a file may stop a running node, so every error counts as a rejection. */
+  /** Treats every error as a rejection of the new files, because file content must never stop a running node. */
   #reject(source: TlsSource | null, error: unknown): void {
     this.#state = { ...this.#state, wrong: errorMessage(error) };
     this.#rejected = source && { source, atMs: wallMs() };

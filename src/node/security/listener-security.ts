@@ -15,7 +15,7 @@ const MAP = "listener.security.protocol.map";
 const BETWEEN = "security.inter.broker.protocol";
 const INTER_BROKER = "inter.broker.listener.name";
 
-/** @throws SettingsError also if the protocol needs a setting that is missing */
+/** @throws SettingsError if a setting is invalid, or the protocol requires a setting that is missing */
 export function listenerSecurity(settings: Settings, name: string, protocol: SecurityProtocol): ListenerSecurity {
   const own = settings.of(name);
   const hasTls = protocol === "SSL" || protocol === "SASL_SSL";
@@ -36,7 +36,8 @@ export function listenerSecurity(settings: Settings, name: string, protocol: Sec
 }
 
 /**
- * The protocol of each listener. A listener without one prevents the start, as in Kafka: a misspelled name in the map must not leave a listener unprotected.
+ * Returns each listener's security protocol. As in Kafka, startup fails if a listener has none, so that a typo in the
+ * protocol map cannot leave a listener unprotected.
  *
  * @throws SettingsError
  */
@@ -55,7 +56,11 @@ export function listenerProtocols(
   return protocols;
 }
 
-/** The protocols of the listeners that this node has or connects to, including the controllers'. Listeners without a protocol are left out. @throws SettingsError */
+/**
+ * The protocols of the listeners that this node has or connects to, including the controllers'. Listeners without a
+ * protocol are left out.
+ * @throws SettingsError
+ */
 export function ownProtocols(settings: Settings): ReadonlyMap<string, SecurityProtocol> {
   const controllers = settings.list("controller.listener.names").map((name) => name.toUpperCase());
   const listeners = settings.list("listeners").map((one) => (one.split(":")[0] ?? "").toUpperCase());
@@ -79,9 +84,9 @@ interface Named {
 }
 
 /**
- * The listener for connections between brokers: by name, or by protocol; by default PLAINTEXT or the first.
+ * Selects the inter-broker listener by name or by protocol. The default is PLAINTEXT, or else the first listener.
  *
- * @throws SettingsError also if name and protocol contradict each other
+ * @throws SettingsError if no listener matches, or the name and protocol conflict
  */
 export function interBrokerListener(settings: Settings, listeners: readonly Named[]): string {
   const name = settings.text(INTER_BROKER)?.toUpperCase() ?? null;

@@ -1,6 +1,7 @@
 /**
- * Authentication between nodes, on the listener of the controllers or, with ZooKeeper, on the RPC listener of brokers. With TLS both sides present a certificate. A peer is accepted as
- * a node of the cluster if its certificate maps to the same principal as our own, or to one of `super.users`.
+ * Inter-node authentication on the controller listener or, in ZooKeeper mode, on the brokers' RPC listener. It uses
+ * mutual TLS. A peer is accepted as a cluster node if its certificate maps to this node's principal, or to a principal
+ * in `super.users`.
  */
 import { assert } from "../../platform/base/assert.js";
 import { altNamesOfChain, subjectOfChain } from "../../platform/host/tls/subject.js";
@@ -28,14 +29,14 @@ export interface NodeSecurity extends Omit<RpcSecurity, "onUntrusted"> {
 }
 
 export interface NodePort {
-  /** The listener's. */
+  /** The listener's name. */
   readonly name: string;
   readonly protocol: SecurityProtocol;
-  /** Where it listens; null on a node that only connects to others. */
+  /** The bind host, or null on a node that only connects to others. */
   readonly host: string | null;
 }
 
-/** Null: plain text, without authentication. @throws SettingsError */
+/** Returns null for plaintext without authentication. @throws SettingsError */
 export function readNodeSecurity(settings: Settings, port: NodePort): NodeSecurity | null {
   const { name, protocol } = port;
   if (protocol !== "PLAINTEXT" && protocol !== "SSL")
@@ -46,7 +47,8 @@ export function readNodeSecurity(settings: Settings, port: NodePort): NodeSecuri
   checkOpenPort(settings, port, accepts);
   if (!accepts.tls) return null;
   const own = settings.of(name);
-  const tls = checkServing({ ...tlsSecurity(own, name), clients: "required" }, name); // required between nodes, whatever the setting for clients
+  // Nodes always require client certificates from each other, regardless of ssl.client.auth.
+  const tls = checkServing({ ...tlsSecurity(own, name), clients: "required" }, name);
   return {
     accepts,
     serving: tls,
@@ -56,7 +58,10 @@ export function readNodeSecurity(settings: Settings, port: NodePort): NodeSecuri
   };
 }
 
-/** Decides whether the subject of a trusted certificate is a node's. @param settings of the listener */
+/**
+ * Returns a check of whether a trusted certificate belongs to a cluster node.
+ * @param settings the listener's settings
+ */
 function nodeMatcher(settings: Settings, tls: ListenerTls): NodeSecurity["isNode"] {
   const principals = principalRules(settings);
   const superUsers = readSuperUsers(settings.text("super.users") ?? "");
@@ -135,7 +140,7 @@ function checkOpenPort(settings: Settings, { name, host }: NodePort, accepts: No
   );
 }
 
-/** Cached until there is new TLS material, which is another object. */
+/** Memoizes `read` by the identity of the TLS material, which changes when certificates are reloaded. */
 function remembered<T>(read: (material: TlsMaterial) => T): (material: TlsMaterial) => T {
   let last: { readonly of: TlsMaterial; readonly value: T } | null = null;
   return (material) => {
@@ -145,7 +150,9 @@ function remembered<T>(read: (material: TlsMaterial) => T): (material: TlsMateri
 }
 
 /**
- * TLS identity for connections to other brokers. A broker may have certificates before its own listener has TLS, so that brokers can be migrated one by one. @throws SettingsError
+ * TLS identity for connections to other brokers. A broker may have certificates before its own listener has TLS, so
+ * that brokers can be migrated one by one.
+ * @throws SettingsError
  */
 export function readPeerTls(
   settings: Settings,

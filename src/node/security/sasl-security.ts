@@ -1,4 +1,4 @@
-/** The SASL settings of one listener. Settings that cannot take effect prevent the start, with a message that says how to fix it. */
+/** Parses one listener's SASL settings. Unsupported settings fail startup with a message that explains the fix. */
 import { readJaas } from "../../protocol/security/jaas.js";
 import type { SecurityProtocol } from "../../protocol/security/listener-security.js";
 import { isMechanism, MECHANISMS, type Mechanism } from "../../protocol/security/sasl/mechanisms.js";
@@ -30,7 +30,7 @@ const CLASSES: readonly string[] = [
   "sasl.login.class",
 ];
 
-/** @param settings as this listener reads them. @throws SettingsError */
+/** @param settings the settings with this listener's overrides applied @throws SettingsError */
 export function readSaslServing(settings: Settings, listener: string, protocol: SecurityProtocol): SaslServerOptions {
   const wrong = (words: string) => new SettingsError(`listener ${listener}: ${words}`);
   const mechanisms = readMechanisms(settings, wrong);
@@ -103,7 +103,7 @@ function readOptions(settings: Settings, mechanism: Mechanism, wrong: Wrong): Re
   return found.options;
 }
 
-/** @param options  of the login module: its `ssl.` options are for the connection to the JWKS endpoint, as in Kafka */
+/** @param options the login module's options. As in Kafka, its `ssl.` options apply to the JWKS endpoint connection. */
 function readTokenRules(
   settings: Settings,
   options: ReadonlyMap<string, string> | null | undefined,

@@ -1,6 +1,6 @@
 /**
- * The certificate, key and trusted authorities of one side of TLS, from Kafka's settings: in files, or in the settings
- * themselves. Error messages name the setting and how to fix it, and never contain a part of a key or password.
+ * Loads a TLS endpoint's certificate, key and trusted CAs from Kafka's settings, which contain either file paths or
+ * inline PEM. Error messages name the setting and the fix, and never contain part of a key or password.
  */
 import { createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
 import { errorMessage } from "../../platform/base/realm.js";
@@ -16,7 +16,7 @@ import { type Pkcs12, preloadPkcs12, readPkcs12 } from "../../platform/host/tls/
 /** The value or the default; null if there is neither. */
 export type SettingText = (name: string) => string | null;
 
-/** The names of the files in a folder, as cert-manager and Kubernetes write them. */
+/** The file names that cert-manager and Kubernetes use, for a location that is a directory. */
 const KEY_FILES: readonly string[] = ["tls.key", "tls.crt"];
 const AUTHORITY_FILES: readonly string[] = ["ca.crt"];
 
@@ -254,7 +254,7 @@ function readCertificate(from: string | Uint8Array): X509Certificate | null {
   }
 }
 
-/** The chain from the leaf up, whatever the order in the file, without the root: peers have that themselves. */
+/** Builds the chain from the leaf upward, regardless of file order. Omits the root CA, which peers already have. */
 function chainFrom(leaf: X509Certificate, all: readonly X509Certificate[]): readonly X509Certificate[] {
   const chain = [leaf];
   for (let last = leaf; ;) {

@@ -10,15 +10,16 @@ import { KeyStores } from "./key-stores.js";
 import type { SettingText } from "./tls-material.js";
 
 /**
- * @param settings of this listener
- * @param protocol of this listener; a node that only connects to others needs no certificate
- * @throws SettingsError, also for invalid files
+ * @param settings the settings with this listener's overrides applied
+ * @param protocol the listener's protocol; a node that only connects to others needs no certificate
+ * @throws SettingsError for invalid settings or files
  */
 export function tlsSecurity(settings: Settings, listener: string, protocol: SecurityProtocol = "SSL"): ListenerTls {
   const value: SettingText = (name) => settings.text(name);
   // As in Kafka, a listener with SASL requests client certificates only if its own settings say so.
   const asks = protocol === "SSL" || settings.isOwn("ssl.client.auth");
-  const clients = (asks ? settings.text("ssl.client.auth") : "none") as TlsServerOptions["clients"]; // the table allows no other value
+  // Settings validation allows no other value.
+  const clients = (asks ? settings.text("ssl.client.auth") : "none") as TlsServerOptions["clients"];
   const stores = prefixed(listener, () => new KeyStores(value));
   return {
     current: () => stores.state().material,
@@ -64,7 +65,7 @@ function prefixed<T>(listener: string, read: () => T): T {
   }
 }
 
-/** The TLS settings of a client, by the same names. @throws SettingsError */
+/** Reads a client's TLS settings, which have the same names as a listener's. @throws SettingsError */
 export function tlsIdentity(
   value: SettingText,
   has: (name: string) => boolean = (name) => value(name) !== null,

@@ -1,4 +1,7 @@
-/** Logs connections between nodes that failed because of a certificate, and counts them: one line for each peer and reason, since nodes reconnect at once, for ever. */
+/**
+ * Counts and logs inter-node connections that failed because of a certificate. Log lines are deduplicated by peer and
+ * reason, because nodes reconnect immediately and indefinitely.
+ */
 import type { RpcSecurity, Untrusted } from "../../platform/host/rpc/security.js";
 import { RefusalLog } from "../../broker/server/refusal-log.js";
 import { addressText } from "../../platform/world/address.js";
@@ -12,7 +15,7 @@ export class UntrustedNodes {
   readonly #count = { ours: 0, theirs: 0 };
   #log: (refusal: Untrusted) => void = () => undefined;
 
-  /** For the RPC hub, which starts before there is a World. */
+  /** Adds failure reporting to the RPC hub's security options. The hub starts before the World exists. */
   watching(security: NodeSecurity | null): RpcSecurity | null {
     return security === null ? null : { ...security, onUntrusted: (refusal) => this.#note(refusal) };
   }
@@ -21,7 +24,7 @@ export class UntrustedNodes {
     const log = new RefusalLog(clock);
     for (const dial of ["ours", "theirs"] as const) meter.observe(METRIC, HELP, () => this.#count[dial], { dial });
     this.#log = ({ dial, peer, subject, why }) => {
-      const from = dial === "ours" ? addressText(peer) : peer.host; // an incoming connection has another port each time
+      const from = dial === "ours" ? addressText(peer) : peer.host; // an incoming connection's source port varies
       if (!log.isDue(from, `${subject} ${why}`)) return;
       const facts = { peer: from, certificate: subject, detail: why };
       if (dial === "ours")
