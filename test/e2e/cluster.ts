@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { Coordinator } from "../../src/node/coordinator-settings.js";
 import { nodeSettings, OWN_TICK_MS } from "../../src/node/dev-settings.js";
 import { freePorts, isPortFree } from "../../src/platform/host/network/free-ports.js";
+import { until } from "../wait.mjs";
 
 const MAIN = join(__dirname, "../../dist/main.js");
 const READY_MS = 60_000;
@@ -211,15 +212,7 @@ export class ProcessCluster {
   }
 }
 
-/** Waits for a condition, with a deadline. */
-export async function until(deadlineMs: number, what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  const end = Date.now() + deadlineMs;
-  for (;;) {
-    if (await holds()) return;
-    if (Date.now() > end) throw new Error(`not within ${deadlineMs} ms: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-}
+export { until };
 
 let rowOffset = 0;
 

@@ -1,6 +1,7 @@
 /** Runs programs and waits for conditions, always with a timeout. */
 import { spawn } from "node:child_process";
 import { resolve } from "node:path";
+import { retryUntil } from "../wait.mjs";
 
 export const ROOT = resolve(import.meta.dirname, "../..");
 
@@ -62,16 +63,7 @@ export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 
 /** @param look a value once it is so, else null, undefined or false; what it throws counts as not yet */
 export async function until(what, forMs, look, everyMs = 500) {
-  const endMs = Date.now() + forMs;
-  let last = "";
-  for (;;) {
-    try {
-      const found = await look();
-      if (found !== null && found !== undefined && found !== false) return found;
-    } catch (error) {
-      last = error.message;
-    }
-    if (Date.now() > endMs) throw new Error(`not within ${forMs / 1_000} s: ${what}${last === "" ? "" : `\n${last}`}`);
-    await sleep(everyMs);
-  }
+  let found; // may be the empty output of a successful command
+  await retryUntil(forMs, what, async () => ![null, undefined, false].includes((found = await look())), everyMs);
+  return found;
 }

@@ -21,6 +21,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { retryUntil } from "../wait.mjs";
 import { followLifecycle, followSecurity, runbookPages } from "./docs/runbook.mjs";
 import { helpText } from "./help-text.mjs";
 import { collectLogsUntilExit, recordOutput } from "../node-logs.mjs";
@@ -126,20 +127,7 @@ function skip(what, why) {
   console.log(`skipped: README: ${what}: ${why}`);
 }
 
-async function until(what, holds, ms = WAIT_MS) {
-  const end = Date.now() + ms;
-  let fault = null;
-  for (;;) {
-    try {
-      if (await holds()) return;
-      fault = null;
-    } catch (error) {
-      fault = error;
-    }
-    if (Date.now() > end) throw new Error(`not within ${ms} ms: ${what}${fault === null ? "" : `: ${fault.message}`}`);
-    await new Promise((done) => setTimeout(done, 200));
-  }
-}
+const until = (what, holds, ms = WAIT_MS) => retryUntil(ms, what, holds, 200);
 
 const isFree = (port) =>
   new Promise((done) => {

@@ -1,8 +1,9 @@
 /** The requests of the aged benchmark, in versions that Kontiki and Apache Kafka both support. */
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { DIST, sleep } from "../lib/processes.mjs";
+import { DIST } from "../lib/processes.mjs";
 import { RawClient } from "../lib/raw-client.mjs";
+import { retryUntil } from "../../wait.mjs";
 
 export const built = (file) => createRequire(import.meta.url)(join(DIST, file));
 export const range = (count) => Array.from({ length: count }, (_, i) => i);
@@ -31,20 +32,8 @@ const APIS = {
   listTransactions: api("66-list-transactions", 0),
 };
 
-/** Repeats `attempt` until it returns a truthy value. An exception counts as a failed attempt. */
-export async function until(what, attempt, { timeoutMs = 180_000, pauseMs = 100 } = {}) {
-  let reason = "";
-  for (const endMs = performance.now() + timeoutMs; performance.now() < endMs; await sleep(pauseMs)) {
-    try {
-      const value = await attempt();
-      if (value) return value;
-    } catch (error) {
-      if (error.isFinal) throw error;
-      reason = `: ${error.message}`;
-    }
-  }
-  throw new Error(`timed out waiting for ${what}${reason}`);
-}
+export const until = (what, attempt, { timeoutMs = 180_000, pauseMs = 100 } = {}) =>
+  retryUntil(timeoutMs, what, attempt, pauseMs);
 
 /** Addresses brokers by node id, with one connection to each. */
 export class Client extends RawClient {

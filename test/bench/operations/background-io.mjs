@@ -13,6 +13,7 @@ import { parseArgs } from "../arguments.mjs";
 import { buildsOf } from "../lib/builds.mjs";
 import { DIST, Nodes, sleep } from "../lib/processes.mjs";
 import { makeBatch, RawClient } from "../lib/raw-client.mjs";
+import { until } from "../../wait.mjs";
 
 const { buildBatch } = createRequire(import.meta.url)(join(DIST, "protocol/records/builder.js"));
 const { values: options } = parseArgs({
@@ -21,6 +22,7 @@ const { values: options } = parseArgs({
 const BYTES = Number(options.mib) * 2 ** 20;
 const VALUE = randomBytes(512 * 1024);
 const PHASE_MAX_MS = 600_000;
+const untilFinished = (isDone) => until(PHASE_MAX_MS, "the background work finishes", isDone, 250);
 
 /** Files come and go while they are listed. */
 function unlessMissing(read, otherwise) {
@@ -39,11 +41,6 @@ function storedBytes(nodes) {
       if (/bulk-0.*\(deleted\)$/.test(unlessMissing(() => readlinkSync(`/proc/${pid}/fd/${fd}`), ""))) return Infinity;
   const names = () => readdirSync(nodes.data, { recursive: true }).filter((name) => /bulk-0.*\.log/.test(name));
   return unlessMissing(() => names().reduce((sum, name) => sum + statSync(join(nodes.data, name)).size, 0), Infinity);
-}
-
-async function until(isDone) {
-  for (const endMs = performance.now() + PHASE_MAX_MS; !(await isDone()); await sleep(250))
-    if (performance.now() > endMs) throw new Error("the background work did not finish");
 }
 
 /** Requests do not wait for each other, so a stall counts for every request that it delays. */
@@ -83,20 +80,20 @@ async function run(nodes, client, admin) {
   await phase("quiet", () => sleep(4000));
   await phase("compaction", async () => {
     await configure({ "cleanup.policy": "compact" });
-    await until(() => storedBytes(nodes) < 2 * 0.9 * BYTES);
+    await untilFinished(() => storedBytes(nodes) < 2 * 0.9 * BYTES);
   });
   await phase("catch-up", async () => {
     const partitionAssignment = [{ partition: 0, replicas: [1, 2, 3] }];
     await admin.alterPartitionReassignments({ topics: [{ topic, partitionAssignment }] });
-    await until(async () => (await admin.listPartitionReassignments({})).topics.length === 0);
+    await untilFinished(async () => (await admin.listPartitionReassignments({})).topics.length === 0);
   });
   await phase("retention", async () => {
     await configure({ "cleanup.policy": "delete", "retention.bytes": BYTES / 4 });
-    await until(() => storedBytes(nodes) < 3 * 0.5 * BYTES);
+    await untilFinished(() => storedBytes(nodes) < 3 * 0.5 * BYTES);
   });
   await phase("topic deletion", async () => {
     await admin.deleteTopics({ topics: [topic] });
-    await until(() => storedBytes(nodes) === 0);
+    await untilFinished(() => storedBytes(nodes) === 0);
   });
   await phase("quiet again", () => sleep(4000));
 }

@@ -10,6 +10,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { DIST, Nodes, sleep } from "../lib/processes.mjs";
 import { RawClient } from "../lib/raw-client.mjs";
+import { until as pollUntil } from "../../wait.mjs";
 
 const load = (file) => createRequire(import.meta.url)(join(DIST, file));
 const { openQueue } = load("queue.js");
@@ -40,13 +41,7 @@ const ask = async (id, ...request) => (await client.link(nodes.brokers[id - 1]))
 const topicsAt = async (id, topics) =>
   (await ask(id, MetadataRequest, MetadataResponse, 12, { topics, allowAutoTopicCreation: false })).topics;
 
-async function until(what, look, everyMs = 20) {
-  for (const end = now() + LIMIT_MS; now() < end; await sleep(everyMs)) {
-    const found = await look();
-    if (found) return found;
-  }
-  throw new Error(`not within a minute: ${what}`);
-}
+const until = (what, check, everyMs = 20) => pollUntil(LIMIT_MS, what, check, everyMs);
 
 /** Makes the active controller, or another node, the partition's preferred leader. */
 async function prefer(active, isActive) {

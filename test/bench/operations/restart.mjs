@@ -1,7 +1,8 @@
 /** All nodes killed and started again with many partitions of three replicas: how long until all are led and every ISR is full, and the most open files of a node. `npm run bench -- restart [partitions]` */
 import "../arguments.mjs";
 import { Kafka, logLevel } from "kafkajs";
-import { Nodes, sleep } from "../lib/processes.mjs";
+import { Nodes } from "../lib/processes.mjs";
+import { until } from "../../wait.mjs";
 
 const partitions = Number(process.argv[2] ?? 1_000);
 const LIMIT_MS = 120_000;
@@ -14,14 +15,12 @@ const admin = new Kafka({
 }).admin();
 let openFiles = 0;
 
-async function untilHealthy() {
-  for (const end = performance.now() + LIMIT_MS; performance.now() < end; await sleep(50)) {
+const untilHealthy = () =>
+  until(LIMIT_MS, "all partitions have a leader and a full ISR", async () => {
     openFiles = Math.max(openFiles, ...nodes.ids.map((id) => nodes.openFiles(id)));
     const { topics } = await admin.fetchTopicMetadata({ topics: ["many"] });
-    if (topics[0].partitions.every((one) => one.leader > 0 && one.isr.length === 3)) return;
-  }
-  throw new Error(`not all partitions are led with a full ISR within ${LIMIT_MS} ms`);
-}
+    return topics[0].partitions.every((one) => one.leader > 0 && one.isr.length === 3);
+  });
 
 try {
   await Promise.all(nodes.ids.map((id) => nodes.launch(id)));

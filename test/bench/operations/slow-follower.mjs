@@ -16,6 +16,7 @@ import { KafkaNodes } from "../lib/kafka-processes.mjs";
 import { DIST, Nodes, sleep } from "../lib/processes.mjs";
 import { kafkaVersions } from "../lib/dependencies.mjs";
 import { Recorder } from "../report/recorder.mjs";
+import { retryUntil } from "../../wait.mjs";
 
 const { values: options } = parseArgs({
   options: { runs: { type: "string", default: "3" }, kafka: { type: "boolean", default: false } },
@@ -64,11 +65,7 @@ async function addReplicationListener(id, port) {
   });
 }
 
-async function until(what, holds) {
-  for (const endMs = performance.now() + WAIT_MAX_MS; performance.now() < endMs; await sleep(25))
-    if (await holds().catch(() => false)) return;
-  throw new Error(`timed out: ${what}`);
-}
+const until = (what, holds) => retryUntil(WAIT_MAX_MS, what, holds, 25);
 
 const untilInSync = (topic, count) =>
   until(`${count} replicas of ${topic} are in sync`, async () => {

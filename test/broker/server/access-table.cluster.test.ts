@@ -4,6 +4,7 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { NO_UUID, type Uuid } from "../../../src/platform/base/ids.js";
+import { until } from "../../wait.mjs";
 import { ACCESS, type Need } from "./access-table.js";
 import { APIS, type ApiName } from "../../../src/protocol/wire/apis.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
@@ -85,7 +86,7 @@ async function clientOf(user: string, password = PASSWORD): Promise<WireClient> 
 async function createTopic(): Promise<Uuid> {
   const topics = [{ name: THERE.topic, numPartitions: 1, replicationFactor: 1 }];
   await root.ask("CreateTopics", 7, { topics, timeoutMs: 10_000 });
-  return await eventually(async () => {
+  return await until(Infinity, "the topic exists", async () => {
     const answer = await root.ask("Metadata", 12, { topics: [{ name: THERE.topic }] });
     const [topic] = answer?.["topics"] as readonly { readonly errorCode: number; readonly topicId: Uuid }[];
     return topic?.errorCode === 0 ? topic.topicId : null;
@@ -95,20 +96,18 @@ async function createTopic(): Promise<Uuid> {
 /** A coordinator's topic is made by the first question for it. */
 async function haveTransaction(): Promise<void> {
   const transactionalId = THERE["transactional-id"];
-  await eventually(async () => {
+  await until(Infinity, "the transactional id exists", async () => {
     await root.ask("FindCoordinator", 1, { key: transactionalId, keyType: 1 });
     const begun = await root.ask("InitProducerId", 4, { transactionalId, transactionTimeoutMs: 60_000 });
-    return begun?.["errorCode"] === 0 ? true : null;
+    return begun?.["errorCode"] === 0;
   });
 }
 
 async function haveShareGroup(): Promise<void> {
-  await eventually(async () => {
+  await until(Infinity, "the share group exists", async () => {
     await root.ask("FindCoordinator", 1, { key: SHARE_GROUP, keyType: 0 });
     const topics = [{ topicName: THERE.topic, partitions: [{ partitionIndex: 0 }] }];
-    return errorsIn(await root.ask("AlterShareGroupOffsets", 0, { groupId: SHARE_GROUP, topics })).length === 0
-      ? true
-      : null;
+    return errorsIn(await root.ask("AlterShareGroupOffsets", 0, { groupId: SHARE_GROUP, topics })).length === 0;
   });
 }
 
@@ -116,19 +115,11 @@ async function haveShareGroup(): Promise<void> {
 async function haveGroup(): Promise<void> {
   const partitions = [{ partitionIndex: 0, committedOffset: 0n, committedMetadata: "" }];
   const topics = [{ name: THERE.topic, partitions }];
-  await eventually(async () => {
+  await until(Infinity, "the group exists", async () => {
     await root.ask("FindCoordinator", 1, { key: THERE.group, keyType: 0 });
     const answer = await root.ask("OffsetCommit", 5, { groupId: THERE.group, generationIdOrMemberEpoch: -1, topics });
-    return errorsIn(answer).length === 0 ? true : null;
+    return errorsIn(answer).length === 0;
   });
-}
-
-async function eventually<T>(ask: () => Promise<T | null>): Promise<T> {
-  for (;;) {
-    const found = await ask();
-    if (found !== null) return found;
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
 }
 
 function errorsIn(value: unknown): readonly string[] {

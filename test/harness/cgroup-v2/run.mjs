@@ -76,8 +76,8 @@ function makeDisk() {
   run(process.execPath, [join(checkout, "deploy/image.mjs"), join(root, "app")]);
   run(process.execPath, [join(REPOSITORY, "deploy/image.mjs"), join(root, "load")]);
   copy(node, "load/node");
-  for (const path of ["test/bench", "test/harness/cgroup-v2", "test/node-files.mjs"])
-    copy(join(REPOSITORY, path), join("load", path));
+  for (const path of ["bench", "harness/cgroup-v2", "node-files.mjs", "wait.mjs"])
+    copy(join(REPOSITORY, "test", path), join("load/test", path));
 
   const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out ca.pem";
   run("openssl", [...request.split(" "), "-subj", "/CN=node", "-addext", "subjectAltName=IP:127.0.0.1"], root);

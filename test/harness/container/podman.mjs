@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { retryUntil } from "../../wait.mjs";
 
 export const REPOSITORY = resolve(import.meta.dirname, "../../..");
 
@@ -39,17 +40,8 @@ export async function sh(script) {
   return job.stdout.trim();
 }
 
-export async function eventually(attempt) {
-  const deadline = performance.now() + RETRY_TIMEOUT_MS;
-  for (;;) {
-    try {
-      return await attempt();
-    } catch (error) {
-      if (performance.now() > deadline) throw error;
-      await sleep(500);
-    }
-  }
-}
+export const eventually = (attempt) =>
+  retryUntil(RETRY_TIMEOUT_MS, "an attempt succeeds", async () => (await attempt(), true), 500);
 
 export async function startPodman(work) {
   assert.equal(process.ppid, 1, "start this with run.sh");

@@ -13,6 +13,7 @@ import kafkajs from "kafkajs";
 import { isPortFree } from "../../../dist/platform/host/network/free-ports.js";
 import { nodeSettings, writeSettings } from "../../node-files.mjs";
 import { openLogFile } from "../../node-logs.mjs";
+import { retryUntil } from "../../wait.mjs";
 
 const KAFKA = process.env.KONTIKI_FOREIGN_NODES === "kafka";
 const MAIN = resolve(import.meta.dirname, "../../../dist/main.js");
@@ -27,26 +28,11 @@ const QUICK = {
 
 export const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 
-/** Waits for a condition, with a deadline. A question that fails is asked again: nodes are being killed. */
-export async function until(seconds, what, holds) {
-  const end = Date.now() + seconds * 1000;
-  const silence = new Error("a question has got no answer");
-  let fault = null;
-  for (;;) {
-    let timer;
-    const patience = new Promise((_, reject) => (timer = setTimeout(() => reject(silence), end - Date.now())));
-    try {
-      if (await Promise.race([holds(), patience])) return;
-      fault = null;
-    } catch (error) {
-      fault = error;
-    } finally {
-      clearTimeout(timer);
-    }
-    if (Date.now() > end)
-      throw new Error(`not within ${seconds} s: ${what}${fault === null ? "" : ` (${fault.message})`}`);
-    await pause(50);
-  }
+/** Nodes are being killed, so a check may fail or hang. A failed one is retried; a hung one ends at the deadline. */
+export function until(seconds, what, holds) {
+  let timer;
+  const expired = new Promise((resolve) => (timer = setTimeout(resolve, seconds * 1000, false)));
+  return retryUntil(seconds * 1000, what, () => Promise.race([holds(), expired])).finally(() => clearTimeout(timer));
 }
 
 /** What is committed in a topic up to its end, by kcat. */

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
+import { until } from "../../wait.mjs";
 
 const PRODUCERS_PER_PARTITION = 4;
 const WRITES_PER_PRODUCER = 25;
@@ -70,7 +70,7 @@ export class MixedLoad {
     const admin = kafka.admin();
     await admin.connect();
     await admin.createTopics({ waitForLeaders: false, topics: [{ topic, replicaAssignment, configEntries }] });
-    await until(`each node leads a partition of ${topic}`, async () => {
+    await until(60_000, `each node leads a partition of ${topic}`, async () => {
       const { topics } = await admin.fetchTopicMetadata();
       const partitions = topics.find(({ name }) => name === topic)?.partitions;
       return partitions?.every(({ partitionId, leader }) => leader === ids[partitionId]);
@@ -97,15 +97,10 @@ export class MixedLoad {
  * follows only leaders of the other build: an old node during the upgrade, and a new one during the rollback.
  */
 function waitForTail({ id, metricsUrl }, partitions) {
-  return until(`node ${id} follows ${partitions} partitions by tail replication`, async () => {
+  return until(60_000, `node ${id} follows ${partitions} partitions by tail replication`, async () => {
     const text = await (await fetch(metricsUrl, { headers: { connection: "close" } })).text();
     return Number(/^kontiki_replicas_tailing\S* (\d+)/m.exec(text)?.[1]) >= partitions;
   });
-}
-
-async function until(what, holds) {
-  for (const deadlineMs = Date.now() + 60_000; !(await holds()); await sleep(50))
-    assert(Date.now() < deadlineMs, `timed out waiting until ${what}`);
 }
 
 function batchesByOffset(segment) {

@@ -11,6 +11,7 @@ import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import * as tls from "node:tls";
 import { collectLogsUntilExit, logWriter } from "../../node-logs.mjs";
+import { retryUntil } from "../../wait.mjs";
 import * as secrets from "./secrets.mjs";
 
 const NODES = [1, 2, 3];
@@ -172,7 +173,7 @@ class Play {
 
   async ready(n) {
     const url = `http://127.0.0.${n}:${this.port(8080)}/ready`;
-    await until(`node ${n} is ready`, async () => (await fetch(url)).status === 200).catch((error) => {
+    await retryUntil(WAIT_MS, `node ${n} is ready`, async () => (await fetch(url)).status === 200).catch((error) => {
       const log = join(this.folderOf(n), "log");
       throw new Error(
         `${error.message}; its log ends so: ${existsSync(log) ? readFileSync(log, "utf8").slice(-1500) : "nothing"}`,
@@ -200,18 +201,6 @@ function merged(file, lines) {
   const names = new Set(lines.split("\n").map((line) => line.split("=")[0]));
   const kept = file.split("\n").filter((line) => line !== "" && !names.has(line.split("=")[0]));
   return `${[...kept, lines].join("\n")}`;
-}
-
-async function until(what, holds) {
-  const end = Date.now() + WAIT_MS;
-  for (;;) {
-    const done = await Promise.resolve()
-      .then(holds)
-      .catch(() => false);
-    if (done) return;
-    if (Date.now() > end) throw new Error(`not within ${WAIT_MS / 1000} s: ${what}`);
-    await new Promise((next) => setTimeout(next, 100));
-  }
 }
 
 /** On all of the addresses, and below the ports of connections that go out: nodes are away for a moment, and come back to theirs. */
@@ -290,7 +279,11 @@ export async function followSecurity(page, program, check) {
         await play.do(step);
         const wanted = readFileSync(join(play.home, "node.crt"), "utf8").trim();
         for (const n of NODES)
-          await until(`node ${n} shows its new certificate`, async () => (await shownBy(play, n)) === wanted);
+          await retryUntil(
+            WAIT_MS,
+            `node ${n} shows its new certificate`,
+            async () => (await shownBy(play, n)) === wanted,
+          );
       }
       await writer.end();
     });
@@ -369,7 +362,7 @@ export async function followLifecycle(page, program, check) {
       for (let round = 0; round < 2; round++) {
         for (const step of of(password).slice(0, -1)) await play.do(step);
         for (const n of NODES)
-          await until(`node ${n} rejects the old password`, () =>
+          await retryUntil(WAIT_MS, `node ${n} rejects the old password`, () =>
             rejects(list(n), /rejected user admin/).then(() => true),
           );
         await play.do(of(password).at(-1));

@@ -3,9 +3,10 @@ import assert from "node:assert/strict";
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
+import { until } from "../../../wait.mjs";
 import { makeCertificates } from "./certificates.mjs";
 import { roundTrip, withAdmin } from "./client.mjs";
-import { finished, until } from "./engine.mjs";
+import { finished } from "./engine.mjs";
 
 /**
  * By the file's number. refused: the message, before `change` is made. logins: mechanisms. partitions: of topics that must exist.
@@ -53,7 +54,7 @@ export async function checkFiles(engine, check, beginnings) {
       let text = readFileSync(join(project, file), "utf8");
       if (expected.refused) {
         const { process } = (await up(engine, project, file, text)).at(-1).container;
-        await until("its end", () => process.exitCode !== null, 20_000);
+        await until(20_000, "its end", () => process.exitCode !== null);
         assert.equal(await process.ended, 1);
         assert.match(process.output, expected.refused);
         await engine.removeAll();
@@ -107,7 +108,7 @@ async function healthy(service) {
   } = service;
   const [kind, ...rest] = typeof test === "string" ? ["CMD-SHELL", test] : test;
   const words = kind === "CMD" ? rest : ["/bin/sh", "-c", ...rest];
-  await until(`the health check of ${name}`, async () => {
+  await until(60_000, `the health check of ${name}`, async () => {
     assert.ok(container.isRunning, container.process.output.slice(-600));
     return (service.isHealthy ||= (await finished(container.exec(words))).code === 0);
   });

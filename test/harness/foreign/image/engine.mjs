@@ -11,9 +11,9 @@ import { once } from "node:events";
 import * as fs from "node:fs";
 import * as net from "node:net";
 import { dirname, join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { CONFIG, writeRoot } from "../../../../deploy/image-root.mjs";
 import { recordOutput } from "../../../node-logs.mjs";
+import { until } from "../../../wait.mjs";
 
 export const HOST_ADDRESS = "198.51.100.1";
 export const BESIDE = ["nsenter", "--net=/run/netns/beside"];
@@ -22,11 +22,6 @@ const REPOSITORY = join(import.meta.dirname, "../../../..");
 
 const shell = (script, ...words) =>
   execFileSync("bash", ["--norc", "-ec", script, "-", ...words], { encoding: "utf8" });
-
-export async function until(what, isDone, forMs = 60_000) {
-  for (const endMs = Date.now() + forMs; !(await isDone()); await sleep(50))
-    if (Date.now() > endMs) throw new Error(`waited in vain for ${what}`);
-}
 
 /** @returns the process, with `output` so far, and `ended` with its exit code */
 export function launch([program, ...words], options = {}) {
@@ -159,7 +154,7 @@ class Container {
       env: this.#environment,
     });
     recordOutput("container", this.process);
-    await until("its first process", () => !this.isRunning || this.#isConfined());
+    await until(60_000, "its first process", () => !this.isRunning || this.#isConfined());
   }
 
   #isConfined() {
@@ -198,7 +193,7 @@ class Container {
   }
 
   async logged(text) {
-    await until(`"${text}" in the log`, () => this.process.output.includes(text) || !this.isRunning);
+    await until(60_000, `"${text}" in the log`, () => this.process.output.includes(text) || !this.isRunning);
     if (!this.isRunning) throw new Error(`it ended: ${this.process.output.slice(-600)}`);
   }
 

@@ -2,10 +2,11 @@
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import { until } from "../../../wait.mjs";
 import { makeCertificates, PASSWORD } from "./certificates.mjs";
 import { roundTrip } from "./client.mjs";
 import { SERVER_VERSION, serveApi } from "./docker-api.mjs";
-import { finished, launch, until } from "./engine.mjs";
+import { finished, launch } from "./engine.mjs";
 
 export async function checkModules(engine, check, { all }) {
   const socket = join(engine.work, "engine.sock");
@@ -66,7 +67,7 @@ export async function checkModules(engine, check, { all }) {
       const child = launch(words);
       const addresses = () => [...child.output.matchAll(/^bootstrap (\S+)\n/gm)].map(([, address]) => address);
       for (let i = 0; i < count; i++) {
-        await until("a container", () => addresses().length > i || child.exitCode !== null, 90_000).catch(() =>
+        await until(90_000, "a container", () => addresses().length > i || child.exitCode !== null).catch(() =>
           child.kill(),
         );
         assert.ok(addresses().length > i, child.output.slice(-850));

@@ -1,10 +1,10 @@
 /** Real clients for the tests of histories, and the evidence that they leave. */
-import { setTimeout as sleep } from "node:timers/promises";
 import { type Consumer, type ConsumerConfig, Kafka, logLevel, Partitioners, type ProducerConfig } from "kafkajs";
 import { vi } from "vitest";
 import type { TestCluster } from "../../../../src/testing.js";
 import { Recording } from "../../../../src/testing/kit/evidence.js";
 import type { Evidence } from "../../../../src/testing/kit/exchange.js";
+import { until as pollUntil } from "../../../wait.mjs";
 
 export function kafkaJs({ bootstrap }: TestCluster, clientId: string, retries = 8): Kafka {
   return new Kafka({
@@ -32,12 +32,7 @@ export async function consumerOf(kafka: Kafka, config: ConsumerConfig, topics: s
   return { consumer, values };
 }
 
-export async function until(isDone: () => boolean | Promise<boolean>): Promise<void> {
-  for (let i = 0; !(await isDone()); i++) {
-    if (i > 2_000) throw new Error(`not within 10 s: ${isDone.toString()}`);
-    await sleep(5);
-  }
-}
+export const until = (isDone: () => boolean | Promise<boolean>) => pollUntil(10_000, isDone.toString(), isDone, 5);
 
 /** What `history()` is made of. */
 export async function evidenceOf(kafka: TestCluster): Promise<Evidence> {

@@ -3,6 +3,7 @@ import net from "node:net";
 import { messagesOf } from "../../../../../dist/protocol/wire/apis.js";
 import { errorName } from "../../../../../dist/protocol/wire/errors.js";
 import { decodeResponse, encodeRequestFrame, FrameSplitter } from "../../../../../dist/protocol/wire/frame.js";
+import { until as pollUntil } from "../../../../wait.mjs";
 
 export { errorName };
 
@@ -21,10 +22,7 @@ const UNREADY = new Set([
 
 export const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 
-export async function until(what, holds) {
-  for (const end = Date.now() + PATIENCE_MS; !(await holds()); await pause(10))
-    if (Date.now() > end) throw new Error(`not within ${PATIENCE_MS} ms: ${what}`);
-}
+export const until = (what, holds) => pollUntil(PATIENCE_MS, what, holds, 10);
 
 /** For requests that only set the scene. Repeats one until it succeeds, and returns the part of the response that has the `errorCode`. */
 export async function succeed(what, ask) {
