@@ -7,14 +7,16 @@ import type { Coordinator } from "../../src/node/coordinator-settings.js";
 import { nodeSettings, OWN_TICK_MS } from "../../src/node/dev-settings.js";
 import { freePorts, isPortFree } from "../../src/platform/host/network/free-ports.js";
 import { until } from "../wait.mjs";
+import { hasExited, launchKontiki, MAIN, settingsEnvironment } from "../launch.mjs";
 
-const MAIN = join(__dirname, "../../dist/main.js");
+export { until };
+
 const READY_MS = 60_000;
 
 interface RunningNode {
-  process: ChildProcess | null;
-  ready: boolean;
-  lines: string[];
+  readonly process: ChildProcess | null;
+  readonly ready: boolean;
+  readonly lines: readonly string[];
 }
 
 type Settings = { readonly [name: string]: string };
@@ -99,7 +101,7 @@ export class ProcessCluster {
   }
 
   #variablesOf(id: number, { ports, controllerPorts }: Ports): NodeJS.ProcessEnv {
-    const settings = new Map([
+    return settingsEnvironment([
       ...nodeSettings({
         index: id - 1,
         count: ports.length,
@@ -111,31 +113,22 @@ export class ProcessCluster {
       ...Object.entries(this.more),
       ...Object.entries(this.settingsOf(id, this)),
     ]);
-    return Object.fromEntries(
-      [...settings].map(([name, value]) => [`KAFKA_${name.toUpperCase().replaceAll(".", "_")}`, value]),
-    );
   }
 
   #start(words: readonly string[], environment: NodeJS.ProcessEnv): RunningNode {
-    const child = spawn(process.execPath, [MAIN, ...words], {
-      env: { ...process.env, ...environment },
-      stdio: ["ignore", "pipe", "pipe"],
-    });
-    // A dedicated controller logs no readiness, but the brokers' readiness shows that the quorum works.
-    const node: RunningNode = { process: child, ready: environment["KAFKA_PROCESS_ROLES"] === "controller", lines: [] };
-    const take = (chunk: Buffer) => {
-      for (const line of chunk
-        .toString("utf8")
-        .split("\n")
-        .filter((one) => one !== "")) {
-        node.lines.push(line);
-        if (line.includes('"event":"node-ready"')) node.ready = true;
-      }
+    const { child, printed } = launchKontiki(words, { env: environment });
+    return {
+      get process() {
+        return hasExited(child) ? null : child;
+      },
+      // A dedicated controller logs no readiness, but the brokers' readiness shows that the quorum works.
+      get ready() {
+        return environment["KAFKA_PROCESS_ROLES"] === "controller" || printed.all.includes('"event":"node-ready"');
+      },
+      get lines() {
+        return printed.all.split("\n").filter((line) => line !== "");
+      },
     };
-    child.stdout.on("data", take);
-    child.stderr.on("data", take);
-    child.on("exit", () => (node.process = null));
-    return node;
   }
 
   async ready(): Promise<void> {
@@ -211,8 +204,6 @@ export class ProcessCluster {
     rmSync(this.folder, { recursive: true, force: true });
   }
 }
-
-export { until };
 
 let rowOffset = 0;
 

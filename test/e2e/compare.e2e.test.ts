@@ -1,14 +1,13 @@
 /** `kontiki compare` as people run it: what it says of fairness and safety, and that nothing of it is left behind, also when it is broken off. */
-import { spawn } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { procFile } from "../../src/platform/host/process/signals.js";
 import type { Results } from "../../src/testing/lab/compare/results.js";
+import { launchKontiki } from "../launch.mjs";
 import { until } from "./cluster.js";
 
-const MAIN = join(__dirname, "../../dist/main.js");
 const folder = mkdtempSync(join(tmpdir(), "kontiki-compared-"));
 afterEach(() => {
   for (const name of readdirSync(folder)) rmSync(join(folder, name), { recursive: true });
@@ -17,23 +16,13 @@ afterEach(() => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 /** Its temporary files are below `folder`. */
-function compare(...words: readonly string[]) {
-  const child = spawn(process.execPath, [MAIN, "compare", ...words], {
-    env: { ...process.env, TMPDIR: folder },
-    stdio: ["ignore", "pipe", "pipe"],
-  });
-  const said = { out: "", error: "" };
-  child.stdout.on("data", (chunk: Buffer) => (said.out += chunk.toString("utf8")));
-  child.stderr.on("data", (chunk: Buffer) => (said.error += chunk.toString("utf8")));
-  const ended = new Promise<number | null>((resolve) => child.on("close", (code) => resolve(code)));
-  return { child, said, ended };
-}
+const compare = (...words: readonly string[]) => launchKontiki(["compare", ...words], { env: { TMPDIR: folder } });
 
 test("all arms have the same lease, and no command of a deposed controller counts", async () => {
   const file = join(folder, "results.json");
-  const { said, ended } = compare("--rounds", "1", "--metrics", "stale-commands", "--json", "--out", file);
-  expect(await ended, said.error).toBe(0);
-  const { conditions, measurements } = JSON.parse(said.out) as Results;
+  const { printed, ended } = compare("--rounds", "1", "--metrics", "stale-commands", "--json", "--out", file);
+  expect(await ended, printed.stderr).toBe(0);
+  const { conditions, measurements } = JSON.parse(printed.stdout) as Results;
   expect(conditions.notes).toEqual([]);
   expect(conditions.leases).toEqual([
     { arm: "raft", askedMs: 2_000, negotiatedMs: 2_000 },
@@ -48,16 +37,16 @@ test("all arms have the same lease, and no command of a deposed controller count
 
   const replayed = compare("--replay", file);
   expect(await replayed.ended).toBe(0);
-  expect(replayed.said.out).toContain("Stale commands accepted");
+  expect(replayed.printed.stdout).toContain("Stale commands accepted");
 });
 
 test("broken off, it leaves no process and no file behind", async () => {
-  const { child, said, ended } = compare("--arms", "raft,raft", "--metrics", "split-brain");
+  const { child, printed, ended } = compare("--arms", "raft,raft", "--metrics", "split-brain");
   const pids = () => childrenOf(child.pid ?? 0);
   await until(60_000, "its nodes run", () => pids().length >= 3);
   const started = pids();
   child.kill("SIGINT");
-  expect(await ended, said.error).toBe(130);
+  expect(await ended, printed.stderr).toBe(130);
   expect(started.filter(isAlive)).toEqual([]);
   expect(readdirSync(folder)).toEqual([]);
 });

@@ -1,7 +1,5 @@
 /** The console as real processes serve it, with its thread: a node with TLS, logins and ACLs, and `kontiki dev`. */
-import { spawn } from "node:child_process";
 import { createServer } from "node:net";
-import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { addAcls } from "../../src/tools/access/acls.js";
 import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
@@ -12,9 +10,9 @@ import { CreateTopicsRequest, CreateTopicsResponse } from "../../src/protocol/wi
 import type { Acl } from "../../src/protocol/security/acl/acl.js";
 import { Browser, refused } from "../console/server/browser.js";
 import { Authority } from "../protocol/security/certificates.js";
+import { launchKontiki } from "../launch.mjs";
 import { freeRow, ProcessCluster, until } from "./cluster.js";
 
-const MAIN = join(__dirname, "../../dist/main.js");
 const PATIENCE = { timeout: 30_000 };
 
 test("a node logs browsers in at its listener for clients, although its own listener lets everybody do everything", async () => {
@@ -72,20 +70,17 @@ test("that of kontiki dev takes another port if its own is in use, and outlives 
   const squatter = createServer();
   await new Promise<void>((resolve) => squatter.listen(taken, "127.0.0.1", resolve));
   const words = `dev --nodes 1 --port ${port} --ephemeral --console ${taken} --restart-after 1h`.split(" ");
-  const env = { ...process.env, KONTIKI_CONSOLE_CHANGES: "false", KONTIKI_CONSOLE_LISTENER: String(taken) };
-  const dev = spawn(process.execPath, [MAIN, ...words], { env, stdio: ["ignore", "pipe", "pipe"] });
-  const ended = new Promise((resolve) => dev.on("close", resolve));
-  onTestFinished(async () => void (squatter.close(), dev.kill("SIGINT"), await ended));
-  let said = "";
-  for (const stream of [dev.stdout, dev.stderr]) stream.on("data", (more: Buffer) => (said += String(more)));
-  await until(60_000, "it is ready", () => said.includes("Ctrl-C stops it"));
-  expect(said).toContain(`port ${taken} is in use, so the console is at`);
+  const env = { KONTIKI_CONSOLE_CHANGES: "false", KONTIKI_CONSOLE_LISTENER: String(taken) };
+  const { printed, stop } = launchKontiki(words, { env });
+  onTestFinished(async () => void (squatter.close(), await stop("SIGINT")));
+  await until(60_000, "it is ready", () => printed.all.includes("Ctrl-C stops it"));
+  expect(printed.all).toContain(`port ${taken} is in use, so the console is at`);
 
-  const [, pid = "", url = ""] = /^processes: (\d+)\nconsole: (.+)$/m.exec(said) ?? expect.fail(said);
+  const [, pid = "", url = ""] = /^processes: (\d+)\nconsole: (.+)$/m.exec(printed.all) ?? expect.fail(printed.all);
   const browser = new Browser(url);
   expect((await browser.get("/api/session")).json).toMatchObject({ needsLogin: false, allowsChanges: false });
   expect((await browser.get("/api/topics")).status).toBe(200);
   process.kill(Number(pid), "SIGKILL");
-  await until(10_000, "the node is gone", () => said.includes("node 1 exited"));
+  await until(10_000, "the node is gone", () => printed.all.includes("node 1 exited"));
   expect(await browser.get("/api/topics")).toMatchObject(refused(503, "no broker is responding"));
 });

@@ -1,28 +1,19 @@
 /** `kontiki dev --control` and `kontiki control` as processes, with kafkajs. */
-import { spawn } from "node:child_process";
-import { join } from "node:path";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
+import { launchKontiki } from "../launch.mjs";
 import { until } from "./cluster.js";
 
-const MAIN = join(__dirname, "../../dist/main.js");
-
 function kontiki(words: readonly string[], environment: NodeJS.ProcessEnv = {}) {
-  const child = spawn(process.execPath, [MAIN, ...words], { env: { ...process.env, ...environment } });
+  const { child, printed, ended } = launchKontiki(words, { env: environment });
   onTestFinished(() => void child.kill("SIGKILL"));
-  const said = { out: "", error: "" };
-  child.stdout.setEncoding("utf8").on("data", (text: string) => (said.out += text));
-  child.stderr.setEncoding("utf8").on("data", (text: string) => (said.error += text));
-  const ended = new Promise<typeof said & { code: number | null }>((resolve) =>
-    child.on("close", (code) => resolve({ ...said, code })),
-  );
-  return { child, said, ended };
+  return { child, printed, ended: ended.then((code) => ({ code, out: printed.stdout, error: printed.stderr })) };
 }
 
 async function dev(words: readonly string[], environment?: NodeJS.ProcessEnv) {
   const started = kontiki(["dev", "--control", "0", ...words], environment);
-  const port = () => /^control: http:\/\/127\.0\.0\.1:(\d+)$/m.exec(started.said.out)?.[1];
+  const port = () => /^control: http:\/\/127\.0\.0\.1:(\d+)$/m.exec(started.printed.stdout)?.[1];
   await until(60_000, "it is ready", () => port() !== undefined);
   const control = (...given: string[]) => kontiki(["control", ...given], { KONTIKI_CONTROL: port() }).ended;
   const ask = async (method: string, path: string, body?: object): Promise<unknown> =>
@@ -31,16 +22,16 @@ async function dev(words: readonly string[], environment?: NodeJS.ProcessEnv) {
 }
 
 test("a test steers faults and time, and Ctrl-C ends the cluster well", async () => {
-  const { child, said, ended, ask, control } = await dev(["--port", "0", "--clock", "manual"], {
+  const { child, printed, ended, ask, control } = await dev(["--port", "0", "--clock", "manual"], {
     KAFKA_LOG_RETENTION_HOURS: "1",
     KAFKA_NODE_ID: "7", // overridden
   });
-  expect(said.out).toMatch(/kontiki is ready: a test cluster of 3 nodes, all in this process\ndata: in memory/);
+  expect(printed.stdout).toMatch(/kontiki is ready: a test cluster of 3 nodes, all in this process\ndata: in memory/);
   await ask("POST", "/topics", { orders: {} });
   await ask("POST", "/faults", { api: "Produce", error: "NOT_LEADER_OR_FOLLOWER", times: 2 });
   await ask("POST", "/brokers/2/kill");
 
-  const brokers = /^brokers: (.*)$/m.exec(said.out)?.[1]?.split(",") ?? [];
+  const brokers = /^brokers: (.*)$/m.exec(printed.stdout)?.[1]?.split(",") ?? [];
   const client = new Kafka({ brokers, logLevel: logLevel.NOTHING, retry: { initialRetryTime: 20 } });
   const producer = client.producer({ createPartitioner: Partitioners.DefaultPartitioner });
   await producer.connect();

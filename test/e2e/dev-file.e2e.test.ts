@@ -1,13 +1,13 @@
 /** `kontiki dev -f`: the topics of the file exist when the cluster is reported as ready. */
-import { spawn, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { SAMPLE } from "../tools/cluster-file/sample.js";
+import { launchKontiki, MAIN } from "../launch.mjs";
 import { freeRow, until } from "./cluster.js";
 
-const MAIN = join(__dirname, "../../dist/main.js");
 const folder = mkdtempSync(join(tmpdir(), "kontiki-dev-file-"));
 afterAll(() => rmSync(folder, { recursive: true }));
 
@@ -17,13 +17,9 @@ async function dev(text: string, mode: string) {
   writeFileSync(join(folder, "cluster.yaml"), text);
   const port = await freeRow(1);
   const words = `dev -f cluster.yaml --nodes 1 --port ${port} ${mode}`.split(" ");
-  const child = spawn(process.execPath, [MAIN, ...words], { cwd: folder, stdio: ["ignore", "pipe", "pipe"] });
-  const ended = new Promise((resolve) => child.on("close", resolve));
-  onTestFinished(async () => void (child.kill("SIGINT"), await ended));
-  let said = "";
-  for (const stream of [child.stdout, child.stderr])
-    stream.setEncoding("utf8").on("data", (more: string) => (said += more));
-  return { port, ended, said: () => said };
+  const { printed, ended, stop } = launchKontiki(words, { cwd: folder });
+  onTestFinished(async () => void (await stop("SIGINT")));
+  return { port, ended, said: () => printed.all };
 }
 
 test.each(["--ephemeral", "--control 0"])("dev %s starts with the file applied", async (mode) => {

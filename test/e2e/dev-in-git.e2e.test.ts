@@ -1,12 +1,11 @@
 /** `kontiki dev` in a project that git looks after. */
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { devNull, tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { launchKontiki, MAIN } from "../launch.mjs";
 import { freeRow, until } from "./cluster.js";
-
-const MAIN = join(__dirname, "../../dist/main.js");
 
 async function project() {
   const cwd = mkdtempSync(join(tmpdir(), "kontiki-project-"));
@@ -19,16 +18,12 @@ async function project() {
     execFileSync(process.execPath, [MAIN, ...words, "--bootstrap", `127.0.0.1:${port}`], { cwd, input }).toString();
   async function duringDev(options: string[], work: () => void) {
     const words = ["dev", "--nodes", "1", "--port", port, "--no-console", ...options];
-    const child = spawn(process.execPath, [MAIN, ...words], { cwd, stdio: ["ignore", "pipe", "inherit"] });
-    const ended = new Promise((resolve) => child.on("close", resolve));
-    let said = "";
-    child.stdout.setEncoding("utf8").on("data", (text: string) => (said += text));
+    const { printed, stop } = launchKontiki(words, { cwd });
     try {
-      await until(60_000, "dev is ready", () => said.includes("Ctrl-C stops it."));
+      await until(60_000, "dev is ready", () => printed.stdout.includes("Ctrl-C stops it."));
       work();
     } finally {
-      child.kill("SIGINT");
-      await ended;
+      await stop("SIGINT");
     }
   }
   return { cwd, git, kontiki, duringDev, status: () => git("status", "--porcelain", "--untracked-files=all") };

@@ -1,9 +1,10 @@
 /** The package as others install it, from the repository and from `npm pack`: the command runs, and a program starts a cluster of its own. */
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { hasExited, launch } from "../launch.mjs";
 import { freeRow, until } from "./cluster.js";
 
 const REPOSITORY = resolve(__dirname, "../..");
@@ -68,18 +69,13 @@ test.for([
   );
 
   const port = await freeRow(1);
-  const dev = spawn("npx", ["kontiki", "dev", "--nodes", "1", "--ephemeral", "--port", String(port)], {
-    cwd: folder,
-    stdio: ["ignore", "pipe", "inherit"],
-    detached: true,
-  });
-  let said = "";
-  dev.stdout.on("data", (chunk: Buffer) => (said += chunk.toString("utf8")));
+  const args = ["kontiki", "dev", "--nodes", "1", "--ephemeral", "--port", String(port)];
+  const { child: dev, printed } = launch("npx", args, { cwd: folder, detached: true });
   try {
-    await until(60_000, "it is ready", () => said.includes("kontiki is ready"));
+    await until(60_000, "it is ready", () => printed.stdout.includes("kontiki is ready"));
     process.kill(-Number(dev.pid), "SIGINT"); // Ctrl-C goes to all of them
-    await until(30_000, "it has stopped", () => dev.exitCode !== null || dev.signalCode !== null);
+    await until(30_000, "it has stopped", () => hasExited(dev));
   } finally {
-    if (dev.exitCode === null && dev.signalCode === null) process.kill(-Number(dev.pid), "SIGKILL");
+    if (!hasExited(dev)) process.kill(-Number(dev.pid), "SIGKILL");
   }
 });

@@ -1,5 +1,5 @@
 /** A real node at its open file limit. */
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
@@ -8,9 +8,9 @@ import { Kafka, logLevel, Partitioners } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
 import { nodeSettings } from "../../src/node/dev-settings.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
+import { launch, MAIN, settingsEnvironment } from "../launch.mjs";
 import { until } from "./cluster.js";
 
-const MAIN = join(__dirname, "../../dist/main.js");
 const LIMIT = 400;
 const PARTITIONS = 120;
 
@@ -21,24 +21,16 @@ async function startNode() {
     nodeSettings({ index: 0, count: 1, ports: [port], controllerPorts: [controllerPort], data }),
   );
   settings.set("log.cleaner.backoff.ms", "100");
-  const variables = [...settings].map(
-    ([name, value]) => [`KAFKA_${name.toUpperCase().replaceAll(".", "_")}`, value] as const,
-  );
-  const child = spawn("sh", ["-c", `ulimit -n ${LIMIT}; exec "$0" "$1" node`, process.execPath, MAIN], {
-    env: { ...process.env, ...Object.fromEntries(variables) },
-  });
-  const ended = new Promise((resolve) => child.on("exit", resolve));
+  const args = ["-c", `ulimit -n ${LIMIT}; exec "$0" "$1" node`, process.execPath, MAIN];
+  const { child, printed, stop } = launch("sh", args, { env: settingsEnvironment(settings) });
   onTestFinished(async () => {
-    child.kill("SIGKILL");
-    await ended;
+    await stop("SIGKILL");
     rmSync(data, { recursive: true, force: true });
   });
-  let output = "";
-  for (const stream of [child.stdout, child.stderr]) stream.on("data", (bytes: Buffer) => (output += bytes.toString()));
   const logs = (text: string) =>
     until(30_000, text, () => {
-      expect(child.exitCode, output).toBeNull();
-      return output.includes(text);
+      expect(child.exitCode, printed.all).toBeNull();
+      return printed.all.includes(text);
     });
   await logs("node-ready");
   return {

@@ -1,12 +1,11 @@
 /** `kontiki dev` on Windows and macOS, as far as it can be tried on another system. */
-import { spawn } from "node:child_process";
 import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { launchKontiki } from "../launch.mjs";
 import { freeRow, until } from "./cluster.js";
 
-const MAIN = path.resolve(__dirname, "../../dist/main.js");
 const work = fs.mkdtempSync(path.join(os.tmpdir(), "kontiki-systems-"));
 afterAll(() => fs.rmSync(work, { recursive: true, force: true }));
 
@@ -26,14 +25,10 @@ test.each(["win32", "darwin"])(
     fs.writeFileSync(fake, fakeOf(platform));
     const port = await freeRow(1);
     const data = path.join(work, `data-${platform}`);
-    const dev = spawn(process.execPath, [MAIN, "dev", "--nodes", "1", "--port", String(port), "--data", data], {
-      env: { ...process.env, NODE_OPTIONS: `--require=${fake}` },
-      stdio: ["ignore", "pipe", "inherit"],
-    });
-    let said = "";
-    dev.stdout.on("data", (chunk: Buffer) => (said += chunk.toString("utf8")));
+    const args = ["dev", "--nodes", "1", "--port", String(port), "--data", data];
+    const { child: dev, printed } = launchKontiki(args, { env: { NODE_OPTIONS: `--require=${fake}` } });
     try {
-      await until(60_000, "it is ready", () => said.includes("Ctrl-C stops it."));
+      await until(60_000, "it is ready", () => printed.stdout.includes("Ctrl-C stops it."));
       dev.kill("SIGINT");
       await until(30_000, "it has stopped", () => dev.exitCode !== null);
       expect([dev.exitCode, fs.existsSync(path.join(data, "node-1", ".kafka_cleanshutdown"))]).toEqual([0, true]);

@@ -1,5 +1,5 @@
 /** A node that cannot start says why in one line on standard error, whichever of its threads found out, and what to do. */
-import { spawn, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -8,6 +8,7 @@ import { afterAll, expect, test } from "vitest";
 import { nodeSettings } from "../../src/node/dev-settings.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { goldenFile } from "../golden.js";
+import { launchKontiki, settingsEnvironment } from "../launch.mjs";
 import { freeRow, ProcessCluster } from "./cluster.js";
 
 const data = mkdtempSync(join(tmpdir(), "kontiki-refused-"));
@@ -15,11 +16,8 @@ afterAll(() => rmSync(data, { recursive: true, force: true }));
 
 /** What it says on standard error before it ends. */
 function refusal(settings: ReadonlyMap<string, string>): string {
-  const environment = Object.fromEntries(
-    [...settings].map(([name, value]) => [`KAFKA_${name.toUpperCase().replaceAll(".", "_")}`, value]),
-  );
   const { status, stderr } = spawnSync(process.execPath, [join(__dirname, "../../dist/main.js"), "node"], {
-    env: { ...process.env, ...environment },
+    env: { ...process.env, ...settingsEnvironment(settings) },
     encoding: "utf8",
     timeout: 30_000,
   });
@@ -118,24 +116,11 @@ test("rules of access that whoever reaches the controllers could change begin no
   const own = settingsOf(ports)
     .set("log.dirs", join(data, "exposed"))
     .set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
-  const run = (more: { readonly [name: string]: string } = {}) => {
-    const environment = Object.fromEntries(
-      [...own, ...Object.entries(more)].map(([name, value]) => [
-        `KAFKA_${name.toUpperCase().replaceAll(".", "_")}`,
-        value,
-      ]),
-    );
-    return new Promise<string>((resolve) => {
-      const child = spawn(process.execPath, [join(__dirname, "../../dist/main.js"), "node"], {
-        env: { ...process.env, ...environment },
-      });
-      let said = "";
-      child.stdout.on("data", (bytes: Buffer) => {
-        said += bytes.toString();
-        if (said.includes('"event":"node-ready"')) child.kill("SIGTERM");
-      });
-      child.on("exit", (code) => resolve(`${said}\nexit code ${code}`));
-    });
+  const run = async (more: { readonly [name: string]: string } = {}) => {
+    const env = settingsEnvironment([...own, ...Object.entries(more)]);
+    const { child, printed, ended } = launchKontiki(["node"], { env });
+    child.stdout?.on("data", () => printed.stdout.includes('"event":"node-ready"') && child.kill("SIGTERM"));
+    return await ended.then((code) => `${printed.stdout}\nexit code ${code}`);
   };
   const refused = await run();
   expect(refused).toMatch(

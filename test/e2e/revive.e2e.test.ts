@@ -1,28 +1,22 @@
 /** A killed node of `kontiki dev` comes back with its records: by `kontiki revive`, and by itself. */
-import { spawn, spawnSync } from "node:child_process";
-import { join } from "node:path";
+import { spawnSync } from "node:child_process";
 import { expect, onTestFinished, test } from "vitest";
 import { register, subjectsOf } from "../node/registry-calls.js";
+import { launchKontiki, MAIN } from "../launch.mjs";
 import { freeRow, until } from "./cluster.js";
-
-const MAIN = join(__dirname, "../../dist/main.js");
 
 async function dev(nodes: number, restartAfter: string) {
   const port = await freeRow(nodes);
   const bootstrap = Array.from({ length: nodes }, (_, i) => `localhost:${port + i}`).join(",");
   const words = ["dev", "--ephemeral", "--nodes", `${nodes}`, "--port", `${port}`, "--restart-after", restartAfter];
-  const child = spawn(process.execPath, [MAIN, ...words], { stdio: ["ignore", "pipe", "inherit"] });
-  const ended = new Promise((resolve) => child.on("close", resolve));
-  const stop = () => (child.kill("SIGINT"), ended);
-  onTestFinished(async () => void (await stop()));
-  let said = "";
-  child.stdout.setEncoding("utf8").on("data", (text: string) => (said += text));
-  const says = (text: string) => until(60_000, `dev says: ${text}`, () => said.includes(text));
+  const { printed, stop } = launchKontiki(words);
+  onTestFinished(async () => void (await stop("SIGINT")));
+  const says = (text: string) => until(60_000, `dev says: ${text}`, () => printed.stdout.includes(text));
   await says("Ctrl-C stops it.");
-  const pids = /^processes: (.*)$/m.exec(said)?.[1]?.split(", ") ?? [];
+  const pids = /^processes: (.*)$/m.exec(printed.stdout)?.[1]?.split(", ") ?? [];
   const kontiki = (line: string, input = "") =>
     spawnSync(process.execPath, [MAIN, ...line.split(" "), "--bootstrap", bootstrap], { encoding: "utf8", input });
-  const registry = /^schema registry: (.+)$/m.exec(said)?.[1] ?? "";
+  const registry = /^schema registry: (.+)$/m.exec(printed.stdout)?.[1] ?? "";
   return {
     port,
     registry,
@@ -48,7 +42,7 @@ test("dev and status name the command that brings a killed node back, and it doe
   const revived = spawnSync(process.execPath, [MAIN, ...command.split(" ")], { encoding: "utf8" });
   expect(revived).toMatchObject({ status: 0, stdout: expect.stringMatching(/^node 1 is back as process \d+\n$/) });
   await until(30_000, "the cluster is healthy", () => kontiki("status").status === 0);
-  expect(await stop()).toBe(0);
+  expect(await stop("SIGINT")).toBe(0);
   expect(kontiki("revive")).toMatchObject({ status: 1, stderr: expect.stringContaining('no "kontiki dev"') });
 });
 

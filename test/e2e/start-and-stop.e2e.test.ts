@@ -1,5 +1,5 @@
 /** How a node starts with Kafka's own listeners; how it and `kontiki dev` end: asked at any moment of their start, as process 1, by a closed terminal, and when npm is gone. */
-import { spawn, spawnSync, type ChildProcess } from "node:child_process";
+import { spawnSync, type ChildProcess } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -9,41 +9,23 @@ import { withCluster } from "../../src/cli/run-command.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { machineName } from "../../src/platform/host/process/machine-name.js";
 import { MetadataRequest, MetadataResponse } from "../../src/protocol/wire/messages/03-metadata.js";
+import { hasExited, launch, MAIN, settingsEnvironment, type LaunchOptions } from "../launch.mjs";
 import { freeRow, until } from "./cluster.js";
 
-const MAIN = join(__dirname, "../../dist/main.js");
 const folder = mkdtempSync(join(tmpdir(), "kontiki-stop-"));
 const children: ChildProcess[] = [];
 
 afterAll(() => {
-  for (const child of children) if (child.exitCode === null && child.signalCode === null) child.kill("SIGKILL");
+  for (const child of children) if (!hasExited(child)) child.kill("SIGKILL");
   rmSync(folder, { recursive: true, force: true });
 });
 
-interface Started {
-  readonly child: ChildProcess;
-  readonly ended: Promise<number | string | null>;
-  said(): string;
-}
-
-function start(
-  command: string,
-  words: readonly string[],
-  options: { readonly cwd?: string; readonly environment?: NodeJS.ProcessEnv } = {},
-): Started {
-  const child = spawn(command, words, {
-    cwd: options.cwd,
-    env: { ...process.env, ...options.environment },
-    stdio: ["ignore", "pipe", "pipe"],
-  });
+function start(command: string, words: readonly string[], options: LaunchOptions) {
+  const { child, printed } = launch(command, words, options);
   children.push(child);
-  let said = "";
-  for (const stream of [child.stdout, child.stderr]) stream.on("data", (bytes: Buffer) => (said += bytes.toString()));
-  return {
-    child,
-    ended: new Promise((resolve) => child.on("exit", (code, signal) => resolve(code ?? signal))),
-    said: () => said,
-  };
+  // Some nodes outlive their shell and keep its pipes open, so this does not wait for the end of the output.
+  const ended = new Promise((resolve) => child.on("exit", (code, signal) => resolve(code ?? signal)));
+  return { child, ended, said: () => printed.all };
 }
 
 async function nodeEnvironment(data: string): Promise<NodeJS.ProcessEnv> {
@@ -55,16 +37,14 @@ async function nodeEnvironment(data: string): Promise<NodeJS.ProcessEnv> {
     controllerPorts: ports.slice(1),
     data,
   });
-  return Object.fromEntries(
-    [...settings].map(([name, value]) => [`KAFKA_${name.toUpperCase().replaceAll(".", "_")}`, value]),
-  );
+  return settingsEnvironment(settings);
 }
 
 test("a listener without a host tells clients the machine's name", async () => {
   const { KAFKA_ADVERTISED_LISTENERS: _, ...environment } = await nodeEnvironment(join(folder, "named"));
   const [port, controllerPort] = (environment["KAFKA_LISTENERS"] ?? "").match(/\d+(?=,|$)/g) ?? [];
   environment["KAFKA_LISTENERS"] = `PLAINTEXT://:${port},CONTROLLER://:${controllerPort}`;
-  const { child, ended, said } = start(process.execPath, [MAIN, "node"], { environment });
+  const { child, ended, said } = start(process.execPath, [MAIN, "node"], { env: environment });
   await until(30_000, "the node is ready", () => said().includes('"event":"node-ready"'));
   const { brokers } = await withCluster({ bootstrap: `127.0.0.1:${port}` }, "nothing", (client) =>
     client.ask(MetadataRequest, MetadataResponse, { topics: [], allowAutoTopicCreation: false }),
@@ -76,7 +56,7 @@ test("a listener without a host tells clients the machine's name", async () => {
 
 test("a wish to stop that comes twice at once is one", async () => {
   const data = join(folder, "twice");
-  const { child, ended, said } = start(process.execPath, [MAIN, "node"], { environment: await nodeEnvironment(data) });
+  const { child, ended, said } = start(process.execPath, [MAIN, "node"], { env: await nodeEnvironment(data) });
   await until(30_000, "the node is ready", () => said().includes('"event":"node-ready"'));
   child.kill("SIGTERM");
   child.kill("SIGINT");
@@ -87,7 +67,7 @@ test("a wish to stop that comes twice at once is one", async () => {
 test("a node that may open few files says so, holds many logs all the same, and stops in good order", async () => {
   const environment = await nodeEnvironment(join(folder, "few"));
   const { child, ended, said } = start("sh", ["-c", `ulimit -n 80; exec "$0" "$1" node`, process.execPath, MAIN], {
-    environment,
+    env: environment,
   });
   await until(30_000, "the node is ready", () => said().includes('"event":"node-ready"'));
   expect(said()).toMatch(/open file limit of this process is 80, .* require about 500: .*ulimit -n/);
@@ -124,7 +104,7 @@ describe.skipIf(!mayBeFirst)("a node that is process 1 ends with 0 when it is st
   test.each(moments)("%s", async (name, come) => {
     const data = join(folder, name.replaceAll(" ", "-"));
     const { child, ended, said } = start("unshare", [...NAMESPACE, process.execPath, MAIN, "node"], {
-      environment: await nodeEnvironment(data),
+      env: await nodeEnvironment(data),
     });
     const first = () => Number(readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, "utf8"));
     const end = Date.now() + 30_000;
@@ -153,7 +133,7 @@ describe.runIf(linux)("a closed terminal", () => {
     ["does not stop a node of a script that ignores it", `trap "" HUP; "$0" "$1" node & echo "pid $!"; wait $!`, true],
   ])("%s", async (name, script, staysOn) => {
     const { child, ended, said } = start("sh", ["-c", script, process.execPath, MAIN], {
-      environment: await nodeEnvironment(join(folder, name.replaceAll(" ", "-"))),
+      env: await nodeEnvironment(join(folder, name.replaceAll(" ", "-"))),
     });
     await until(30_000, "the node is ready", () => said().includes('"event":"node-ready"'));
     const pid = Number(/^pid (\d+)$/m.exec(said())?.[1] ?? child.pid);
@@ -167,7 +147,7 @@ describe.runIf(linux)("a closed terminal", () => {
 test.runIf(linux)("a node whose parent rightly goes away stays", async () => {
   const background = `"$0" "$1" node & echo "pid $!"`;
   const { ended, said } = start("sh", ["-c", background, process.execPath, MAIN], {
-    environment: await nodeEnvironment(join(folder, "daemon")),
+    env: await nodeEnvironment(join(folder, "daemon")),
   });
   await ended;
   await until(30_000, "the node is ready", () => said().includes('"event":"node-ready"'));
@@ -208,7 +188,7 @@ describe.runIf(linux)("npm that is ended by its process id alone takes its nodes
     const options = words.includes("node") ? [] : ["--nodes", "1", "--port", String(await freeRow(1)), "--data", data];
     const { child, said } = start(npm, [...words, ...options], {
       cwd: project,
-      environment: await nodeEnvironment(data),
+      env: await nodeEnvironment(data),
     });
     await until(60_000, "the cluster is ready", () => /^processes: \d+$|"event":"node-ready"/m.test(said()));
     const started = [...said().matchAll(/^process(?:es)?: (\d+)$/gm)].map(([, pid]) => Number(pid));

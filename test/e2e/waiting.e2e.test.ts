@@ -1,5 +1,5 @@
 /** Real nodes that wait for others: what they say in the log, over HTTP and to Kafka's clients; and what a node that serves tells of itself. */
-import { execFile, spawn, type ChildProcess } from "node:child_process";
+import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,9 +12,9 @@ import { NO_RPC } from "../../src/platform/host/rpc/none.js";
 import { makeWorld } from "../../src/platform/host/world.js";
 import { errorCode } from "../../src/protocol/wire/errors.js";
 import { DescribeQuorumRequest, DescribeQuorumResponse } from "../../src/protocol/wire/messages/55-describe-quorum.js";
+import { hasExited, launchKontiki, MAIN, settingsEnvironment, type Launched } from "../launch.mjs";
 import { until } from "./cluster.js";
 
-const MAIN = join(__dirname, "../../dist/main.js");
 const COUNT = 3;
 const folder = mkdtempSync(join(tmpdir(), "kontiki-waiting-"));
 const world = makeWorld({
@@ -24,7 +24,7 @@ const world = makeWorld({
   log: openLog({ level: "silent", write: () => undefined }),
   onHalt: () => undefined,
 });
-const running = new Map<number, { readonly process: ChildProcess; readonly lines: string[] }>();
+const running = new Map<number, Launched>();
 let ports: readonly number[] = [];
 let controllerPorts: readonly number[] = [];
 let httpPorts: readonly number[] = [];
@@ -43,27 +43,13 @@ function launch(id: number): void {
     "kontiki.http.listener",
     `127.0.0.1:${httpPorts[id - 1]}`,
   );
-  const environment = Object.fromEntries(
-    [...settings].map(([name, value]) => [`KAFKA_${name.toUpperCase().replaceAll(".", "_")}`, value]),
-  );
-  const child = spawn(process.execPath, [MAIN, "node"], {
-    env: { ...process.env, ...environment },
-    stdio: ["ignore", "pipe", "pipe"],
-  });
-  const lines: string[] = [];
-  for (const stream of [child.stdout, child.stderr])
-    stream.on("data", (chunk: Buffer) => lines.push(...chunk.toString().split("\n")));
-  running.set(id, { process: child, lines });
+  running.set(id, launchKontiki(["node"], { env: settingsEnvironment(settings) }));
 }
 
 async function kill(id: number): Promise<void> {
-  const child = running.get(id)?.process;
+  const child = running.get(id)?.child;
   child?.kill("SIGKILL");
-  await until(
-    10_000,
-    `node ${id} is gone`,
-    () => child === undefined || child.exitCode !== null || child.signalCode !== null,
-  );
+  await until(10_000, `node ${id} is gone`, () => child === undefined || hasExited(child));
   running.delete(id);
 }
 
@@ -93,11 +79,7 @@ async function tellsOf(id: number, why: string): Promise<void> {
     const { status, body } = await get(id, "/ready");
     return status === 503 && body.includes(why);
   });
-  await until(
-    10_000,
-    `node ${id} says in its log: ${why}`,
-    () => running.get(id)?.lines.some((line) => line.includes(why)) === true,
-  );
+  await until(10_000, `node ${id} says in its log: ${why}`, () => running.get(id)?.printed.all.includes(why) === true);
   expect(await describe(id)).toMatchObject({
     errorCode: errorCode("NOT_CONTROLLER"),
     errorMessage: expect.stringContaining(why) as string,
@@ -122,7 +104,8 @@ test("a new cluster names the voter that is missing, and so does one that has lo
   const third = `waiting for node 3 at 127.0.0.1:${controllerPorts[2]} (connection refused)`;
   for (const id of [1, 2])
     await tellsOf(id, `there is no cluster yet: bootstrapping requires all 3 voters to be connected; ${third}`);
-  for (const { lines } of running.values()) expect(lines.filter((line) => line.includes(third)).length).toBeLessThan(5);
+  for (const { printed } of running.values())
+    expect(printed.all.split("\n").filter((line) => line.includes(third)).length).toBeLessThan(5);
 
   for (const words of [["status"], ["topics", "create", "orders"]])
     expect(await command(2, ...words)).toEqual({ failed: true, said: expect.stringContaining(third) as string });

@@ -4,6 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { hasExited, settingsEnvironment, stopProcess } from "../../launch.mjs";
 
 export const DIST = join(import.meta.dirname, "../../../dist");
 const require = createRequire(import.meta.url);
@@ -63,12 +64,7 @@ export class Nodes {
       controllerPorts: this.controllerPorts,
       data: this.data,
     });
-    const environment = Object.fromEntries(
-      [...settings, ...Object.entries(this.overrides.get(id) ?? {})].map(([name, value]) => [
-        `KAFKA_${name.toUpperCase().replaceAll(".", "_")}`,
-        value,
-      ]),
-    );
+    const environment = settingsEnvironment([...settings, ...Object.entries(this.overrides.get(id) ?? {})]);
     const child = this.spawn(id, process.execPath, [...this.nodeOptions, join(this.dist, "main.js"), "node"], {
       env: { ...process.env, ...this.environment, ...environment },
       stdio: ["ignore", "pipe", "inherit"],
@@ -80,10 +76,8 @@ export class Nodes {
   }
 
   async kill(id, signal = "SIGKILL") {
-    const child = this.children.get(id);
-    const gone = new Promise((resolve) => child.once("exit", resolve));
-    child.kill(signal);
-    await gone;
+    if (hasExited(this.children.get(id))) throw new Error(`node ${id} has already exited`);
+    await stopProcess(this.children.get(id), signal);
   }
 
   stop(id) {
@@ -114,11 +108,7 @@ export class Nodes {
 
   async end() {
     this.#hasEnded = true;
-    await Promise.all(
-      [...this.children]
-        .filter(([, child]) => child.exitCode === null && child.signalCode === null)
-        .map(([id]) => this.kill(id)),
-    );
+    await Promise.all([...this.children].filter(([, child]) => !hasExited(child)).map(([id]) => this.kill(id)));
     rmSync(this.data, { recursive: true, force: true });
   }
 }

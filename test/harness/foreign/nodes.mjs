@@ -6,17 +6,16 @@
  */
 import { execFile, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { closeSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { promisify } from "node:util";
 import kafkajs from "kafkajs";
 import { isPortFree } from "../../../dist/platform/host/network/free-ports.js";
 import { nodeSettings, writeSettings } from "../../node-files.mjs";
-import { openLogFile } from "../../node-logs.mjs";
 import { retryUntil } from "../../wait.mjs";
+import { hasExited, launch, launchKontiki, stopProcess } from "../../launch.mjs";
 
 const KAFKA = process.env.KONTIKI_FOREIGN_NODES === "kafka";
-const MAIN = resolve(import.meta.dirname, "../../../dist/main.js");
 const HOST = "127.0.0.1";
 /** So that Apache Kafka gives up a silent broker as soon as we do, and starts as soon as it can. */
 const QUICK = {
@@ -29,10 +28,10 @@ const QUICK = {
 export const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 
 /** Nodes are being killed, so a check may fail or hang. A failed one is retried; a hung one ends at the deadline. */
-export function until(seconds, what, holds) {
+export async function until(seconds, what, holds) {
   let timer;
   const expired = new Promise((resolve) => (timer = setTimeout(resolve, seconds * 1000, false)));
-  return retryUntil(seconds * 1000, what, () => Promise.race([holds(), expired])).finally(() => clearTimeout(timer));
+  await retryUntil(seconds * 1000, what, () => Promise.race([holds(), expired])).finally(() => clearTimeout(timer));
 }
 
 /** What is committed in a topic up to its end, by kcat. */
@@ -119,12 +118,10 @@ export class Nodes {
   }
 
   launch(id) {
-    const log = openLogFile(this.#log(id));
-    const stdio = ["ignore", log, log];
-    const child = this.#isKafka
-      ? java("kafka.Kafka", this.#config(id), { stdio })
-      : spawn(process.execPath, [MAIN, "node", "--config", this.#config(id)], { stdio });
-    closeSync(log);
+    const options = { logFile: this.#log(id) };
+    const { child } = this.#isKafka
+      ? launch("java", javaArguments("kafka.Kafka", this.#config(id)), options)
+      : launchKontiki(["node", "--config", this.#config(id)], options);
     this.#processes.set(id, child);
   }
 
@@ -133,9 +130,7 @@ export class Nodes {
   }
 
   async kill(id, signal = "SIGKILL") {
-    const child = this.#processes.get(id);
-    child.kill(signal);
-    await ended(child, true);
+    await stopProcess(this.#processes.get(id), signal);
   }
 
   /** Whether all nodes have registered, and all replicas of these topics (each that is there, without a list) are in sync. */
@@ -200,7 +195,7 @@ export class Nodes {
 
   /** @param keep whether the data stays, for a tool that reads it */
   async close({ keep = false, signal = "SIGKILL" } = {}) {
-    await Promise.all([...this.#processes.values()].map((child) => (child.kill(signal), ended(child, true))));
+    await Promise.all([...this.#processes.values()].map((child) => stopProcess(child, signal)));
     if (!keep) rmSync(this.#folder, { recursive: true, force: true });
   }
 }
@@ -208,12 +203,16 @@ export class Nodes {
 /** Runs a class of Apache Kafka's. Its jars are named by the shell file that started us. */
 export function java(name, ...words) {
   const options = typeof words.at(-1) === "object" ? words.pop() : { stdio: ["ignore", "ignore", "inherit"] };
+  return spawn("java", javaArguments(name, ...words), options);
+}
+
+function javaArguments(...args) {
   const flags = ["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]; // prettier-ignore
-  return spawn("java", [...flags, "-cp", process.env.KONTIKI_FOREIGN_JARS, name, ...words], options);
+  return [...flags, "-cp", process.env.KONTIKI_FOREIGN_JARS, ...args];
 }
 
 export async function ended(child, anyhow = false) {
-  if (child.exitCode === null && child.signalCode === null) await new Promise((done) => child.once("exit", done));
+  if (!hasExited(child)) await new Promise((done) => child.once("exit", done));
   if (!anyhow && child.exitCode !== 0) throw new Error(`${child.spawnargs.join(" ")} ended with ${child.exitCode ?? child.signalCode}`); // prettier-ignore
 }
 

@@ -2,7 +2,6 @@
 // Prints what programs and people can rely on, a line each: commands and options, the names of each entry point, APIs with versions, metrics, routes, keys of --json output.
 //   check-surface.mjs [--against FILE...]     with the surface.txt of released builds: prints what is gone, and fails if anything is
 import { execFileSync, spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { connect } from "node:net";
@@ -10,7 +9,9 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { helpText } from "../../project/help-text.mjs";
-import { collectLogsUntilExit, openLogFile, recordOutput } from "../../node-logs.mjs";
+import { collectLogsUntilExit, recordOutput } from "../../node-logs.mjs";
+import { hasExited, launch, stopProcess } from "../../launch.mjs";
+import { retryUntil } from "../../wait.mjs";
 
 const port = 20192;
 const lines = new Set();
@@ -96,7 +97,6 @@ async function controlRoutes() {
     stdio: ["ignore", "pipe", "inherit"],
   });
   recordOutput("dev", dev);
-  const gone = once(dev, "exit");
   try {
     for await (const line of createInterface(dev.stdout)) {
       const url = /^control: (http:\S+)/.exec(line)?.[1];
@@ -109,8 +109,7 @@ async function controlRoutes() {
       return;
     }
   } finally {
-    dev.kill("SIGTERM");
-    await gone;
+    await stopProcess(dev, "SIGTERM");
   }
 }
 
@@ -121,20 +120,10 @@ writeFileSync(
   `node.id=1\nprocess.roles=broker,controller\ncontroller.quorum.voters=1@127.0.0.1:${port + 1}\ncontroller.listener.names=CONTROLLER\nlisteners=PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${port + 1}\nlog.dirs=${folder}/data\noffsets.topic.replication.factor=1\noffsets.topic.num.partitions=1\nkontiki.http.listener=127.0.0.1:${port + 2}\n`,
 );
 collectLogsUntilExit("surface");
-const log = openLogFile(join(folder, "node.log"));
-const node = spawn("node", ["dist/main.js", "node", "--config", join(folder, "one.properties")], {
-  stdio: ["ignore", log, log],
-});
-const exited = once(node, "exit");
+const args = ["dist/main.js", "node", "--config", join(folder, "one.properties")];
+const node = launch("node", args, { logFile: join(folder, "node.log") });
 try {
-  for (let i = 0; i < 600 && node.exitCode === null; i++) {
-    const ready = await get("/ready").then(
-      (one) => one.ok,
-      () => false,
-    );
-    if (ready) break;
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
+  await retryUntil(60_000, "the node is ready", async () => hasExited(node.child) || (await get("/ready")).ok, 100);
   commands([]);
   await apiVersions();
   kontiki("topics", "create", "t", "--partitions", "1");
@@ -154,8 +143,7 @@ try {
   for (const [, names] of types.matchAll(/export \{([^}]*)\}/g))
     for (const name of names.split(",")) lines.add(`export ${name.trim()}`);
 } finally {
-  node.kill("SIGTERM");
-  await exited;
+  await node.stop("SIGTERM");
   rmSync(folder, { recursive: true, force: true });
 }
 const now = [...lines].sort();

@@ -8,12 +8,14 @@
 // --raise: finally the cluster runs this build, its rollback period is ended, and the released build must be rejected.
 // --zookeeper: the cluster stands on a ZooKeeper server of this build, as clusters do that compare the two.
 //   check-upgrade.mjs COMMIT [--back] [--for-good] [--share] [--raise] [--zookeeper] [--port N]      COMMIT: a released build; it is cloned from the current folder and built once, under ~/.cache
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { collectLogsUntilExit, openLogFile } from "../../node-logs.mjs";
+import { collectLogsUntilExit } from "../../node-logs.mjs";
+import { hasExited, launch, stopProcess } from "../../launch.mjs";
+import { retryUntil } from "../../wait.mjs";
 import { builtClone } from "./build.mjs";
 import { MixedLoad } from "./mixed-load.mjs";
 
@@ -86,32 +88,22 @@ const mixedLoad = new MixedLoad(
 );
 
 async function start(id, build) {
-  const log = openLogFile(join(folder, `${id}.log`));
-  const node = spawn("node", [join(build, "dist/main.js"), "node", "--config", join(folder, `${id}.properties`)], {
-    stdio: ["ignore", log, log],
+  const logFile = join(folder, `${id}.log`);
+  const args = [join(build, "dist/main.js"), "node", "--config", join(folder, `${id}.properties`)];
+  const { child } = launch("node", args, { logFile });
+  nodes.set(id, child);
+  await retryUntil(60_000, "it is ready", async () => {
+    if (hasExited(child)) throw Object.assign(new Error("it has exited"), { isFinal: true });
+    return (await fetch(`http://127.0.0.1:${port + 20 + id}/ready`, { headers: { connection: "close" } })).ok;
+  }).catch((cause) => {
+    const tail = execFileSync("tail", ["-n", "3", logFile]);
+    throw new Error(`node ${id} of ${build === old ? commit : "this build"} does not get ready: ${tail}`, { cause });
   });
-  nodes.set(id, node);
-  const until = Date.now() + 60_000;
-  while (
-    !(await fetch(`http://127.0.0.1:${port + 20 + id}/ready`, { headers: { connection: "close" } }).then(
-      (one) => one.ok,
-      () => false,
-    ))
-  ) {
-    if (node.exitCode !== null || Date.now() > until)
-      throw new Error(
-        `node ${id} of ${build === old ? commit : "this build"} does not get ready: ${execFileSync("tail", ["-n", "3", join(folder, `${id}.log`)])}`,
-      );
-    await sleep(50);
-  }
 }
 async function stop(id, signal = "SIGTERM") {
-  const node = nodes.get(id),
-    gone = new Promise((done) => node.once("exit", done));
-  if (node.exitCode !== null || node.signalCode !== null)
+  if (hasExited(nodes.get(id)))
     throw new Error(`node ${id} ended by itself: ${execFileSync("tail", ["-n", "3", join(folder, `${id}.log`)])}`);
-  node.kill(signal);
-  await gone;
+  await stopProcess(nodes.get(id), signal);
 }
 const status = (build) => {
   try {
@@ -270,10 +262,10 @@ async function raiseFeatureLevel() {
 }
 
 const zookeeper = onZooKeeper
-  ? spawn(
+  ? launch(
       "node",
       [join(here, "dist/main.js"), "zookeeper", "--port", port + 30, "--data", join(folder, "zk"), "--tick", "500"],
-      { stdio: ["ignore", "ignore", openLogFile(join(folder, "zookeeper.log"))] },
+      { logFile: join(folder, "zookeeper.log") },
     )
   : null;
 let code = 1;
@@ -385,16 +377,8 @@ try {
 } catch (error) {
   console.log(`FAILED: ${error.message}`);
 } finally {
-  for (const node of nodes.values()) node.kill("SIGTERM");
-  await Promise.all(
-    [...nodes.values()].map(
-      (node) => node.exitCode !== null || node.signalCode !== null || new Promise((done) => node.once("exit", done)),
-    ),
-  );
-  if (zookeeper !== null && zookeeper.exitCode === null) {
-    zookeeper.kill("SIGTERM");
-    await new Promise((done) => zookeeper.once("exit", done));
-  }
+  await Promise.all([...nodes.values()].map((node) => stopProcess(node, "SIGTERM")));
+  await zookeeper?.stop("SIGTERM");
   rmSync(folder, { recursive: true, force: true });
 }
 process.exit(code);

@@ -1,7 +1,5 @@
 /** With authentication, a port is open only if the values say so, and then the notes, the log and `check` report it. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
@@ -9,13 +7,13 @@ import { join } from "node:path";
 import { ADMINISTRATOR, authority, saveSecrets } from "../certificates.mjs";
 import { ROOT, run, until } from "../processes.mjs";
 import { openPorts } from "../probe-ports.mjs";
+import { hasExited, launchKontiki, MAIN } from "../../launch.mjs";
 import { apiServer } from "./api.mjs";
 import { renderMatrix } from "./security-matrix.mjs";
 import { freePorts } from "./settings.mjs";
 import { helm, MAJORS } from "./tools.mjs";
 
 const built = (path) => createRequire(import.meta.url)(join(ROOT, "dist", path));
-const MAIN = join(ROOT, "dist/main.js");
 const POD = { POD_NAME: "r-kontiki-controller-0", HOST_IP: "127.0.0.1", ZONE: "a" };
 
 const SECRETS = "tls.existingSecret=tls,auth.adminSecret=admin";
@@ -197,19 +195,15 @@ async function withNode(work, files, inspect) {
   ];
   const config = saveProperties(work, "node.properties", properties.join("\n"));
   const client = saveProperties(work, "client.properties", files["client.properties"]);
-  const node = spawn(process.execPath, [MAIN, "node", "--config", config], { env: { ...process.env, ...POD } });
-  const exited = once(node, "exit");
-  let log = "";
-  for (const stream of [node.stdout, node.stderr]) stream.on("data", (chunk) => (log += chunk));
+  const { child, printed, stop } = launchKontiki(["node", "--config", config], { env: POD });
   try {
-    await until("the node is ready", 120_000, () => log.includes("node-ready") || node.exitCode !== null, 50);
+    await until("the node is ready", 120_000, () => printed.all.includes("node-ready") || hasExited(child), 50);
     const kontiki = (...words) =>
       run(process.execPath, [MAIN, ...words, "--bootstrap", `${host}:${actual[9092]}`, "--command-config", client]);
-    await inspect({ target: { host, ports, actual }, log: () => log, kontiki });
+    await inspect({ target: { host, ports, actual }, log: () => printed.all, kontiki });
   } catch (cause) {
-    throw new Error(`${cause.message}\nthe node's log:\n${log}`, { cause });
+    throw new Error(`${cause.message}\nthe node's log:\n${printed.all}`, { cause });
   } finally {
-    node.kill("SIGKILL");
-    await exited;
+    await stop("SIGKILL");
   }
 }

@@ -1,13 +1,14 @@
 /** What the chart tells a node, given to the build: every pod's settings are read, and one node is started with them, on loopback. */
-import { execFile, execFileSync, spawn } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { createServer } from "node:net";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { ADMINISTRATOR, authority, saveSecrets } from "../certificates.mjs";
+import { hasExited, launch } from "../../launch.mjs";
+import { retryUntil } from "../../wait.mjs";
 import { podOf } from "./restricted.mjs";
 
 const repository = resolve(import.meta.dirname, "../../..");
@@ -218,29 +219,17 @@ export async function startNode(folder, objects, metrics = [], more = () => []) 
   );
   const files = [...saveSettings(work, set, objects, placed), here].flatMap((file) => ["--config", file]);
   const bootstrap = `127.0.0.1:${port + 1}`;
-  const node = spawn(process.execPath, [join(folder, "kontiki"), "node", ...files], {
-    env: { ...process.env, ...environmentOf(`${set.metadata.name}-0`), KONTIKI_BOOTSTRAP: bootstrap },
-    stdio: ["ignore", "pipe", "pipe"],
-  });
-  let said = "";
-  for (const stream of [node.stdout, node.stderr]) stream.on("data", (chunk) => (said += chunk));
-  const ended = new Promise((settle) => node.once("exit", settle));
+  const env = { ...environmentOf(`${set.metadata.name}-0`), KONTIKI_BOOTSTRAP: bootstrap };
+  const { child, printed, stop } = launch(process.execPath, [join(folder, "kontiki"), "node", ...files], { env });
   try {
-    const untilMs = performance.now() + START_MS;
-    while (
-      !(await fetch(`http://127.0.0.1:${port + 2}/ready`).then(
-        (answer) => answer.ok,
-        () => false,
-      ))
-    ) {
-      if (node.exitCode !== null || performance.now() > untilMs) return [`it is not ready: ${said.slice(-2_000)}`];
-      await sleep(100);
-    }
+    const isSettled = async () => hasExited(child) || (await fetch(`http://127.0.0.1:${port + 2}/ready`)).ok;
+    const isInTime = await retryUntil(START_MS, "the node is ready", isSettled, 100).catch(() => false);
+    if (!isInTime || hasExited(child)) return [`it is not ready: ${printed.all.slice(-2_000)}`];
     const reach = ["--bootstrap", bootstrap, ...(client === null ? [] : ["--command-config", client])];
     await run(folder, ["topics", "create", "chart", ...reach]);
     await run(folder, ["produce", "chart", ...reach], "a record\n");
     const { stdout } = await run(folder, ["consume", "chart", "--no-follow", ...reach]);
-    const secret = [ADMINISTRATOR.password, "PRIVATE KEY"].filter((one) => said.includes(one));
+    const secret = [ADMINISTRATOR.password, "PRIVATE KEY"].filter((one) => printed.all.includes(one));
     const page = await fetch(`http://127.0.0.1:${port + 2}/metrics`).then((answer) => answer.text());
     return [
       ...metrics.filter((name) => !page.includes(`\n${name}{`)).map((name) => `there is no metric ${name}`),
@@ -254,9 +243,8 @@ export async function startNode(folder, objects, metrics = [], more = () => []) 
       ...secret.map((one) => `what it printed holds ${one}`),
     ];
   } finally {
-    node.kill("SIGTERM");
-    const late = setTimeout(() => node.kill("SIGKILL"), 20_000);
-    await ended;
+    const late = setTimeout(() => child.kill("SIGKILL"), 20_000);
+    await stop("SIGTERM");
     clearTimeout(late);
     rmSync(work, { recursive: true, force: true });
   }
