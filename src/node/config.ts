@@ -10,6 +10,7 @@ import type { PeerTls } from "../broker/replication/follower/replica-client.js";
 import { isWildcard, readAddress, readListeners, type Address, type NamedAddress } from "./addresses.js";
 import { exposureOf, type Exposure } from "../protocol/security/exposed-controllers.js";
 import type { ListenerSecurity, SecurityProtocol } from "../protocol/security/listener-security.js";
+import type { BrokerListName } from "../controller/metadata/broker-settings.js";
 import { readQuorum, type Voter } from "./quorum-config.js";
 import { accessConfig } from "./security/access-settings.js";
 import { interBrokerListener, listenerProtocols, listenerSecurity } from "./security/listener-security.js";
@@ -283,7 +284,7 @@ function checkFolder(setting: string, path: string): void {
     throw new SettingsError(`${setting}: ${path}: the quotes would be part of the path: remove them`);
 }
 
-function checkAmong(settings: Settings, name: string, other: string, known: readonly string[]): void {
+function checkAmong(settings: Settings, name: BrokerListName, other: string, known: readonly string[]): void {
   const strange = settings.list(name).find((one) => !known.some((item) => item.toUpperCase() === one.toUpperCase()));
   if (strange !== undefined) throw new SettingsError(`${name}: ${strange} is not in ${other}`);
 }

@@ -141,7 +141,7 @@ function settingsOf(
   refuse(resolved, (name) => places.get(name));
   fillIn(values, environment);
   const { settings, warnings, warningCodes } = readSettings(values, places, resolved.secret);
-  const folders = ["log.dirs", "log.dir", "metadata.log.dir", "cordoned.log.dirs"].filter(
+  const folders = (["log.dirs", "log.dir", "metadata.log.dir", "cordoned.log.dirs"] as const).filter(
     (name) => settings.has(name) && settings.text(name) !== "",
   );
   return {

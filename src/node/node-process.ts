@@ -32,6 +32,7 @@ import { preventDeadlockAtExit } from "../platform/host/system-library.js";
 import { addressText } from "../platform/world/address.js";
 import type { Logger } from "../platform/world/logger.js";
 import { authenticatesClients, unauthenticatedListeners } from "../protocol/security/unauthenticated-listeners.js";
+import type { BrokerTextName } from "../controller/metadata/broker-settings.js";
 import type { BrokerRole } from "./broker-role.js";
 import { CatchingUp } from "./catching-up.js";
 import type { ConsoleConfig } from "./console/config.js";
@@ -240,7 +241,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
 }
 
 function warnOfAuthenticationBypass(lines: Logger, { settings }: ProcessConfig): void {
-  const setting = (name: string) => settings.text(name);
+  const setting = (name: BrokerTextName) => settings.text(name);
   if (!authenticatesClients(setting)) return;
   for (const found of unauthenticatedListeners(setting).filter((one) => one.isDeclaredPrivate !== true))
     lines.warn({ event: "authentication-bypass", ...found }, "listener bypasses authentication");

@@ -4,6 +4,7 @@
  */
 import { readConnectString } from "../controller/zookeeper/client/connect-string.js";
 import type { ZooKeeperConfig } from "../controller/zookeeper/client/session.js";
+import type { BrokerListName } from "../controller/metadata/broker-settings.js";
 import { isWildcard, readListeners, type Address } from "./addresses.js";
 import { brokerConfig, nodeConfig, type BrokerConfig, type NodeConfig } from "./config.js";
 import { listenerProtocols } from "./security/listener-security.js";
@@ -81,7 +82,7 @@ function besideBrokers({ listeners, interBrokerListener, settings }: BrokerConfi
 }
 
 function controlListener(settings: Settings, name: string): Reached {
-  const called = (setting: string): Address | undefined =>
+  const called = (setting: BrokerListName): Address | undefined =>
     readListeners(settings.list(setting), setting).find((one) => one.name === name);
   const listen = called("listeners");
   if (listen === undefined)

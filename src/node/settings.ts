@@ -1,7 +1,16 @@
 /** A node's settings, with Kafka's names. An invalid setting fails startup with a message that explains the fix. */
 import { nearestOf } from "../platform/base/similar-names.js";
 import { withoutUnit } from "../platform/format/amounts.js";
-import { BROKER_SETTINGS, isFor, isUnsupportedGuard } from "../controller/metadata/broker-settings.js";
+import {
+  BROKER_SETTINGS,
+  isFor,
+  isUnsupportedGuard,
+  type BrokerFlagName,
+  type BrokerListName,
+  type BrokerNumberName,
+  type BrokerSettingName,
+  type BrokerTextName,
+} from "../controller/metadata/broker-settings.js";
 import type { BrokerSetting, Coordinator } from "../controller/metadata/setting-layers.js";
 import { brokenRelations, adjustedDefaults } from "../controller/metadata/setting-relations.js";
 import { listOf, readValue } from "../controller/metadata/setting-value.js";
@@ -35,31 +44,36 @@ export class Settings {
   }
 
   /** Whether the setting is explicitly set, in a file or the environment. */
-  has(name: string): boolean {
+  has(name: BrokerSettingName): boolean {
     return this.#find(name) !== undefined;
   }
 
   /** Whether the setting has an override for this listener. */
-  isOwn(name: string): boolean {
+  isOwn(name: BrokerSettingName): boolean {
     return this.#prefixes.some((prefix) => this.#given.has(prefix + name));
   }
 
   /** The value or the default; null if there is neither. */
-  text(name: string): string | null {
+  text(name: BrokerTextName): string | null {
     return this.#find(name) ?? SETTING_BY_NAME.get(name)?.default ?? null;
   }
 
-  number(name: string): number {
+  /** The value if it is set, without the default. Only for names that are not known at compile time. */
+  explicit(name: string): string | null {
+    return this.#find(name) ?? null;
+  }
+
+  number(name: BrokerNumberName): number {
     const text = this.text(name);
     if (text === null) throw new SettingsError(`${name} is required: add ${name}=...`);
     return Number(text);
   }
 
-  flag(name: string): boolean {
+  flag(name: BrokerFlagName): boolean {
     return this.text(name) === "true";
   }
 
-  list(name: string): readonly string[] {
+  list(name: BrokerListName): readonly string[] {
     return listOf(this.text(name) ?? "");
   }
 

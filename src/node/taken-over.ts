@@ -12,6 +12,7 @@ import { listOf } from "../controller/metadata/setting-value.js";
 import { crc32c } from "../platform/base/crc32c.js";
 import { listFolder } from "../platform/host/disk/temporary.js";
 import { absolutePath, readTextFile } from "../platform/host/process/process.js";
+import type { BrokerListName } from "../controller/metadata/broker-settings.js";
 import { resolveValues } from "./config-providers.js";
 import { Settings, SettingsError } from "./settings.js";
 
@@ -127,7 +128,7 @@ export function foldersIn(given: ReadonlyMap<string, string>, environment: Envir
   const values = new Map(given);
   resolveValues(values, environment, (name) => FOLDER_SETTINGS.some((one) => one === name));
   const settings = new Settings(values);
-  const paths = (name: string) => settings.list(name).map((path) => absolutePath(path));
+  const paths = (name: BrokerListName) => settings.list(name).map((path) => absolutePath(path));
   const data = [...new Set(paths(settings.has("log.dirs") ? "log.dirs" : "log.dir"))];
   return { data, metadata: paths("metadata.log.dir")[0] ?? null, cordoned: settings.list("cordoned.log.dirs") };
 }

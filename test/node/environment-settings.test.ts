@@ -136,7 +136,10 @@ describe("keystores as the images of Apache and Confluent have them", () => {
       new Map(Object.entries({ listeners: "A://:9092", "listener.security.protocol.map": `A:${protocol}`, ...more })),
     );
     const report = withImageStores(settings, environment, folder);
-    return { found: report.settings.given().filter(([name]) => !settings.has(name)), warnings: report.warnings };
+    return {
+      found: report.settings.given().filter(([name]) => settings.explicit(name) === null),
+      warnings: report.warnings,
+    };
   };
   const at = `${folder}/kafka.p12`;
 

@@ -85,7 +85,7 @@ test("the only voter gives internal topics a replica on each broker that has joi
   const replicasWith = (brokers: number, more = {}) => {
     const { settings } = load({ ...voter, ...more });
     const expected = settings.number("kontiki.brokers.expected");
-    return ["offsets.topic", "transaction.state.log"].map((topic) =>
+    return (["offsets.topic", "transaction.state.log"] as const).map((topic) =>
       defaultReplicationFactor(Array<object>(brokers).fill({}), {
         factor: settings.number(`${topic}.replication.factor`),
         expected,

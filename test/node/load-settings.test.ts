@@ -122,7 +122,12 @@ describe("slips that would cost data", () => {
   test("a time or a size may have a unit, in the file and in the environment", () => {
     const file = `${FILE}log.retention.ms=7d\nlog.retention.hours=3d\nlog.cleaner.dedupe.buffer.size=64MiB\n`;
     const { settings } = load(file, { KAFKA_LOG_SEGMENT_BYTES: "1GiB" });
-    const names = ["log.retention.ms", "log.retention.hours", "log.cleaner.dedupe.buffer.size", "log.segment.bytes"];
+    const names = [
+      "log.retention.ms",
+      "log.retention.hours",
+      "log.cleaner.dedupe.buffer.size",
+      "log.segment.bytes",
+    ] as const;
     expect(names.map((name) => settings.text(name))).toEqual(["604800000", "72", "67108864", "1073741824"]);
   });
 

@@ -120,7 +120,7 @@ function topicValue(name: string, text: string): Outcome {
 
 function nodeValue(settings: Settings, name: string): Value {
   const setting = BROKER_SETTINGS.find((one) => one.name === name);
-  const text = settings.text(name);
+  const text = settings.explicit(name) ?? setting?.default ?? null;
   return setting === undefined || text === null ? null : typed(setting, text);
 }
 

@@ -10,6 +10,7 @@ import { finishMoves } from "../log/move/finish-moves.js";
 import { LogMove } from "../log/move/log-move.js";
 import { MoveEnded, Side } from "../log/move/side.js";
 import type { LogDirectory } from "../log/directory/log-directory.js";
+import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
 import { IoRate } from "./compaction/io-rate.js";
 import type { LocalReplicas } from "./local-replicas.js";
 import type { LogDirectories } from "./log-directories.js";
@@ -27,7 +28,7 @@ export interface LogMovesParts {
   readonly directories: LogDirectories;
   readonly replicas: Pick<LocalReplicas, "get" | "lanes" | "onLeftBehind">;
   readonly nodeId: NodeId;
-  readonly settings: { number(name: string): number };
+  readonly settings: SettingsReader<"number">;
   readonly image: () => MetadataImage;
   /** Its disk has failed. */
   readonly isOffline: (topicId: Uuid, partition: number) => boolean;

@@ -2,12 +2,13 @@
 import type { NodeId, Uuid } from "../../platform/base/ids.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
 import type { BrokerDefaults } from "../../controller/metadata/setting-layers.js";
+import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
 import type { PeerTls } from "./follower/replica-client.js";
 import type { LogDirectories } from "./log-directories.js";
 import type { SchemaVerifier } from "./schema-verifier.js";
 import type { TransactionVerifier } from "./transaction-verifier.js";
 
-export type ReplicaSettings = { number(name: string): number; flag(name: string): boolean };
+export type ReplicaSettings = SettingsReader<"number" | "flag">;
 
 export interface ReplicaManagerParts {
   readonly nodeId: NodeId;

@@ -9,6 +9,7 @@ import type { NodeId } from "../../platform/base/ids.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
 import type { BrokerState } from "../../controller/metadata/cluster-image.js";
 import type { Clock } from "../../platform/world/clock.js";
+import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
 import type { FetcherManager } from "./follower/fetcher-manager.js";
 import type { LeaderView } from "./leader/leader-view.js";
 import type { LocalReplicas } from "./local-replicas.js";
@@ -45,7 +46,7 @@ export function servesRack(broker: BrokerState | null, { rack, listener }: Consu
 export interface RackReadsParts {
   readonly nodeId: NodeId;
   readonly coordination: Pick<Coordination, "image">;
-  readonly settings: { number(name: string): number };
+  readonly settings: SettingsReader<"number">;
   readonly replicas: Pick<LocalReplicas, "get">;
   readonly fetchers: Pick<FetcherManager, "respondedMs">;
 }

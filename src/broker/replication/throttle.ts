@@ -11,6 +11,7 @@ import type { NodeId } from "../../platform/base/ids.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
 import type { MetadataImage } from "../../controller/metadata/image.js";
 import { listOf } from "../../controller/metadata/setting-value.js";
+import type { SettingsReader, BrokerNumberName } from "../../controller/metadata/broker-settings.js";
 import { isElectable } from "./follower/eligibility.js";
 import type { Replica } from "./replica.js";
 
@@ -59,7 +60,7 @@ export interface ThrottleParts {
   readonly self: NodeId;
   readonly image: () => MetadataImage;
   readonly nowMs: () => number;
-  readonly settings: { number(name: string): number };
+  readonly settings: SettingsReader<"number">;
 }
 
 /** Rates from here on mean no throttle. This is the default. */
@@ -70,7 +71,7 @@ const PORTION = 0.1;
 /** One side of one broker. */
 export class Throttle {
   readonly #window = new RateWindow();
-  readonly #rate: string;
+  readonly #rate: BrokerNumberName;
   readonly #replicas: string;
   /** Parsed lists of throttled replicas, by topic. */
   readonly #lists = new Map<string, { readonly text: string; readonly has: (partition: number) => boolean }>();

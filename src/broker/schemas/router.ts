@@ -15,6 +15,7 @@ import { within } from "../../platform/world/within.js";
 import type { World } from "../../platform/world/world.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import { InternalTopicCreation } from "../shards/internal-topic.js";
+import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
 import { serverInfo } from "./api/server-info.js";
 import { createRegistryLeader } from "./leader.js";
 import { RegistryMetrics } from "./metrics.js";
@@ -49,7 +50,7 @@ export interface RouterParts {
   readonly nodeId: NodeId;
   readonly softwareVersion: string;
   readonly coordination: Coordination;
-  readonly settings: { number(name: string): number };
+  readonly settings: SettingsReader<"number">;
   readonly replicas: Pick<ReplicaManager, "onLeadership" | "leaderLog">;
   /** Until admission is open, this broker's metadata and ACLs may be incomplete. */
   readonly admission: { readonly isOpen: boolean };

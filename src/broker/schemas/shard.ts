@@ -17,6 +17,7 @@ import type { AbortedTransaction } from "../log/producers/transactions.js";
 import type { LeaderLog } from "../replication/leader/leader-log.js";
 import { replayBatch, type Replayer } from "../shards/replay.js";
 import type { CoordinatorRecord } from "../shards/shard.js";
+import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
 import { createRegistryLeader } from "./leader.js";
 import { BYTES_MAX_SETTING } from "./limits.js";
 import { OtherWriters, OWN_HEADER, type RegistryGroups } from "./other-writers.js";
@@ -57,7 +58,7 @@ export class RegistryShard implements RegistryLog {
   constructor(
     readonly world: World,
     readonly log: LeaderLog,
-    readonly settings: { number(name: string): number },
+    readonly settings: SettingsReader<"number">,
     registryGroups: () => Promise<RegistryGroups>,
     private readonly idFloorAt: (logStart: number) => number,
   ) {

@@ -1,12 +1,13 @@
 /** The requirements on the `_schemas` topic. It is an ordinary topic, which clients may create and reconfigure. */
 import type { InternalTopic } from "../shards/internal-topic.js";
+import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
 import { SCHEMAS_TOPIC } from "./registry.js";
 
 /** JSON escaping can expand a schema sixfold. `copy` and `restore` reject batches above this limit. */
 const MESSAGE_MAX_BYTES = 32 * 1024 * 1024;
 const SEGMENT_BYTES = 100 * 1024 * 1024;
 
-export function schemasTopic(settings: { number(name: string): number }): InternalTopic {
+export function schemasTopic(settings: SettingsReader<"number">): InternalTopic {
   return {
     name: SCHEMAS_TOPIC,
     contents: "schemas",

@@ -3,7 +3,15 @@
  * immediately.
  */
 import type { NodeId } from "../../platform/base/ids.js";
-import { BROKER_SETTINGS, brokerSetting, isFor } from "../../controller/metadata/broker-settings.js";
+import {
+  BROKER_SETTINGS,
+  brokerSetting,
+  isFor,
+  type BrokerFlagName,
+  type BrokerNumberName,
+  type BrokerSettingName,
+  type BrokerTextName,
+} from "../../controller/metadata/broker-settings.js";
 import {
   type BrokerDefaults,
   brokerLayers,
@@ -18,8 +26,9 @@ const LISTENER_CLIENT_AUTH = /^listener\.name\..+\.ssl\.client\.auth$/;
 
 /** The static settings, from the node's file and environment. */
 export interface StaticSettings {
-  has(name: string): boolean;
-  text(name: string): string | null;
+  has(name: BrokerSettingName): boolean;
+  explicit(name: string): string | null;
+  text(name: BrokerSettingName): string | null;
   given(): readonly (readonly [string, string])[];
 }
 
@@ -35,21 +44,21 @@ export class BrokerSettings {
   ) {}
 
   /** Some settings are read on every fetch, so values are cached until the image changes. */
-  text(name: string): string | null {
+  text(name: BrokerTextName): string | null {
     this.#refresh();
     let found = this.#texts.get(name);
     if (found === undefined) this.#texts.set(name, (found = this.layers(name)[0]?.value ?? null));
     return found;
   }
 
-  number(name: string): number {
+  number(name: BrokerNumberName): number {
     this.#refresh();
     let found = this.#numbers.get(name);
     if (found === undefined) this.#numbers.set(name, (found = Number(this.text(name))));
     return found;
   }
 
-  flag(name: string): boolean {
+  flag(name: BrokerFlagName): boolean {
     return this.text(name) === "true";
   }
 
@@ -84,7 +93,7 @@ export class BrokerSettings {
 
   /** The topic defaults in this node's configuration file. */
   get defaults(): BrokerDefaults {
-    return { brokerId: this.nodeId, given: (name) => (this.fixed.has(name) ? this.fixed.text(name) : null) };
+    return { brokerId: this.nodeId, given: (name) => this.fixed.explicit(name) };
   }
 
   #refresh(): void {

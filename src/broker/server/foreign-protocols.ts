@@ -1,6 +1,7 @@
 /** Recognises a client's protocol by its first bytes, and explains what to change if it is not the listener's. */
 import type { ListenerSecurity, SecurityProtocol } from "../../protocol/security/listener-security.js";
 import type { Mechanism } from "../../protocol/security/sasl/mechanisms.js";
+import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
 
 /** The number of bytes needed to identify the protocol. */
 export const OPENING_BYTES = 12;
@@ -37,7 +38,7 @@ export interface ClientRequirements {
 
 export function requirementsOf(
   { protocol, sasl }: Pick<ListenerSecurity, "protocol" | "sasl">,
-  settings: { text(name: string): string | null },
+  settings: SettingsReader<"text">,
 ): ClientRequirements {
   return { protocol, mechanisms: sasl?.mechanisms ?? [], http: settings.text("kontiki.http.listener") ?? "" };
 }

@@ -16,6 +16,7 @@ import { CLIENT_ERRORS } from "../shards/pending-replies.js";
 import { CoordinatorRuntime, type Outcome, type Unavailable } from "../shards/runtime.js";
 import { within } from "../../platform/world/within.js";
 import type { World } from "../../platform/world/world.js";
+import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
 import { begin } from "./begin.js";
 import { CommitHolds, HOLD_MAX_MS, unmarkedAfter } from "./commit-holds.js";
 import {
@@ -65,7 +66,7 @@ export interface TransactionParts {
   readonly nodeId: NodeId;
   readonly replicas: ReplicaManager;
   readonly coordination: Coordination;
-  readonly settings: { number(name: string): number; flag(name: string): boolean };
+  readonly settings: SettingsReader<"number" | "flag">;
   readonly producerIds: {
     next(): Promise<{ readonly ok: true; readonly id: bigint } | { readonly ok: false; readonly error: Unavailable }>;
   };

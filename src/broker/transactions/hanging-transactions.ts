@@ -11,6 +11,7 @@ import type { World } from "../../platform/world/world.js";
 import type { OpenTransaction } from "../replication/leader/open-transactions.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { Outcome, Unavailable } from "../shards/runtime.js";
+import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
 import { TRANSACTIONS_TOPIC } from "./transactions-topic.js";
 import type { DescribeError, ListedTransaction, TransactionDescription, TransactionFilter } from "./requests.js";
 
@@ -89,7 +90,7 @@ export class HangingTransactions {
       readonly nodeId: NodeId;
       readonly replicas: Pick<ReplicaManager, "openTransactions" | "endTransaction">;
       readonly coordination: Coordination;
-      readonly settings: { number(name: string): number; flag(name: string): boolean };
+      readonly settings: SettingsReader<"number" | "flag">;
       readonly links: CoordinatorLinks;
     },
     readonly transactions: TransactionLookup,

@@ -3,6 +3,7 @@ import { boundedDelayMs } from "../../platform/base/bounded-delay.js";
 import type { CoordinatorRuntime } from "../shards/runtime.js";
 import { expiryOf } from "../../platform/world/expiry.js";
 import type { World } from "../../platform/world/world.js";
+import type { SettingsReader, BrokerNumberName } from "../../controller/metadata/broker-settings.js";
 import { isOverdue } from "./end.js";
 import type { TransactionShard } from "./transaction-shard.js";
 
@@ -25,10 +26,10 @@ export class Housekeeping {
   constructor(
     readonly world: World,
     readonly runtime: CoordinatorRuntime<TransactionShard>,
-    settings: { number(name: string): number },
+    settings: SettingsReader<"number">,
     readonly abort: (transactionalId: string) => Promise<void>,
   ) {
-    const every = (name: string) => boundedDelayMs(settings.number(name), INTERVAL_LEAST_MS);
+    const every = (name: BrokerNumberName) => boundedDelayMs(settings.number(name), INTERVAL_LEAST_MS);
     this.#expirationMs = settings.number("transactional.id.expiration.ms");
     const abortMs = every("transaction.abort.timed.out.transaction.cleanup.interval.ms");
     const expireMs = every("transaction.remove.expired.transaction.cleanup.interval.ms");

@@ -1,8 +1,32 @@
 /** All broker settings: Apache Kafka's, the ZooKeeper settings of older Kafka versions, and Kontiki's own. */
-import { KAFKA_SETTINGS } from "./kafka-settings.js";
-import { OWN_SETTINGS } from "./own-settings.js";
-import { ZOOKEEPER_SETTINGS } from "./zookeeper-settings.js";
+import { KAFKA_SETTINGS, type KafkaRow } from "./kafka-settings.js";
+import { OWN_SETTINGS, type OwnRow } from "./own-settings.js";
+import { ZOOKEEPER_SETTINGS, type ZooKeeperRow } from "./zookeeper-settings.js";
 import type { Coordinator, BrokerSetting } from "./setting-layers.js";
+import type { FlagName, ListName, NumberName } from "./setting-types.js";
+
+type BrokerRow = KafkaRow | OwnRow | ZooKeeperRow;
+export type BrokerSettingName = BrokerRow["name"];
+export type BrokerNumberName = NumberName<BrokerRow>;
+export type BrokerFlagName = FlagName<BrokerRow>;
+/** Kafka declares the last two as strings, but a node splits them at commas. */
+export type BrokerListName = ListName<BrokerRow> | "listener.security.protocol.map" | "metadata.log.dir";
+/** Any setting can be read as text, and so can a listener's override. */
+export type BrokerTextName =
+  | BrokerSettingName
+  | `listener.name.${string}.${"max.connections" | "max.connection.creation.rate" | "ssl.client.auth"}`;
+
+/**
+ * The getters that a component needs. Use this instead of declaring `number(name: string)`: TypeScript compares method
+ * parameters bivariantly, so such a declaration would silently accept any name.
+ */
+export type SettingsReader<Getter extends keyof Getters> = Pick<Getters, Getter>;
+
+interface Getters {
+  text(name: BrokerTextName): string | null;
+  number(name: BrokerNumberName): number;
+  flag(name: BrokerFlagName): boolean;
+}
 
 /**
  * Whether the value requests a protection that this build does not implement, so that the node must not start. The

@@ -3,14 +3,19 @@
  * else the broker's values. They are cheap enough to compute for each request.
  */
 import { assert } from "../../platform/base/assert.js";
-import { groupNumber, groupSetting, type GroupSetting } from "./group-settings.js";
+import {
+  groupNumber,
+  groupSetting,
+  type GroupSetting,
+  type GroupNumberName,
+  type GroupSettingName,
+} from "./group-settings.js";
 import type { MetadataImage } from "./image.js";
 import { normalised } from "./setting-value.js";
+import type { BrokerNumberName, SettingsReader } from "./broker-settings.js";
 
 /** The broker's effective numeric settings. */
-export interface BrokerNumbers {
-  number(name: string): number;
-}
+export type BrokerNumbers = SettingsReader<"number">;
 
 /** Where a share partition without state begins. */
 export type OffsetReset =
@@ -71,10 +76,14 @@ export function streamsGroupSettings(image: Configs, groupId: string, broker: Br
 }
 
 function reader(own: ReadonlyMap<string, string>, broker: BrokerNumbers) {
-  const ofBroker = (name: string) => broker.number(name);
+  const ofBroker = (name: BrokerNumberName) => broker.number(name);
   return {
-    number: (name: string) => groupNumber(own, name, ofBroker) ?? ofBroker(known(name).broker ?? name),
-    text(name: string): string {
+    number(name: GroupNumberName): number {
+      const inherited = known(name).broker;
+      assert(inherited !== undefined, "every numeric group setting has a broker default");
+      return groupNumber(own, name, ofBroker) ?? ofBroker(inherited);
+    },
+    text(name: GroupSettingName): string {
       const [setting, value] = [known(name), own.get(name)];
       return value === undefined ? (setting.default ?? "") : normalised(setting, value);
     },

@@ -12,24 +12,26 @@ import {
 } from "./setting-layers.js";
 import { normalised, readValue } from "./setting-value.js";
 import { topicNameFault } from "./topic-name.js";
+import type { NumberName } from "./setting-types.js";
+import type { BrokerNumberName } from "./broker-settings.js";
 
 export interface GroupSetting extends LayeredSetting {
   readonly type: "int" | "boolean" | "string";
   /** The name of the broker setting that provides the default. */
-  readonly broker?: string;
+  readonly broker?: BrokerNumberName;
   /** The names of the broker settings that bound the group's value. */
-  readonly least?: string;
-  readonly most?: string;
+  readonly least?: BrokerNumberName;
+  readonly most?: BrokerNumberName;
 }
 
 type Kind = "consumer" | "share" | "streams";
 
-function ofBroker(kind: Kind, name: string) {
-  return { name: `${kind}.${name}`, broker: `group.${kind}.${name}` };
+function ofBroker<K extends Kind, Name extends string>(kind: K, name: Name) {
+  return { name: `${kind}.${name}`, broker: `group.${kind}.${name}` } as const;
 }
 
-function bounded(kind: Kind, name: string) {
-  return { ...ofBroker(kind, name), least: `group.${kind}.min.${name}`, most: `group.${kind}.max.${name}` };
+function bounded<K extends Kind, Name extends string>(kind: K, name: Name) {
+  return { ...ofBroker(kind, name), least: `group.${kind}.min.${name}`, most: `group.${kind}.max.${name}` } as const;
 }
 
 /** `earliest`, `latest`, or `by_duration:` with an ISO 8601 duration. */
@@ -38,7 +40,7 @@ const OFFSET_RESET = /^(earliest|latest|by_duration:\+?P(?=.)(\d+D)?(T(?=.)(\d+H
 const DEAD_LETTER_TOPIC = "errors.deadletterqueue.topic.name";
 
 // prettier-ignore
-export const GROUP_SETTINGS: readonly GroupSetting[] = [
+const TABLE = [
   { ...bounded("consumer", "assignment.interval.ms"), type: "int", default: "1000", min: 0 },
   { ...bounded("consumer", "heartbeat.interval.ms"), type: "int", default: "5000", min: 1 },
   { ...bounded("consumer", "session.timeout.ms"), type: "int", default: "45000", min: 1 },
@@ -58,7 +60,12 @@ export const GROUP_SETTINGS: readonly GroupSetting[] = [
   { ...ofBroker("streams", "initial.rebalance.delay.ms"), type: "int", default: "3000", min: 0 },
   { ...ofBroker("streams", "num.standby.replicas"), most: "group.streams.max.standby.replicas", type: "int", default: "0", min: 0 },
   { ...bounded("streams", "session.timeout.ms"), type: "int", default: "45000", min: 1 },
-];
+] as const satisfies readonly GroupSetting[];
+
+export const GROUP_SETTINGS: readonly GroupSetting[] = TABLE;
+type GroupRow = (typeof TABLE)[number];
+export type GroupSettingName = GroupRow["name"];
+export type GroupNumberName = NumberName<GroupRow>;
 
 const BY_NAME: ReadonlyMap<string, GroupSetting> = new Map(GROUP_SETTINGS.map((setting) => [setting.name, setting]));
 
@@ -82,14 +89,18 @@ export function groupSettingValues(
 }
 
 /** @param broker returns the effective value of a broker setting */
-export function wrongGroupSetting(name: string, value: string, broker: (name: string) => string | null): string | null {
+export function wrongGroupSetting(
+  name: string,
+  value: string,
+  broker: (name: BrokerNumberName) => string | null,
+): string | null {
   const setting = groupSetting(name);
   if (setting === null) return "no such group setting";
   const reading = readValue(setting, value);
   if (!reading.ok) return reading.wrong;
   if (name === DEAD_LETTER_TOPIC) return wrongDeadLetterTopic(reading.text);
   const number = Number(reading.text);
-  const bound = (limit: string | undefined) => (limit === undefined ? null : broker(limit));
+  const bound = (limit: BrokerNumberName | undefined) => (limit === undefined ? null : broker(limit));
   const [least, most] = [bound(setting.least), bound(setting.most)];
   if (least !== null && number < Number(least)) return `must be at least ${least}, the broker's ${setting.least}`;
   if (most !== null && number > Number(most)) return `must be at most ${most}, the broker's ${setting.most}`;
@@ -117,8 +128,8 @@ export function groupSettingsConflict(value: (setting: GroupSetting) => string |
  */
 export function groupNumber(
   own: ReadonlyMap<string, string>,
-  name: string,
-  broker: (name: string) => number,
+  name: GroupNumberName,
+  broker: (name: BrokerNumberName) => number,
 ): number | null {
   const [setting, text] = [groupSetting(name), own.get(name)];
   if (setting === null || text === undefined) return null;

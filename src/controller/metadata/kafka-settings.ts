@@ -10,7 +10,7 @@ import type { BrokerSetting } from "./setting-layers.js";
 const ADDRESS_COUNTS = /^((\d{1,3}(\.\d{1,3}){3}|[\da-fA-F]*:[\da-fA-F:.]+):\d{1,9}\s*(,\s*|$))*$/;
 
 // prettier-ignore
-export const KAFKA_SETTINGS: readonly BrokerSetting[] = [
+const TABLE = [
   { name: "add.partitions.to.txn.retry.backoff.max.ms", type: "int", default: "100", update: "read-only", use: "applied", min: 0 },
   { name: "add.partitions.to.txn.retry.backoff.ms", type: "int", default: "20", update: "read-only", use: "applied", min: 1 },
   { name: "advertised.listeners", type: "list", default: null, update: "read-only", use: "applied", notEmpty: true },
@@ -378,4 +378,7 @@ export const KAFKA_SETTINGS: readonly BrokerSetting[] = [
   { name: "unclean.leader.election.interval.ms", type: "long", default: "300000", update: "read-only", use: "none", min: 1 },
   { name: "unstable.api.versions.enable", type: "boolean", default: "false", update: "read-only", use: "none" },
   { name: "unstable.feature.versions.enable", type: "boolean", default: "false", update: "read-only", use: "none" },
-];
+] as const satisfies readonly BrokerSetting[];
+
+export const KAFKA_SETTINGS: readonly BrokerSetting[] = TABLE;
+export type KafkaRow = (typeof TABLE)[number];

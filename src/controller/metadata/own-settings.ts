@@ -2,7 +2,7 @@
 import type { BrokerSetting } from "./setting-layers.js";
 
 // prettier-ignore
-export const OWN_SETTINGS: readonly BrokerSetting[] = [
+const TABLE = [
   { name: "kontiki.acks.durable", type: "boolean", default: "true", update: "cluster-wide", use: "applied", says: "If true, a write with acks=all is acknowledged only after every in-sync replica has flushed it to disk with fsync. If false, it is acknowledged once it is replicated in memory, as in Kafka. That is faster, but records can be lost if all in-sync replicas lose power at the same time." },
   { name: "kontiki.admin.password", type: "password", default: null, update: "read-only", use: "applied", says: "The password of `kontiki.admin.user`. Prefer a file reference, such as `${file:/run/secrets/kontiki:admin}`." },
   { name: "kontiki.admin.user", type: "string", default: null, update: "read-only", use: "applied", says: "The name of the initial super user on SASL listeners. The node authenticates this user with `kontiki.admin.password` until credentials for the same name are stored in the cluster." },
@@ -49,4 +49,7 @@ export const OWN_SETTINGS: readonly BrokerSetting[] = [
   { name: "kontiki.takeover.without", type: "list", default: "", update: "read-only", use: "applied", says: "The ids of failed nodes that a takeover should not wait for." },
   { name: "kontiki.upgrade.undo.ms", type: "long", default: "86400000", update: "cluster-wide", use: "applied", min: 0, says: "How long an upgrade can be rolled back, measured from when the last node starts running the new build. After this time, the cluster writes formats that the old build cannot read. The first client that uses transactions, share groups or streams groups may end the rollback window early." },
   { name: "kontiki.zookeeper.batch", type: "boolean", default: "true", update: "read-only", use: "applied", coordinator: "zookeeper", says: "If true, the controller batches many metadata changes into one ZooKeeper transaction. If false, each change is a separate transaction, as in Apache Kafka." },
-];
+] as const satisfies readonly BrokerSetting[];
+
+export const OWN_SETTINGS: readonly BrokerSetting[] = TABLE;
+export type OwnRow = (typeof TABLE)[number];

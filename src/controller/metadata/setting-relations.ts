@@ -1,35 +1,36 @@
 /** Constraints between a node's individually valid settings. Kafka checks the same constraints at startup. */
+import type { BrokerSettingName } from "./broker-settings.js";
 
-type Read = (name: string) => number;
+type Read = (name: BrokerSettingName) => number;
 
-interface Relation {
+interface Relation<Name = BrokerSettingName> {
   /** The two settings that are compared. The error is attributed to one that was set explicitly. */
-  readonly of: readonly [string, string];
+  readonly of: readonly [Name, Name];
   readonly holds: (first: number, second: number) => boolean;
   readonly words: string;
   /** A violation only causes a warning, because earlier builds accepted it. */
   readonly isBorne?: boolean;
 }
 
-const atMost = (first: string, second: string): Relation => ({
+const atMost = <A extends string, B extends string>(first: A, second: B): Relation<A | B> => ({
   of: [first, second],
   holds: (a, b) => a <= b,
   words: "must be at most",
 });
-const below = (first: string, second: string): Relation => ({
+const below = (first: BrokerSettingName, second: BrokerSettingName): Relation => ({
   of: [first, second],
   holds: (a, b) => a < b,
   words: "must be below",
 });
 
 /** Requires a group setting's default to lie between its configured minimum and maximum. */
-const between = (prefix: string, name: string): readonly Relation[] => [
+const between = <Prefix extends string, Name extends string>(prefix: Prefix, name: Name) => [
   atMost(`${prefix}.min.${name}`, `${prefix}.max.${name}`),
   atMost(`${prefix}.min.${name}`, `${prefix}.${name}`),
   atMost(`${prefix}.${name}`, `${prefix}.max.${name}`),
 ];
 
-const GROUPS = ["group.consumer", "group.share", "group.streams"].flatMap((prefix) => [
+const GROUPS = (["group.consumer", "group.share", "group.streams"] as const).flatMap((prefix) => [
   ...between(prefix, "heartbeat.interval.ms"),
   ...between(prefix, "session.timeout.ms"),
   ...between(prefix, "assignment.interval.ms"),
@@ -71,7 +72,7 @@ const RELATIONS: readonly Relation[] = [
 /** @returns a message for each violated constraint, with the name of the setting to change */
 export function brokenRelations(
   value: Read,
-  isGiven: (name: string) => boolean,
+  isGiven: (name: BrokerSettingName) => boolean,
 ): readonly { readonly name: string; readonly wrong: string; readonly isBorne: boolean }[] {
   return RELATIONS.filter(
     ({ of: [first, second], holds }) => (isGiven(first) || isGiven(second)) && !holds(value(first), value(second)),
@@ -89,10 +90,10 @@ const KAFKA_FETCH_WAIT_MS = 500;
  */
 export function adjustedDefaults(
   value: Read,
-  isGiven: (name: string) => boolean,
+  isGiven: (name: BrokerSettingName) => boolean,
 ): readonly (readonly [string, number])[] {
   const found: (readonly [string, number])[] = [];
-  const least = (name: string, limit: number) => {
+  const least = (name: BrokerSettingName, limit: number) => {
     if (!isGiven(name) && value(name) > limit) found.push([name, Math.max(1, Math.floor(limit))]);
   };
   least("broker.heartbeat.interval.ms", value("broker.session.timeout.ms") / 4);

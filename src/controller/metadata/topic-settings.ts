@@ -10,11 +10,13 @@ import {
 } from "./setting-layers.js";
 import { listOf, normalised } from "./setting-value.js";
 import { internalTopicSettings } from "./topic-name.js";
+import type { FlagName, ListName, NumberName } from "./setting-types.js";
+import type { BrokerSettingName } from "./broker-settings.js";
 
 export interface TopicSetting extends LayeredSetting {
   readonly type: "int" | "long" | "double" | "boolean" | "string" | "list";
   /** The broker settings that provide the default. The first one that is set applies. */
-  readonly synonyms: readonly Synonym[];
+  readonly synonyms: readonly (Synonym & { readonly name: BrokerSettingName })[];
   /** The setting is stored and reported, but has no effect. */
   readonly use?: "none";
   /** Hidden from DescribeConfigs. */
@@ -25,7 +27,7 @@ export interface TopicSetting extends LayeredSetting {
 const TOPIC_NAME_STRATEGY = "io.confluent.kafka.serializers.subject.TopicNameStrategy";
 
 // prettier-ignore
-export const TOPIC_SETTINGS: readonly TopicSetting[] = [
+const TABLE = [
   { name: "cleanup.policy", type: "list", default: "delete", oneOf: ["compact", "delete"], synonyms: [{ name: "log.cleanup.policy" }] },
   { name: "compression.gzip.level", type: "int", default: "-1", use: "none", min: 1, max: 9, orIn: [-1], synonyms: [{ name: "compression.gzip.level" }] },
   { name: "compression.lz4.level", type: "int", default: "9", use: "none", min: 1, max: 17, synonyms: [{ name: "compression.lz4.level" }] },
@@ -69,9 +71,18 @@ export const TOPIC_SETTINGS: readonly TopicSetting[] = [
   { name: "segment.jitter.ms", type: "long", default: "0", use: "none", min: 0, synonyms: [{ name: "log.roll.jitter.ms" }, { name: "log.roll.jitter.hours", unitMs: 3600000 }] },
   { name: "segment.ms", type: "long", default: "604800000", min: 1, synonyms: [{ name: "log.roll.ms" }, { name: "log.roll.hours", unitMs: 3600000 }] },
   { name: "unclean.leader.election.enable", type: "boolean", default: "false", synonyms: [{ name: "unclean.leader.election.enable" }] },
-];
+] as const satisfies readonly TopicSetting[];
+
+export const TOPIC_SETTINGS: readonly TopicSetting[] = TABLE;
+type TopicRow = (typeof TABLE)[number];
+export type TopicSettingName = TopicRow["name"];
+export type TopicNumberName = NumberName<TopicRow>;
 
 const BY_NAME: ReadonlyMap<string, TopicSetting> = new Map(TOPIC_SETTINGS.map((setting) => [setting.name, setting]));
+
+export function isTopicSettingName(name: string): name is TopicSettingName {
+  return BY_NAME.has(name);
+}
 
 export function topicSetting(name: string): TopicSetting | null {
   return BY_NAME.get(name) ?? null;
@@ -98,7 +109,7 @@ export function topicSettingValues(
 export function topicSettingText(
   image: MetadataImage,
   topic: string,
-  name: string,
+  name: TopicSettingName,
   defaults: BrokerDefaults,
 ): string | null {
   const setting = topicSetting(name);
@@ -110,20 +121,20 @@ export class EffectiveTopicSettings {
   constructor(readonly values: ReadonlyMap<string, string>) {}
 
   /** Returns null if the setting is unset and has no default. */
-  text(name: string): string | null {
+  text(name: TopicSettingName): string | null {
     return this.values.get(name) ?? null;
   }
 
   /** Returns NaN if there is no value. Values above 2^53 lose precision, but they mean "no limit" anyway. */
-  number(name: string): number {
+  number(name: TopicNumberName): number {
     return Number(this.text(name) ?? "NaN");
   }
 
-  flag(name: string): boolean {
+  flag(name: FlagName<TopicRow>): boolean {
     return this.text(name) === "true";
   }
 
-  list(name: string): readonly string[] {
+  list(name: ListName<TopicRow>): readonly string[] {
     return listOf(this.text(name) ?? "");
   }
 }
@@ -148,7 +159,7 @@ export function effectiveTopicSettings(
   const own = image.config("topic", topic);
   const needed = internalTopicSettings(topic);
   const values = new Map<string, string>();
-  for (const setting of TOPIC_SETTINGS) {
+  for (const setting of TABLE) {
     const value =
       own.has(setting.name) || needed.has(setting.name)
         ? topicSettingText(image, topic, setting.name, defaults)

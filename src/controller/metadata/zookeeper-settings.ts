@@ -5,7 +5,7 @@
 import type { BrokerSetting } from "./setting-layers.js";
 
 // prettier-ignore
-const SETTINGS: readonly Omit<BrokerSetting, "coordinator" | "update">[] = [
+const SETTINGS = [
   { name: "control.plane.listener.name", type: "string", default: null, use: "applied", notEmpty: true },
   { name: "zookeeper.clientCnxnSocket", type: "string", default: null, use: "guard" },
   { name: "zookeeper.connect", type: "string", default: null, use: "applied", notEmpty: true },
@@ -26,7 +26,9 @@ const SETTINGS: readonly Omit<BrokerSetting, "coordinator" | "update">[] = [
   { name: "zookeeper.ssl.truststore.location", type: "string", default: null, use: "guard" },
   { name: "zookeeper.ssl.truststore.password", type: "password", default: null, use: "guard" },
   { name: "zookeeper.ssl.truststore.type", type: "string", default: null, use: "guard" },
-];
+] as const satisfies readonly Omit<BrokerSetting, "coordinator" | "update">[];
+
+export type ZooKeeperRow = (typeof SETTINGS)[number];
 
 export const ZOOKEEPER_SETTINGS: readonly BrokerSetting[] = SETTINGS.map((setting) => ({
   ...setting,

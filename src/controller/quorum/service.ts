@@ -161,8 +161,8 @@ export class ControllerService {
 
   #warnOfMinIsr(): void {
     const inForce = this.machine.image.config("broker", "").get(MIN_ISR);
-    const given = this.settings.text(MIN_ISR);
-    if (this.settings.has(MIN_ISR) && inForce !== undefined && inForce !== given)
+    const given = this.settings.explicit(MIN_ISR);
+    if (given !== null && inForce !== undefined && inForce !== given)
       this.world.logger.warn(
         { inForce, given },
         "min.insync.replicas in this node's configuration file is overridden: to change it, run kontiki brokers alter --config min.insync.replicas=N",

@@ -97,8 +97,8 @@ function readTls(settings: Settings, listener: ListenerConfig, hasKeystore: bool
 /** The console's certificate, with the listener's versions and ciphers. */
 function ownTls(settings: Settings): ListenerTls {
   const sources = [
-    ...["location", "password"].map((part) => [`ssl.keystore.${part}`, `${KEYSTORE}.${part}`] as const),
-    ...["ssl.protocol", "ssl.enabled.protocols", "ssl.cipher.suites"].map((name) => [name, name] as const),
+    ...(["location", "password"] as const).map((part) => [`ssl.keystore.${part}`, `${KEYSTORE}.${part}`] as const),
+    ...(["ssl.protocol", "ssl.enabled.protocols", "ssl.cipher.suites"] as const).map((name) => [name, name] as const),
   ];
   const given = sources
     .filter(([, from]) => settings.has(from))

@@ -6,6 +6,7 @@
 import { decodeText } from "../../platform/base/text-file.js";
 import { readInputFile } from "../../platform/host/disk/input-file.js";
 import { SettingsError, type Settings, type SettingsReport } from "../settings.js";
+import type { BrokerSettingName } from "../../controller/metadata/broker-settings.js";
 import { ownProtocols } from "./listener-security.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -16,7 +17,7 @@ interface Store {
   readonly setting: "ssl.keystore" | "ssl.truststore";
   readonly file: string;
   /** The password file variables, keyed by the setting that each is translated to. */
-  readonly passwords: Readonly<Record<string, string>>;
+  readonly passwords: { readonly [name in BrokerSettingName]?: string };
 }
 
 const KEYS: Store = {
@@ -70,7 +71,7 @@ function read(settings: Settings, { setting, file, passwords }: Store, environme
   };
   contentOf(file, `${setting}.location`);
   const secrets = Object.entries(passwords).filter(
-    ([name, variable]) => given.includes(variable) && !settings.has(name),
+    ([name, variable]) => given.includes(variable) && settings.explicit(name) === null,
   );
   return {
     found: [

@@ -42,7 +42,7 @@ export function withJaasFile(settings: Settings, properties: ReadonlyMap<string,
     const modules = sections.get(`${listener.toLowerCase()}.KafkaServer`) ?? sections.get("KafkaServer") ?? [];
     const module = modules.find((one) => one.name === MODULES[mechanism]);
     const [prefix = ""] = prefixesOf(listener, mechanism);
-    if (module === undefined || settings.has(prefix + JAAS)) continue;
+    if (module === undefined || settings.explicit(prefix + JAAS) !== null) continue;
     if (settings.of(listener, mechanism).has(JAAS))
       warn(
         `${JAAS}: takes precedence over the file in KAFKA_OPTS. Kafka prefers the file unless ${prefix}${JAAS} is set: remove ${JAAS} to use the file`,

@@ -162,13 +162,13 @@ export function readPeerTls(
   const served = listener.security.tls;
   if (served !== null) return (host) => tlsClientOptions(served, host);
   const own = settings.of(listener.name);
-  const hasCertificates = [
+  const stores = [
     "ssl.keystore.location",
     "ssl.keystore.key",
     "ssl.truststore.location",
     "ssl.truststore.certificates",
-  ].some((one) => own.has(one));
-  if (!hasCertificates) return null;
+  ] as const;
+  if (!stores.some((one) => own.has(one))) return null;
   const tls = tlsSecurity(own, listener.name);
   return (host) => tlsClientOptions(tls, host);
 }

@@ -4,6 +4,7 @@ import type { SecurityProtocol } from "../../protocol/security/listener-security
 import { isMechanism, MECHANISMS, type Mechanism } from "../../protocol/security/sasl/mechanisms.js";
 import type { SaslServerOptions, TokenRules } from "../../protocol/security/sasl/server-options.js";
 import { SettingsError, type Settings } from "../settings.js";
+import type { BrokerSettingName } from "../../controller/metadata/broker-settings.js";
 import { ALLOWED_URLS } from "./allowed-urls.js";
 import { tlsIdentity } from "./tls-security.js";
 
@@ -23,7 +24,7 @@ export const MODULES: { readonly [mechanism in Mechanism]: string } = {
 /** Kafka's own classes, whose behaviour is built in here. Any other class is Java code that cannot run here. */
 const KNOWN_CLASSES =
   /^org\.apache\.kafka\.common\.security\.oauthbearer\.(secured\.)?OAuthBearer(Validator|Login)CallbackHandler$/;
-const CLASSES: readonly string[] = [
+const CLASSES: readonly BrokerSettingName[] = [
   "sasl.server.callback.handler.class",
   "sasl.client.callback.handler.class",
   "sasl.login.callback.handler.class",

@@ -12,9 +12,10 @@ import type { World } from "../../platform/world/world.js";
 import { SettingsError } from "../settings.js";
 import { decryptJksKey, readJks } from "./jks.js";
 import { type Pkcs12, preloadPkcs12, readPkcs12 } from "../../platform/host/tls/pkcs12.js";
+import type { BrokerSettingName } from "../../controller/metadata/broker-settings.js";
 
 /** The value or the default; null if there is neither. */
-export type SettingText = (name: string) => string | null;
+export type SettingText = (name: BrokerSettingName) => string | null;
 
 /** The file names that cert-manager and Kubernetes use, for a location that is a directory. */
 const KEY_FILES: readonly string[] = ["tls.key", "tls.crt"];
@@ -117,7 +118,7 @@ const DER_SEQUENCE = 0x30;
 const JKS_MAGIC = "feedfeed";
 const magicOf = ({ bytes }: Source) => Buffer.from(bytes.subarray(0, 4)).toString("hex");
 
-function given(value: SettingText, name: string): string | null {
+function given(value: SettingText, name: BrokerSettingName): string | null {
   const text = value(name)?.trim() ?? "";
   return text === "" ? null : text;
 }

@@ -6,6 +6,7 @@ import { readPrincipalRules, type PrincipalRules } from "../../protocol/security
 import type { TlsIdentity, TlsServerOptions, TlsVersion } from "../../platform/world/tls.js";
 import { listOf } from "../../controller/metadata/setting-value.js";
 import { SettingsError, type Settings } from "../settings.js";
+import type { BrokerSettingName } from "../../controller/metadata/broker-settings.js";
 import { KeyStores } from "./key-stores.js";
 import type { SettingText } from "./tls-material.js";
 
@@ -68,7 +69,7 @@ function prefixed<T>(listener: string, read: () => T): T {
 /** Reads a client's TLS settings, which have the same names as a listener's. @throws SettingsError */
 export function tlsIdentity(
   value: SettingText,
-  has: (name: string) => boolean = (name) => value(name) !== null,
+  has: (name: BrokerSettingName) => boolean = (name) => value(name) !== null,
 ): TlsIdentity & { readonly checksNames: boolean } {
   const stores = new KeyStores(value);
   return { current: () => stores.state().material, ...versionsAndCiphers(value, has), checksNames: checksNames(value) };
@@ -82,7 +83,7 @@ const VERSIONS: readonly TlsVersion[] = ["TLSv1.2", "TLSv1.3"];
 
 function versionsAndCiphers(
   value: SettingText,
-  has: (name: string) => boolean,
+  has: (name: BrokerSettingName) => boolean,
 ): Pick<TlsIdentity, "versions" | "ciphers"> {
   const protocol = value("ssl.protocol") ?? "TLSv1.3";
   const enabled = listOf(value("ssl.enabled.protocols") ?? VERSIONS.join());

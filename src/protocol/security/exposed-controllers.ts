@@ -4,6 +4,7 @@
  * register on such a listener only if the anonymous user is authorized.
  */
 import { ANONYMOUS, readSuperUsers } from "./principal.js";
+import type { SecuritySettingName, SettingLookup } from "./unauthenticated-listeners.js";
 
 const ACCEPTS = "kontiki.controller.accepts";
 const MAP = "listener.security.protocol.map";
@@ -19,8 +20,8 @@ export interface Exposure {
  * @param setting returns a setting's effective value, or null
  * @returns null if the listener is secured, or declared to be protected by other means
  */
-export function exposureOf(setting: (name: string) => string | null): Exposure | null {
-  const itemsOf = (name: string) =>
+export function exposureOf(setting: SettingLookup): Exposure | null {
+  const itemsOf = (name: SecuritySettingName) =>
     (setting(name) ?? "")
       .toUpperCase()
       .split(",")

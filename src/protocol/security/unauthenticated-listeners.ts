@@ -5,7 +5,25 @@
 import { ANONYMOUS, readSuperUsers } from "./principal.js";
 
 /** A node's effective value of a setting, or null. */
-export type SettingLookup = (name: string) => string | null;
+export type SettingLookup = (name: SecuritySettingName) => string | null;
+
+/** This layer cannot import the settings table. The compiler checks these names where a node passes its settings. */
+export type SecuritySettingName =
+  | "allow.everyone.if.no.acl.found"
+  | "authorizer.class.name"
+  | "control.plane.listener.name"
+  | "controller.listener.names"
+  | "inter.broker.listener.name"
+  | "kontiki.controller.accepts"
+  | "kontiki.coordination"
+  | "listener.security.protocol.map"
+  | "listeners"
+  | "process.roles"
+  | "sasl.enabled.mechanisms"
+  | "security.inter.broker.protocol"
+  | "ssl.client.auth"
+  | "super.users"
+  | `listener.name.${string}.ssl.client.auth`;
 
 export interface UnauthenticatedListener {
   readonly listener: string;
@@ -126,11 +144,11 @@ function protocolOf(setting: SettingLookup, listener: string): string {
   return pairs.findLast(([name]) => name === listener)?.[1] ?? "PLAINTEXT";
 }
 
-function clientAuthSetting(listener: string): string {
+function clientAuthSetting(listener: string): SecuritySettingName {
   return `listener.name.${listener.toLowerCase()}.ssl.client.auth`;
 }
 
-function items(setting: SettingLookup, name: string): readonly string[] {
+function items(setting: SettingLookup, name: SecuritySettingName): readonly string[] {
   const text = (setting(name) ?? "").toUpperCase().replace(/\s/g, "");
   return text.split(",").filter((item) => item !== "");
 }

@@ -1,6 +1,7 @@
 /** Collects the inputs of the client history (requests, logs and topics) since the cluster's start or last restore. */
 import { offset } from "../../platform/base/ids.js";
 import { effectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
+import type { BrokerNumberName } from "../../controller/metadata/broker-settings.js";
 import { leaderOf, readAll } from "./content.js";
 import type { Evidence, Exchange, PartitionContent, PartitionLog, TopicFacts } from "./exchange.js";
 import { partitionsOf } from "./health.js";
@@ -54,7 +55,7 @@ export class Recording {
     const nowMs = nodes.runner.real.nowMs();
     const after = (await readAll(nodes)).flatMap((content) => wholeLog(nodes, content) ?? []);
     const exchanges = [...this.#underWay, ...nodes.wire.exchanges()].map((exchange) => ({ ...exchange }));
-    const setting = (name: string) =>
+    const setting = (name: BrokerNumberName) =>
       Math.min(...nodes.all.map(({ broker, config }) => (broker?.services.settings ?? config.settings).number(name)));
     return {
       exchanges,

@@ -57,7 +57,7 @@ export class SeenMetadata {
     const { nodeId, settings } = config;
     this.#names.set(id, name);
     if (isBrokersTopic(name, config)) return;
-    const given = (setting: string) => (settings.has(setting) ? settings.text(setting) : null);
+    const given = (setting: string) => settings.explicit(setting);
     const effective = effectiveTopicSettings(image, name, { brokerId: nodeId, given });
     const policy = effective.list("cleanup.policy");
     const isLimited = effective.number("retention.ms") >= 0 || effective.number("retention.bytes") >= 0;

@@ -204,7 +204,7 @@ function settingsOf(nodes: Nodes, what: string, topic: string | undefined): { [n
     );
   return Object.fromEntries(
     settings.names().flatMap((name) => {
-      const value = settings.text(name);
+      const value = settings.layers(name)[0]?.value ?? null;
       return value === null || settings.definition(name)?.type === "password" ? [] : [[name, value]];
     }),
   );

@@ -20,18 +20,21 @@ const FITS = "kontiki.brokers.expected";
 export const INTERNAL = [
   {
     setting: "offsets.topic.replication.factor",
+    minIsr: null,
     topic: "__consumer_offsets",
     api: 10,
     stopped: "consumer groups have no coordinator",
   },
   {
     setting: "transaction.state.log.replication.factor",
+    minIsr: "transaction.state.log.min.isr",
     topic: "__transaction_state",
     api: 24,
     stopped: "transactions have no coordinator",
   },
   {
     setting: "share.coordinator.state.topic.replication.factor",
+    minIsr: "share.coordinator.state.topic.min.isr",
     topic: "__share_group_state",
     api: 76,
     stopped: "share groups have no coordinator",

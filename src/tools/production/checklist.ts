@@ -3,7 +3,7 @@ import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { commaList, named, someNames } from "../../platform/format/lists.js";
 import { releaseToUse } from "../../platform/host/process/runtime-version.js";
-import { type SettingLookup, unencryptedListeners } from "../../protocol/security/unauthenticated-listeners.js";
+import { unencryptedListeners } from "../../protocol/security/unauthenticated-listeners.js";
 import { sharedLines } from "../cluster/broker-states.js";
 import { certificateLines } from "../cluster/certificates.js";
 import { MIN_ISR, overriddenNotes } from "../cluster/overridden-settings.js";
@@ -87,10 +87,9 @@ function defaults(facts: ProductionFacts, { offer }: Adviser) {
   const { newTopicReplicas: replicas, brokers, hosts } = facts;
   const pending = INTERNAL.filter(({ topic }) => !facts.topics.some(({ name }) => name === topic));
   const minimums = [
-    ...["default.replication.factor", ...pending.map(({ setting }) => setting)].map(
-      (name) => [name, REPLICAS_MIN] as const,
-    ),
-    ...pending.map(({ setting }) => [setting.replace("replication.factor", "min.isr"), IN_SYNC_MIN] as const),
+    ["default.replication.factor", REPLICAS_MIN] as const,
+    ...pending.map(({ setting }) => [setting, REPLICAS_MIN] as const),
+    ...pending.flatMap(({ minIsr }) => (minIsr === null ? [] : [[minIsr, IN_SYNC_MIN] as const])),
   ];
   const ofBrokers = onBrokers(facts, "failed", (setting) => [
     ...minimums.map(
@@ -258,7 +257,11 @@ type Texts = readonly (string | false)[];
 const found = (level: Level, texts: Texts): Finding[] => texts.flatMap((text) => (text ? { level, text } : []));
 const byNode = (id: number, texts: Texts) => texts.flatMap((text) => (text ? { id, text } : []));
 
-function onBrokers({ brokers }: ProductionFacts, level: Level, verify: (setting: SettingLookup) => Texts) {
+function onBrokers(
+  { brokers }: ProductionFacts,
+  level: Level,
+  verify: (setting: (name: string) => string | null) => Texts,
+) {
   const texts = brokers.flatMap(({ id, settings }) =>
     byNode(id, settings ? verify((name) => settings.get(name) ?? null) : []),
   );

@@ -42,7 +42,7 @@ class Cluster {
       const id = nodeId(100 + i);
       const node = this.net.node(`c${i}`);
       const service = new ControllerService(node.world, {
-        has: (name) => name in given,
+        explicit: (name) => (name in given ? text(name) : null),
         text,
         number: (name) => Number(text(name)),
         flag: (name) => text(name) === "true",

@@ -69,7 +69,7 @@ class Cluster {
       const service = new ControllerService(
         node.world,
         {
-          has: (name) => name in settings,
+          explicit: (name) => (name in settings ? text(name) : null),
           text,
           number: (name) => Number(text(name)),
           flag: (name) => text(name) === "true",

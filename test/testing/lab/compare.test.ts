@@ -14,6 +14,7 @@ import { ARMS, type FaultOutcome, type Measurement } from "../../../src/testing/
 import { worstCourse } from "../../../src/testing/lab/compare/summary/worst-outcome.js";
 import { readSettings } from "../../../src/node/settings.js";
 import { trafficIn } from "../../../src/platform/host/network/process-sockets.js";
+import type { BrokerNumberName } from "../../../src/controller/metadata/broker-settings.js";
 
 describe("who is measured when", () => {
   test("arms take turns, and each begins a round as often as the others", () => {
@@ -167,11 +168,11 @@ describe("fairness", () => {
 
   test("all arms have one lease, and the same rule of what is acknowledged", () => {
     const of = ARMS.map((arm) => readSettings(new Map(clusterSettings(plan(arm), 0))).settings);
-    const lease = (name: string) => of.filter((one) => one.has(name)).map((one) => one.number(name));
+    const lease = (name: BrokerNumberName) => of.filter((one) => one.has(name)).map((one) => one.number(name));
     expect([...lease("broker.session.timeout.ms"), ...lease("zookeeper.session.timeout.ms")]).toEqual([
       2_000, 2_000, 2_000,
     ]);
-    for (const same of ["kontiki.acks.durable", "min.insync.replicas", "default.replication.factor"])
+    for (const same of ["kontiki.acks.durable", "min.insync.replicas", "default.replication.factor"] as const)
       expect(new Set(of.map((one) => one.text(same))).size, same).toBe(1);
   });
 

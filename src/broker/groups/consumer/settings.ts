@@ -2,7 +2,7 @@
  * Reads the `group.consumer.*` settings. Broker settings are read once, except for the assignment interval, which is
  * dynamic.
  */
-import { groupNumber } from "../../../controller/metadata/group-settings.js";
+import { groupNumber, type GroupNumberName } from "../../../controller/metadata/group-settings.js";
 import type { GroupSettings } from "../modern/driver.js";
 import { ASSIGNORS } from "./assign.js";
 import type { ConsumerGroupRules } from "./turn.js";
@@ -30,7 +30,7 @@ export function rulesOfGroup(
   settings: GroupSettings,
 ): ConsumerGroupRules {
   if (own.size === 0) return rules;
-  const number = (name: string) => groupNumber(own, name, (limit) => settings.number(limit));
+  const number = (name: GroupNumberName) => groupNumber(own, name, (limit) => settings.number(limit));
   return {
     ...rules,
     sessionTimeoutMs: number("consumer.session.timeout.ms") ?? rules.sessionTimeoutMs,

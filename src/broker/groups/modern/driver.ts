@@ -5,13 +5,11 @@ import type { World } from "../../../platform/world/world.js";
 import type { GroupEntry, GroupStore } from "../group-store.js";
 import type { GroupWatch } from "../history/watch.js";
 import type { Postponement } from "../postpone.js";
+import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
 import type { GroupWriter } from "./writer.js";
 
 /** Looks up broker settings by their Kafka names. */
-export interface GroupSettings {
-  number(name: string): number;
-  text(name: string): string | null;
-}
+export type GroupSettings = SettingsReader<"number" | "text">;
 
 export interface DriverParts {
   readonly world: World;

@@ -11,6 +11,7 @@ import { takesRecords } from "./eligibility.js";
 import type { FollowerFetch, Listed } from "./fetch-messages.js";
 import type { FollowedPartition } from "./followed-partition.js";
 import type { FollowerThrottle } from "../throttle.js";
+import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
 import { catchUpBytes } from "./link-limits.js";
 import { nextFetch, UNCOUNTED, UNREADY_WAIT_MS, type FetchPosition } from "./next-fetch.js";
 import type { Tail } from "./tail.js";
@@ -19,7 +20,7 @@ export interface FetchSessionParts {
   readonly world: World;
   readonly coordination: Coordination;
   readonly nodeId: NodeId;
-  readonly settings: { number(name: string): number };
+  readonly settings: SettingsReader<"number">;
   readonly throttle: FollowerThrottle;
 }
 

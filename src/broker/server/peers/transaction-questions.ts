@@ -12,6 +12,7 @@ import type { TopicPartition } from "../../transactions/transaction.js";
 import type { World } from "../../../platform/world/world.js";
 import { messagesOf } from "../../../protocol/wire/apis.js";
 import type { KnownTransaction } from "../../transactions/hanging-transactions.js";
+import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
 import { Batches, type Pending } from "./batches.js";
 import type { PeerLinks } from "./peer-links.js";
 
@@ -33,7 +34,7 @@ type Questions = readonly Pending<Question, ErrorName>[];
 export interface QuestionParts {
   readonly nodeId: NodeId;
   readonly links: Pick<PeerLinks, "ask" | "renew">;
-  readonly settings: { number(name: string): number };
+  readonly settings: SettingsReader<"number">;
   /** A function, since the coordinator is created after the replicas, which use this class. */
   readonly transactions: () => TransactionCoordinator;
 }

@@ -16,6 +16,7 @@ import { entityKey, type Limits } from "../../../protocol/security/quotas/entiti
 import { NODE } from "../../../protocol/security/principal.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import type { RequestContext } from "../request-context.js";
+import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
 import { Accounts, type Account, type QuotaWindows } from "./accounts.js";
 import { quotasIn } from "./kept-quotas.js";
 
@@ -126,8 +127,8 @@ export class ClientQuotas {
   }
 }
 
-export function quotaWindows(settings: { number(name: string): number }): QuotaWindows {
-  const window = (prefix: string) => ({
+export function quotaWindows(settings: SettingsReader<"number">): QuotaWindows {
+  const window = (prefix: "quota.window" | "controller.quota.window") => ({
     samples: settings.number(`${prefix}.num`),
     sampleMs: settings.number(`${prefix}.size.seconds`) * 1_000,
   });

@@ -16,6 +16,7 @@ import { CONNECTION_RATE } from "../../../protocol/security/quotas/alteration.js
 import { plainAddress } from "../../../protocol/security/quotas/address.js";
 import { Rate, type SampleWindow } from "../../../protocol/security/quotas/rate.js";
 import type { Clock } from "../../../platform/world/clock.js";
+import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
 import { quotaWindows } from "./client-quotas.js";
 import { quotasIn } from "./kept-quotas.js";
 
@@ -28,7 +29,7 @@ export interface LimitedConnection {
 
 export interface LimitParts {
   readonly clock: Pick<Clock, "nowMs">;
-  readonly settings: { text(name: string): string | null; number(name: string): number };
+  readonly settings: SettingsReader<"text" | "number">;
   readonly window: SampleWindow;
   /** The inter-broker listener; null if clients use it too. */
   readonly nodesListener: string | null;
@@ -114,7 +115,7 @@ export class ConnectionLimits {
     return this.#overrides.limits.get(host) ?? settings.number("max.connections.per.ip");
   }
 
-  #ofListener(listener: string, setting: string): number {
+  #ofListener(listener: string, setting: "max.connections" | "max.connection.creation.rate"): number {
     const own = this.parts.settings.text(`listener.name.${listener.toLowerCase()}.${setting}`);
     return own === null ? this.parts.settings.number(setting) : Number(own);
   }

@@ -4,6 +4,7 @@
  */
 import type { SettingValue } from "../../../controller/metadata/setting-layers.js";
 import type { BrokerSettings } from "../broker-settings-view.js";
+import type { BrokerTextName } from "../../../controller/metadata/broker-settings.js";
 import type { LimitParts } from "./connection-limits.js";
 
 export const IGNORE_DYNAMIC = "kontiki.ignore.dynamic.connection.limits";
@@ -15,7 +16,7 @@ export function recoverableLimits(settings: BrokerSettings): LimitParts["setting
   const ignoresAll = settings.flag(IGNORE_DYNAMIC);
   const applies = ({ name, value, source }: SettingValue) =>
     source === "static" || source === "default" || !(ignoresAll || (value === "0" && NEVER_ZERO.has(name)));
-  const text = (name: string) => {
+  const text = (name: BrokerTextName) => {
     const cached = settings.text(name);
     return ignoresAll || cached === "0" ? (settings.layers(name).find(applies)?.value ?? null) : cached;
   };

@@ -15,6 +15,7 @@ import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { PushTelemetryRequest } from "../../../protocol/wire/messages/72-push-telemetry.js";
 import { CodecError, codecName, decompress } from "../../../protocol/records/codecs.js";
 import type { World } from "../../../platform/world/world.js";
+import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
 import { decodeMetrics, type Pushed, type PushedMetric } from "./otlp.js";
 import { limitsFor, PushedSeries } from "./pushed-series.js";
 import {
@@ -64,7 +65,7 @@ export class ClientTelemetry {
   constructor(
     readonly world: Pick<World, "clock" | "logger" | "meter">,
     readonly coordination: Pick<Coordination, "image" | "onImage">,
-    readonly settings: { number(name: string): number },
+    readonly settings: SettingsReader<"number">,
     heapBytes = Infinity,
   ) {
     const { meter } = world;

@@ -9,16 +9,14 @@ import type { MetadataImage } from "../../../controller/metadata/image.js";
 import { topicNameFault } from "../../../controller/metadata/topic-name.js";
 import { topicSettingText } from "../../../controller/metadata/topic-settings.js";
 import type { SharePartitionKey } from "../persister.js";
+import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
 
 export const OPT_IN = "errors.deadletterqueue.group.enable";
 const PREFIX = "errors.deadletterqueue.topic.name.prefix";
 const AUTO_CREATE = "errors.deadletterqueue.auto.create.topics.enable";
 
-export interface LetterSettings {
+export interface LetterSettings extends SettingsReader<"number" | "flag" | "text"> {
   readonly defaults: Parameters<typeof topicSettingText>[3];
-  number(name: string): number;
-  flag(name: string): boolean;
-  text(name: string): string | null;
 }
 
 export interface LetterPartition {

@@ -20,6 +20,7 @@ import type { World } from "../../../platform/world/world.js";
 import { SHARE_COORDINATOR_FULL } from "../../../platform/base/wire-phrases.js";
 import type { SharePartitionKey } from "../persister.js";
 import { groupAsClient } from "../session-memory.js";
+import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
 import { decide, type StateRequest } from "./decide.js";
 import { ShareProgress } from "./progress.js";
 import { hasPartition, keyText, NO_STATE, type StateView } from "./share-state.js";
@@ -52,7 +53,7 @@ export type Sender = { readonly linkedMs: number } | "client";
 export interface ShareCoordinatorParts {
   readonly replicas: CoordinatorReplicas;
   readonly coordination: Coordination;
-  readonly settings: { number(name: string): number };
+  readonly settings: SettingsReader<"number">;
 }
 
 export class ShareCoordinator {

@@ -3,7 +3,7 @@
  * types and ranges are validated separately for each resource.
  */
 import type { AdminReply, AdminResult, CommandOf, ConfigAlteration, ConfigReplacement } from "../admin.js";
-import { brokerSetting } from "../../metadata/broker-settings.js";
+import { brokerSetting, type BrokerSettingName } from "../../metadata/broker-settings.js";
 import { droppedText } from "../../metadata/dropped-settings.js";
 import { clientMetricsSetting } from "../../metadata/client-metrics-settings.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
@@ -20,7 +20,12 @@ import { replay } from "../../metadata/replay.js";
 import { UNDER_PRESSURE_DEFAULT } from "../../metadata/setting-layers.js";
 import { invalidReason, listOf, normalised, readValue, type ValueRule } from "../../metadata/setting-value.js";
 import { internalTopicSettings, SHARE_STATE_TOPIC } from "../../metadata/topic-name.js";
-import { topicSetting, topicSettingText } from "../../metadata/topic-settings.js";
+import {
+  topicSetting,
+  topicSettingText,
+  type TopicSettingName,
+  isTopicSettingName,
+} from "../../metadata/topic-settings.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { NOT_DYNAMIC, PER_BROKER_ONLY } from "../../../platform/base/wire-phrases.js";
 import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
@@ -170,7 +175,7 @@ function conflictIn(
 
 /** Describes a conflict among a topic's effective settings, including inherited defaults, or returns null. */
 export function topicConflict(image: ClusterImage, topic: string, context: DecideContext): string | null {
-  const inForce = (name: string) => topicSettingText(image, topic, name, context.defaults);
+  const inForce = (name: TopicSettingName) => topicSettingText(image, topic, name, context.defaults);
   const [least, most] = [inForce("min.compaction.lag.ms"), inForce("max.compaction.lag.ms")];
   if (Number(least) > Number(most))
     return `min.compaction.lag.ms (${least}) must be at most max.compaction.lag.ms (${most})`;
@@ -196,7 +201,8 @@ function brokerConflict(
 ): string | null {
   if (!changes.some(({ name }) => name.startsWith(PER_IP))) return null;
   const admitsNobody = (id: string) => {
-    const text = (name: string) => image.config("broker", id).get(name) ?? clusterSetting(image, name, context);
+    const text = (name: BrokerSettingName) =>
+      image.config("broker", id).get(name) ?? clusterSetting(image, name, context);
     const isClosed = (override: string) => /:0+$/.test(override);
     return Number(text(PER_IP) ?? 1) === 0 && listOf(text(`${PER_IP}.overrides`) ?? "").every(isClosed);
   };
@@ -267,9 +273,10 @@ function invalid(name: string, message: string): Verdict {
 }
 
 function current(image: ClusterImage, resource: ConfigAlteration, name: string, context: DecideContext): string | null {
-  return resource.type === "topic"
-    ? topicSettingText(image, resource.name, name, context.defaults)
-    : (image.config(resource.type, resource.name).get(name) ?? context.setting(name));
+  if (resource.type === "topic")
+    return isTopicSettingName(name) ? topicSettingText(image, resource.name, name, context.defaults) : null;
+  const stored = image.config(resource.type, resource.name).get(name);
+  return stored ?? context.defaults.given(name) ?? brokerSetting(name)?.default ?? null;
 }
 
 const SETTINGS: { readonly [type in ConfigType]: (name: string) => ValueRule | null } = {
@@ -288,7 +295,7 @@ const AT_THE_START =
 
 function isInForce(name: string, value: string, context: DecideContext): boolean {
   const standard = brokerSetting(name)?.default ?? null;
-  return value.trim() === standard && (context.setting(name) ?? standard) === standard;
+  return value.trim() === standard && (context.defaults.given(name) ?? standard) === standard;
 }
 
 /**

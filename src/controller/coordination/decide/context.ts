@@ -5,12 +5,13 @@ import type { MetadataRecord } from "../../metadata/records.js";
 import type { BrokerDefaults } from "../../metadata/setting-layers.js";
 import type { Disk } from "../../../platform/world/disk.js";
 import type { Random } from "../../../platform/world/random.js";
+import type { BrokerSettingName } from "../../metadata/broker-settings.js";
 
 export interface DecideContext {
   /** The controller's static configuration, which cluster-wide dynamic settings override. */
   readonly defaults: BrokerDefaults;
   /** Returns a broker setting's value, ignoring dynamic settings. */
-  setting(name: string): string | null;
+  setting(name: BrokerSettingName): string | null;
   /** Returns a random integer in [0, `end`). */
   below(end: number): number;
   uuid(): Uuid;
@@ -29,8 +30,8 @@ export interface ControllerBuild {
 
 /** A controller's static configuration from its file and environment, keyed by Kafka's setting names. */
 export interface OwnSettings {
-  has(name: string): boolean;
-  text(name: string): string | null;
+  explicit(name: string): string | null;
+  text(name: BrokerSettingName): string | null;
 }
 
 export function decideContext(
@@ -39,7 +40,7 @@ export function decideContext(
   controllers: DecideContext["controllers"] = () => [],
 ): DecideContext {
   return {
-    defaults: { brokerId: null, given: (name) => (settings.has(name) ? settings.text(name) : null) },
+    defaults: { brokerId: null, given: (name) => settings.explicit(name) },
     setting: (name) => settings.text(name),
     below: (end) => random.below(end),
     uuid: () => random.uuid(),
@@ -63,6 +64,6 @@ export function isAlive(image: ClusterImage, id: NodeId): boolean {
 }
 
 /** Returns a setting's cluster-wide dynamic value, or else the controller's static value. */
-export function clusterSetting(image: ClusterImage, name: string, context: DecideContext): string | null {
+export function clusterSetting(image: ClusterImage, name: BrokerSettingName, context: DecideContext): string | null {
   return image.config("broker", "").get(name) ?? context.setting(name);
 }

@@ -21,7 +21,7 @@ import {
 } from "../../metadata/topic-name.js";
 import { schemasDeletedRecord } from "../../metadata/schema-ids.js";
 import { brokerLayers, layeredValues } from "../../metadata/setting-layers.js";
-import { TOPIC_SETTINGS, topicSettingText } from "../../metadata/topic-settings.js";
+import { TOPIC_SETTINGS, topicSettingText, isTopicSettingName } from "../../metadata/topic-settings.js";
 import { checkAssignment, placeWithFenced, Refused } from "./placement.js";
 import { ReplicaCapacity } from "./replica-capacity.js";
 import { topicConflict, wrongTopicSetting } from "./configs.js";
@@ -266,7 +266,8 @@ function shownConfigs(
   const own = image.config("topic", topic);
   if (own.size === 0) return inherited;
   return inherited.map((shown) => {
-    const value = own.has(shown.name) ? topicSettingText(image, topic, shown.name, context.defaults) : null;
+    if (!own.has(shown.name) || !isTopicSettingName(shown.name)) return shown;
+    const value = topicSettingText(image, topic, shown.name, context.defaults);
     return value === null ? shown : { name: shown.name, value, isDefault: false };
   });
 }

@@ -8,6 +8,7 @@ import type { World } from "../../../platform/world/world.js";
 import { isAlive, type DecideContext } from "../decide/context.js";
 import { isCatchingUp, isDisplaced, rebalanceRecords } from "../decide/elections.js";
 import type { DecisionLog } from "../decision-log.js";
+import type { SettingsReader } from "../../metadata/broker-settings.js";
 
 /** The maximum number of partitions whose leadership moves in one batch. */
 const LIMIT = 1_000;
@@ -25,10 +26,7 @@ interface Returning {
   timer: Timer | null;
 }
 
-export interface RebalanceSettings {
-  number(name: string): number;
-  flag(name: string): boolean;
-}
+export type RebalanceSettings = SettingsReader<"number" | "flag">;
 
 export class LeaderRebalance {
   #timer: Timer | null = null;

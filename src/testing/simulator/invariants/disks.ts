@@ -10,6 +10,7 @@ import type { TopicPlan } from "../plan/plan.js";
 import type { FailedSync } from "../probes/failed-syncs.js";
 import type { LogReplica } from "../probes/log-replica.js";
 import type { PartitionFacts } from "../probes/partition-facts.js";
+import type { BrokerNumberName } from "../../../controller/metadata/broker-settings.js";
 import type { Invariant } from "./invariant.js";
 
 export const fsyncFailureIsFinal: Invariant = {
@@ -114,7 +115,7 @@ export const servedElsewhere: Invariant = {
   says: "A replica on a full or failed disk does not block writes to its partition if `min.insync.replicas` other replicas have free disk space and all committed records.",
   watch(run, { clients, room, metadata, logs }, violate) {
     if (!room.isActive) return;
-    const setting = (name: string) => run.cluster.nodes[0]?.config.settings.number(name) ?? 0;
+    const setting = (name: BrokerNumberName) => run.cluster.nodes[0]?.config.settings.number(name) ?? 0;
     const boundMs = 2 * setting("controller.quorum.election.timeout.ms") + SLACK_MS;
     let watched = new Map<PartitionFacts, Watch>();
     const askedMs = new WeakMap<object, number>();

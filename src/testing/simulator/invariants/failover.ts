@@ -7,6 +7,7 @@ import { unhealthyReason } from "../health.js";
 import type { FaultPlan } from "../plan/plan.js";
 import type { PartitionFacts } from "../probes/partition-facts.js";
 import type { Run } from "../run.js";
+import type { BrokerNumberName } from "../../../controller/metadata/broker-settings.js";
 import type { Invariant } from "./invariant.js";
 
 /** A fault can have consequences for this long after its end. */
@@ -53,7 +54,7 @@ export const stalledDiskYields: Invariant = {
   only: "raft",
   watch(run, { metadata, logs }, violate) {
     const faults = new SingleFaults(run, "directory-stalled");
-    const setting = (name: string) => run.cluster.nodes[0]?.config.settings.number(name) ?? 0;
+    const setting = (name: BrokerNumberName) => run.cluster.nodes[0]?.config.settings.number(name) ?? 0;
     const boundMs =
       Math.max(3_000, setting("broker.session.timeout.ms"), 3 * setting("controller.quorum.election.timeout.ms")) +
       HANDOVER_MS;
@@ -91,7 +92,7 @@ export const lateResponseTolerated: Invariant = {
   only: "raft",
   watch(run, { metadata }, violate) {
     const faults = new SingleFaults(run, "late-heartbeat");
-    const setting = (name: string) => run.cluster.nodes[0]?.config.settings.number(name) ?? 0;
+    const setting = (name: BrokerNumberName) => run.cluster.nodes[0]?.config.settings.number(name) ?? 0;
     const toleratedMs =
       setting("broker.session.timeout.ms") - setting("broker.heartbeat.interval.ms") - SESSION_MARGIN_MS;
     metadata.onRecord.on(({ record }) => {

@@ -2,6 +2,7 @@
 import type { Uuid } from "../../../platform/base/ids.js";
 import { minIsrOf } from "../health.js";
 import type { LogReplica } from "../probes/log-replica.js";
+import type { BrokerNumberName } from "../../../controller/metadata/broker-settings.js";
 import type { Invariant } from "./invariant.js";
 
 /** A joining replica must still have the broker epoch that the leader sent in its request. */
@@ -88,7 +89,7 @@ export const laggardsLeave: Invariant = {
   source: "KIP-16",
   says: "A replica that lags for longer than `replica.lag.time.max.ms` is removed from the ISR.",
   watch(run, { brokers, controllers, logs, metadata, uncommitted, failedSyncs }, violate) {
-    const setting = (name: string) => run.cluster.nodes[0]?.config.settings.number(name) ?? 0;
+    const setting = (name: BrokerNumberName) => run.cluster.nodes[0]?.config.settings.number(name) ?? 0;
     const lagMaxMs = setting("replica.lag.time.max.ms") * DRIFT;
     const beatMaxMs = setting("broker.heartbeat.interval.ms") + BEAT_SLACK_MS;
     /** Times of each broker's last two heartbeats while it was registered with a controller. */

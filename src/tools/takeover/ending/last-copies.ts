@@ -125,7 +125,7 @@ class LogCheck {
     const settings = this.options.config?.settings;
     if (settings === undefined) return log.start;
     const image = (await this.#image()) ?? ClusterImage.empty;
-    const given = (name: string) => (settings.has(name) ? settings.text(name) : null);
+    const given = (name: string) => settings.explicit(name);
     const defaults = { brokerId: nodeId(this.node.record.nodeId), given };
     const inForce = (name: string) => {
       const setting = topicSetting(name);

@@ -18,7 +18,7 @@ const STOPPED_FOR_MS = 3_600_000;
 const SHUTDOWN_MS = 60_000;
 /** A busy cleaner may take this long to reach a log. */
 const CLEANER_BACKLOG_MS = 3_600_000;
-const NAMES: readonly string[] = ["cleanup.policy", "retention.bytes", "retention.ms"];
+const NAMES = ["cleanup.policy", "retention.bytes", "retention.ms"] as const;
 
 interface Rule {
   /** Infinity: no limit. */

@@ -1,8 +1,9 @@
 /** Resolves the effective value of a broker setting, in a given Kafka version or in Kontiki. */
-import { brokerSetting } from "../../../controller/metadata/broker-settings.js";
+import { brokerSetting, type BrokerSettingName } from "../../../controller/metadata/broker-settings.js";
 import { normalised } from "../../../controller/metadata/setting-value.js";
 import { withoutUnit } from "../../../platform/format/amounts.js";
 import type { KafkaCluster, Kept, NodeSurvey, Values } from "../types.js";
+import type { TopicSettingName } from "../../../controller/metadata/topic-settings.js";
 
 const NO_LIMIT = "9223372036854775807";
 const TIMESTAMP_LIMIT = /^log\.message\.timestamp\.(after|before)\.max\.ms$/;
@@ -61,12 +62,12 @@ export class InForce {
   }
 
   /** Empty for a setting that has no value. */
-  value(name: string): string {
+  value(name: BrokerSettingName | TopicSettingName): string {
     return this.given(name) ?? this.#standard(name);
   }
 
   /** Returns the explicitly configured value, or null if only the default applies. */
-  given(name: string): string | null {
+  given(name: BrokerSettingName | TopicSettingName): string | null {
     const own = this.#find(name);
     if (name !== "log.retention.ms") return own;
     const inUnits = RETENTION_UNITS.map(([synonym, unitMs]) => Number(this.#find(synonym) ?? NaN) * unitMs);

@@ -2,7 +2,7 @@
 import { MIN_ISR } from "../../../controller/coordination/decide/configs.js";
 import { listOf } from "../../../controller/metadata/setting-value.js";
 import { internalTopicSettings } from "../../../controller/metadata/topic-name.js";
-import { topicSetting } from "../../../controller/metadata/topic-settings.js";
+import { topicSetting, type TopicSettingName } from "../../../controller/metadata/topic-settings.js";
 import type { KafkaCluster, Kept, NodeSurvey } from "../types.js";
 import { keepKafkasDefaults, keepUnderPressure, UNCLEAN } from "./broker-defaults.js";
 import { checkedKept } from "./dynamic-settings.js";
@@ -37,14 +37,19 @@ export class PlannedSettings {
   }
 
   /** A topic's effective setting on one node. `isOwn` marks a topic override, which static settings cannot change. */
-  ofTopic(side: "kafka" | "node", on: Compared, topic: string, name: string): { value: string; isOwn: boolean } {
+  ofTopic(
+    side: "kafka" | "node",
+    on: Compared,
+    topic: string,
+    name: TopicSettingName,
+  ): { value: string; isOwn: boolean } {
     const own = this.#stored[side].of("topic", topic)[name] ?? internalTopicSettings(topic).get(name);
     if (own !== undefined) return { value: own.trim(), isOwn: true };
     return { value: on[side].value(topicSetting(name)?.synonyms[0]?.name ?? name), isOwn: false };
   }
 
   policyOf(topic: string, nowMs: number): TopicPolicy {
-    const values = (name: string) => this.nodes.map((node) => this.ofTopic("node", node, topic, name).value);
+    const values = (name: TopicSettingName) => this.nodes.map((node) => this.ofTopic("node", node, topic, name).value);
     const hasSizeLimit = values("retention.bytes").some((bytes) => Number(bytes) >= 0);
     const retentionMs = Math.min(
       ...values("retention.ms")

@@ -3,6 +3,7 @@
  * line to add.
  */
 import { readSuperUsers } from "../../../protocol/security/principal.js";
+import type { BrokerSettingName } from "../../../controller/metadata/broker-settings.js";
 import type { FindingsBuilder } from "./findings.js";
 import type { Compared } from "./in-force.js";
 import { READ_AT_START, type Tolerance } from "./survey-settings.js";
@@ -71,7 +72,7 @@ function superUsers(text: string): readonly string[] {
   return "wrong" in users ? [text] : [...users];
 }
 
-function refuseDifference({ survey, kafka, node }: Compared, name: string, findings: FindingsBuilder): void {
+function refuseDifference({ survey, kafka, node }: Compared, name: BrokerSettingName, findings: FindingsBuilder): void {
   const [was, is] = [kafka.value(name), node.value(name)];
   findings.refuseFor(
     String(survey.nodeId),

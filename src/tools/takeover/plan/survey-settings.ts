@@ -4,6 +4,7 @@ import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
 import { exposureOf } from "../../../protocol/security/exposed-controllers.js";
 import { ABOUT_RECORDS } from "../../copy/settings.js";
 import type { SettingsSurvey, Values } from "../types.js";
+import type { BrokerSettingName } from "../../../controller/metadata/broker-settings.js";
 
 const OF_TOPICS: readonly string[] = [
   ...ABOUT_RECORDS,
@@ -14,7 +15,7 @@ const OF_TOPICS: readonly string[] = [
 ];
 
 /** Broker settings that can be set dynamically to override a node's file, each under its dynamic name. */
-export const STORABLE: readonly string[] = [
+export const STORABLE: readonly BrokerSettingName[] = [
   ...TOPIC_SETTINGS.filter(({ name }) => OF_TOPICS.includes(name)).flatMap(({ synonyms }) => synonyms[0]?.name ?? []),
   "producer.id.expiration.ms",
 ];
@@ -25,7 +26,7 @@ export type Tolerance = "same" | "at-least" | "at-most" | "any";
 /**
  * Read-only settings. The partition counts of internal topics are omitted, because an existing topic's count is used.
  */
-export const READ_AT_START: ReadonlyMap<string, Tolerance> = new Map([
+export const READ_AT_START: ReadonlyMap<BrokerSettingName, Tolerance> = new Map([
   ["auto.create.topics.enable", "same"],
   ["default.replication.factor", "any"],
   ["delete.topic.enable", "same"],

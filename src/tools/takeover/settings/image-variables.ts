@@ -63,8 +63,8 @@ export function checkImageVariables(
 
 function affectsDataOrAccess(name: string): boolean {
   return (
-    STORABLE.includes(name) ||
-    (READ_AT_START.get(name) ?? "any") !== "any" ||
+    STORABLE.some((one) => one === name) ||
+    [...READ_AT_START].some(([one, tolerance]) => one === name && tolerance !== "any") ||
     /^log\.retention\.(hours|minutes)$|listener|^(ssl|sasl|security|authorizer|allow|super)\./.test(name)
   );
 }

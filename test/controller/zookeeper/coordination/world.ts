@@ -76,7 +76,7 @@ export class TestEnsemble {
       },
       rpc: { host: name, port: RPC_PORT },
       settings: {
-        has: (setting) => setting in this.given,
+        explicit: (setting) => (setting in this.given ? text(setting) : null),
         text,
         number: (setting) => Number(text(setting)),
         flag: (setting) => text(setting) === "true",

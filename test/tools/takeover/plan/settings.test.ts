@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { ClusterImage } from "../../../../src/controller/metadata/cluster-image.js";
 import { replay } from "../../../../src/controller/metadata/replay.js";
-import { effectiveTopicSettings } from "../../../../src/controller/metadata/topic-settings.js";
+import { effectiveTopicSettings, type TopicSettingName } from "../../../../src/controller/metadata/topic-settings.js";
 import { nodeId } from "../../../../src/platform/base/ids.js";
 import { firstRecords } from "../../../../src/tools/takeover/plan/first-records.js";
 import { reportLines } from "../../../../src/tools/takeover/plan/report.js";
@@ -35,7 +35,7 @@ const one = (kafka: Values, node = kafka, more: Partial<KafkaCluster> = {}) => [
 const storing = (...entries: Kept[]) => one({}, {}, { kept: entries });
 
 /** As each broker reads it from the first image and its file. */
-function inForce(surveys: readonly NodeSurvey[], name: string): (string | null)[] {
+function inForce(surveys: readonly NodeSurvey[], name: TopicSettingName): (string | null)[] {
   const random = { bytes: (count: number) => new Uint8Array(count), uuid: () => idOf("incarnation") };
   const image = replay(ClusterImage.empty, firstRecords(planOf(surveys), [], random), 1n);
   return surveys.map(({ nodeId: brokerId, settings }) =>
@@ -44,7 +44,7 @@ function inForce(surveys: readonly NodeSurvey[], name: string): (string | null)[
 }
 
 describe("trap 1: the brokers' settings are not on the volume", () => {
-  test.each<[string, Values, Values, string]>([
+  test.each<[TopicSettingName, Values, Values, string]>([
     ["retention.ms", { "log.retention.hours": "-1" }, {}, "-1"],
     [
       "retention.ms",
