@@ -20,8 +20,8 @@ const lacksIpv6 = !Object.values(networkInterfaces()).some((all) => all.some(({ 
 
 // prettier-ignore
 const BY_DESIGN = [
-  { in: "access-table.cluster.test.ts", name: /is closed to who has not logged in/, most: 3, why: "these APIs are the login" },
-  { in: "access-table.cluster.test.ts", name: /needs its rights, and no others/, most: 6, why: "these APIs need no right" },
+  { in: "access-table.cluster.test.ts", name: /rejects a client that is unauthenticated/, most: 3, why: "these APIs are the login" },
+  { in: "access-table.cluster.test.ts", name: /needs its permissions, and no others/, most: 6, why: "these APIs need no right" },
   { in: "conformance-real.e2e.test.ts", name: /three servers.* after a sync/, most: 1, why: "Apache ZooKeeper does not promise it" },
   { in: "e2e/clients.e2e.test.ts", name: /zookeeper.* a consumer killed with kill -9/, most: 1, why: "it runs with Raft alone" },
   { in: "e2e/transactions.e2e.test.ts", name: /zookeeper.* a copy job copies each record once/, most: 1, why: "it runs with Raft alone" },

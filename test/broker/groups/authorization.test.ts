@@ -29,7 +29,7 @@ async function now<T>(sim: GroupSim, promise: Promise<T>): Promise<T> {
   return answer as T;
 }
 
-test("without READ on the group nobody joins, syncs, stays, leaves or commits, and the group goes on", async () => {
+test("join, sync, heartbeat, leave and commit need READ on the group, and a denial does not disturb the group", async () => {
   const { sim, member } = await started("read group g");
   const { memberId } = member;
   for (let version = 0; version <= 9; version++) {
@@ -49,7 +49,7 @@ test("without READ on the group nobody joins, syncs, stays, leaves or commits, a
   expect(await member.heartbeat()).toBe("NONE");
 });
 
-test("a commit needs READ on each topic, by name or by id, and an unknown id tells nothing of rights", async () => {
+test("a commit needs READ on each topic, by name or by id, and an unknown id reveals nothing about permissions", async () => {
   const { sim, member } = await started("read topic t");
   expect(await member.committed(9)).toBe("TOPIC_AUTHORIZATION_FAILED");
   expect(await member.committed(9, { topic: "u" })).toBe("NONE");
@@ -85,7 +85,7 @@ test("a commit needs READ on each topic, by name or by id, and an unknown id tel
   expect(await member.fetch({ topic: "u", partition: 1 })).toBe(24);
 });
 
-test("a fetch of offsets needs DESCRIBE on the group and each topic; all of a group are those that may be seen", async () => {
+test("OffsetFetch needs DESCRIBE on the group and each topic; fetching all offsets returns only authorized topics", async () => {
   const { sim, member } = await started("describe topic t", "describe group secret");
   expect(await member.fetch()).toBe("TOPIC_AUTHORIZATION_FAILED");
   const asked = ["t", "u", "t"].map((name) => ({ name, topicId: NO_UUID, partitionIndexes: [0] }));
@@ -118,7 +118,7 @@ test("a fetch of offsets needs DESCRIBE on the group and each topic; all of a gr
   ]);
 });
 
-test("who may not describe a group is not told its coordinator, and creates no topic by asking", async () => {
+test("without DESCRIBE on the group, FindCoordinator returns no coordinator and creates no topic", async () => {
   const { sim } = await started("describe group secret");
   sim.topics = sim.topics.filter((topic) => topic.name !== "__consumer_offsets");
   const answer = await sim.api.findCoordinator({ keyType: 0, coordinatorKeys: ["secret"] }, context(4));
@@ -126,7 +126,7 @@ test("who may not describe a group is not told its coordinator, and creates no t
   expect(sim.admin).toEqual([]);
 });
 
-test("groups that may not be described are refused by name, and left out of the list unless the cluster may be described", async () => {
+test("without DESCRIBE, a group cannot be described, and is listed only with DESCRIBE on the cluster", async () => {
   const { sim } = await started("describe group g");
   const both = { groups: ["g", "h"], includeAuthorizedOperations: true };
   const described = await now(sim, sim.api.describeGroups(both, context(6)));

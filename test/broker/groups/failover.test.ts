@@ -8,7 +8,7 @@ import { assign, Consumer, fetchOffset, stable, state } from "./consumer.js";
 import { context, GroupSim, named } from "./sim.js";
 
 describe("failover", () => {
-  test("members go on under the next coordinator as if nothing had happened", async () => {
+  test("members continue undisturbed under the next coordinator", async () => {
     const sim = await GroupSim.started();
     const [a, b] = [new Consumer(sim), new Consumer(sim, { instanceId: "i" })];
     await stable(sim, [a, b]);
@@ -23,7 +23,7 @@ describe("failover", () => {
     expect(await a.committed(11)).toBe("NONE");
   });
 
-  test("sessions begin anew at the next coordinator: who is silent is missed there", async () => {
+  test("session timers restart on the next coordinator, which removes silent members", async () => {
     const sim = await GroupSim.started();
     const [a, b] = [new Consumer(sim), new Consumer(sim)];
     await stable(sim, [a, b]);
@@ -35,7 +35,7 @@ describe("failover", () => {
     expect(await b.heartbeat()).toBe("UNKNOWN_MEMBER_ID");
   });
 
-  test("an assignment that was not committed was not given to anybody, and does not come back by itself", async () => {
+  test("an uncommitted assignment is sent to no member, and does not reappear", async () => {
     const sim = await GroupSim.started();
     const [a, b] = [new Consumer(sim), new Consumer(sim)];
     const joins = Promise.all([a.join(), b.join()]);
@@ -50,7 +50,7 @@ describe("failover", () => {
     expect(await a.heartbeat()).toBe("UNKNOWN_MEMBER_ID");
   });
 
-  test("a coordinator waits for the end of its log that it took as a follower and that has not reached its file", async () => {
+  test("a new coordinator waits until the records that it fetched as a follower are written to the segment", async () => {
     const sim = await GroupSim.started();
     const a = new Consumer(sim);
     await stable(sim, [a]);
@@ -99,7 +99,7 @@ describe("failover", () => {
     expect(new Set(await errors())).toEqual(new Set(["NOT_COORDINATOR"]));
   });
 
-  test("nothing is served before the high watermark has reached what was read", async () => {
+  test("nothing is served before the high watermark has reached the end of the loaded records", async () => {
     const sim = await GroupSim.started();
     const a = new Consumer(sim);
     await stable(sim, [a]);
@@ -123,7 +123,7 @@ describe("failover", () => {
     expect(await fetchOffset(sim, "g")).toBe(99);
   });
 
-  test("a broker that leads no longer answers nothing but that", async () => {
+  test("a former coordinator responds only with NOT_COORDINATOR", async () => {
     const sim = await GroupSim.started();
     const a = new Consumer(sim);
     await stable(sim, [a]);
@@ -141,7 +141,7 @@ describe("failover", () => {
 });
 
 describe("zombies", () => {
-  test("a member that slept through a rebalance commits nothing", async () => {
+  test("a member that missed a rebalance cannot commit", async () => {
     const sim = await GroupSim.started();
     const [a, b] = [new Consumer(sim), new Consumer(sim)];
     await stable(sim, [a, b]);
@@ -160,7 +160,7 @@ describe("zombies", () => {
     expect(await a.fetch()).toBe(5);
   });
 
-  test("a coordinator that leads no longer and does not know it acknowledges nothing, in flight or new", async () => {
+  test("a coordinator that is unaware of being deposed acknowledges neither in-flight nor new requests", async () => {
     const sim = await GroupSim.started();
     const a = new Consumer(sim);
     await stable(sim, [a]);
@@ -181,7 +181,7 @@ describe("zombies", () => {
     expect(await inFlight).toBe("NOT_COORDINATOR");
   });
 
-  test("without a lease, reads wait for the controller's word; commits need none, since the log is their judge", async () => {
+  test("without a lease, reads wait for the controller; commits do not, because replication fences them", async () => {
     const sim = await GroupSim.started();
     const a = new Consumer(sim);
     await stable(sim, [a]);
@@ -198,8 +198,8 @@ describe("zombies", () => {
   });
 });
 
-describe("a log that refuses or tarries", () => {
-  test("a refused commit changes nothing, and says what the client may do", async () => {
+describe("rejected or slow log writes", () => {
+  test("a rejected commit changes nothing, and returns an error that the client can act on", async () => {
     const sim = await GroupSim.started();
     const a = new Consumer(sim);
     await stable(sim, [a]);
@@ -222,7 +222,7 @@ describe("a log that refuses or tarries", () => {
     expect(await a.fetch()).toBe(5);
   });
 
-  test("a refused assignment reaches nobody and starts the rebalance again", async () => {
+  test("a rejected assignment reaches no member and restarts the rebalance", async () => {
     const sim = await GroupSim.started();
     const [a, b] = [new Consumer(sim), new Consumer(sim)];
     const joins = Promise.all([a.join(), b.join()]);
@@ -243,7 +243,7 @@ describe("a log that refuses or tarries", () => {
     expect(a.generation).toBe(2);
   });
 
-  test("a static member whose new id the log refuses keeps its old one, here and under the next coordinator", async () => {
+  test("a static member whose new id the log rejects keeps its old one, here and under the next coordinator", async () => {
     const sim = await GroupSim.started();
     const [a, b] = [new Consumer(sim), new Consumer(sim, { instanceId: "i" })];
     await stable(sim, [a, b]);
@@ -262,7 +262,7 @@ describe("a log that refuses or tarries", () => {
     expect(await a.heartbeat()).toBe("NONE");
   });
 
-  test("a group is as large as its assignments: up to 16 MiB; beyond, its members and its people are told", async () => {
+  test("group metadata can take up to 16 MiB; a larger assignment fails and logs a warning", async () => {
     const sim = await GroupSim.started();
     const a = new Consumer(sim);
     await stable(sim, [a]);
@@ -278,7 +278,7 @@ describe("a log that refuses or tarries", () => {
     expect(await assign(100)).toBe("NONE");
   });
 
-  test("a commit that is not replicated in time has an open outcome; reads do not show it before it is certain", async () => {
+  test("a commit whose replication times out has an unknown outcome, and is invisible until it is committed", async () => {
     const sim = await GroupSim.started();
     const a = new Consumer(sim);
     await stable(sim, [a]);
@@ -295,7 +295,7 @@ describe("a log that refuses or tarries", () => {
     expect(await a.fetch()).toBe(5);
   });
 
-  test("followers that come back after days are enough for the next commits", async () => {
+  test("commits succeed again when followers return after days", async () => {
     const sim = await GroupSim.started();
     const a = new Consumer(sim, { group: "simple" });
     sim.partition.auto = false;
@@ -312,7 +312,7 @@ describe("a log that refuses or tarries", () => {
     expect(await a.committed(1_001)).toBe("NONE");
   });
 
-  test("what comes in the same tick as a deletion meets the group deleted, or, when the log refuses, as it was", async () => {
+  test("a request in the same tick as a deletion sees the group deleted, or unchanged if the write is rejected", async () => {
     for (const refuse of [null, "NOT_ENOUGH_REPLICAS"] as const) {
       const sim = await GroupSim.started({ "group.initial.rebalance.delay.ms": 0 });
       await new Consumer(sim, { group: "s" }).committed(6);
@@ -331,7 +331,7 @@ describe("a log that refuses or tarries", () => {
     }
   });
 
-  test("many groups of one tick share a batch, and each has its own answer", async () => {
+  test("writes of many groups in one tick share a batch, and each gets its own response", async () => {
     const sim = await GroupSim.started();
     const commits = Array.from({ length: 50 }, (_, i) => new Consumer(sim, { group: `simple${i}` }).commit(i));
     const more = new Consumer(sim, { group: "simple0" }).commit(1_000, { partition: 1 });
@@ -344,7 +344,7 @@ describe("a log that refuses or tarries", () => {
   });
 });
 
-test("commits of a transaction in the log wait for its marker: fetched before, after, and never when aborted", async () => {
+test("transactional offsets become visible with the commit marker, and never after an abort", async () => {
   const sim = await GroupSim.started();
   await new Consumer(sim, { group: "tx" }).committed(1);
   const producer = { id: 77n, epoch: 0, sequence: 0 };

@@ -36,7 +36,7 @@ const CASES: readonly (readonly [string, number, Create])[] = [
 
 beforeAll(flushBytecode, 60_000);
 
-test.each(CASES)("the estimate covers %s", async (_, count, create) => {
+test.each(CASES)("the heap estimate covers %s", async (_, count, create) => {
   const sim = await started();
   for (const i of range(count)) await create(sim, `group ${i}`, i);
   await sim.clock.advance(6_000);

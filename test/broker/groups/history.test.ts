@@ -33,7 +33,7 @@ async function rejoin(sim: GroupSim, ...consumers: readonly Consumer[]): Promise
 }
 
 describe("classic groups", () => {
-  test("who joined, timed out and left, in the client's words; for whom it waited, and how long", async () => {
+  test("the history records joins, timeouts and leaves with the client's reason, and the awaited members and wait times", async () => {
     const sim = await GroupSim.started();
     const [a, b, c] = [new Consumer(sim), new Consumer(sim), new Consumer(sim)];
     await stable(sim, [a, b, c]);
@@ -60,7 +60,7 @@ describe("classic groups", () => {
     expect(reasons(sim)).toEqual(["joined joined joined", "session-timeout", "left rebalance-timeout"]);
   });
 
-  test("a new subscription is told from new metadata, and only the last twenty are kept", async () => {
+  test("a subscription change is distinguished from a metadata change, and only the last twenty rebalances are kept", async () => {
     const sim = await GroupSim.started();
     const protocols = [{ name: "range", metadata: subscription("t") }];
     const a = new Consumer(sim, { protocols });
@@ -75,7 +75,7 @@ describe("classic groups", () => {
     expect(reasons(sim)).toEqual([]);
   });
 
-  test("a commit that raises no offset is no progress", async () => {
+  test("a commit that raises no offset does not count as progress", async () => {
     const sim = await GroupSim.started();
     const a = new Consumer(sim);
     await stable(sim, [a]);
@@ -123,7 +123,7 @@ test("consumer groups: a member that does not revoke is awaited and removed; top
   expect(historyOf(sim).rebalances[1]?.causes[0]?.detail).toBe("u");
 });
 
-test("share groups: the state of their partitions is part of the first rebalance", async () => {
+test("share groups: the first rebalance includes initializing the partition state", async () => {
   const sim = await share.started();
   const [a, b] = [new share.Member(sim, "a"), new share.Member(sim, "b")];
   await share.settle(a);
@@ -136,7 +136,7 @@ test("share groups: the state of their partitions is part of the first rebalance
   expect(reasons(sim)).toEqual(["joined", "joined", "left", "session-timeout"]);
 });
 
-test("streams groups: a thread that does not give up its tasks", async () => {
+test("streams groups: the history names a thread that does not revoke its tasks", async () => {
   const sim = await streams.StreamsSim.started();
   const [a, b] = [new streams.Thread(sim, "a0"), new streams.Thread(sim, "b0")];
   await streams.settle(a);
@@ -149,7 +149,7 @@ test("streams groups: a thread that does not give up its tasks", async () => {
   expect(reasons(sim)).toEqual(["joined", "joined rebalance-timeout", "left"]);
 });
 
-test.each([1, 2, 3])("a broker keeps a bounded number of causes, and always the newest, seed %i", (seed) => {
+test.each([1, 2, 3])("a broker keeps a bounded number of rebalance causes, and always the newest, seed %i", (seed) => {
   const random = SeededRandom.from(`history ${seed}`);
   const broker = new BrokerHistory(500);
   const groups = Array.from({ length: 300 }, (): Rebalance[] => []);

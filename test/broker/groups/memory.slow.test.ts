@@ -24,7 +24,7 @@ async function fill(sim: GroupSim): Promise<readonly string[]> {
 }
 
 describe.each(KINDS)("a %s group", (kind) => {
-  test("is not created while the share is full, and is once other groups are deleted", async () => {
+  test("is not created while the memory budget is exhausted, until other groups are deleted", async () => {
     const sim = await started(20);
     const ids = await fill(sim);
     const before = [shareOf(sim).usedBytes, sim.partition.end, sim.groups.inspect()];
@@ -36,7 +36,7 @@ describe.each(KINDS)("a %s group", (kind) => {
     expect(await join(sim, kind, "g", "a0")).toBe("NONE");
   });
 
-  test("replaces members while the share is full, but cannot grow without limit", async () => {
+  test("replaces members while the memory budget is exhausted, but cannot grow without limit", async () => {
     const sim = await started(20);
     if (kind !== "share") await sim.now(commit(sim, "g", [0])); // an empty group without offsets would expire
     await join(sim, kind, "g", "a0");
@@ -54,7 +54,7 @@ describe.each(KINDS)("a %s group", (kind) => {
     expect(shareOf(sim).usedBytes).toBe(0);
   });
 
-  test("is released by its old coordinator, and takes about as much on the next", async () => {
+  test("is released by its old coordinator, and takes about as much memory on the next", async () => {
     const sim = await started();
     await join(sim, kind, "g", "a0");
     const [old, { usedBytes }] = [shareOf(sim), shareOf(sim)];
@@ -65,7 +65,7 @@ describe.each(KINDS)("a %s group", (kind) => {
   });
 });
 
-test("state above the limit loads whole, and its groups commit, in transactions too", async () => {
+test("state above the memory limit loads completely, and its groups can commit, even in transactions", async () => {
   const sim = await started();
   const ids = await fill(sim);
   sim.resign();
@@ -84,7 +84,7 @@ test("state above the limit loads whole, and its groups commit, in transactions 
   }
 });
 
-test("metadata, unused member ids and assignments count", async () => {
+test("metadata, unused member ids and assignments count towards the memory limit", async () => {
   const sim = await started();
   shareOf(sim).limitBytes = 400_000;
   const leader = new Consumer(sim);
@@ -100,7 +100,7 @@ test("metadata, unused member ids and assignments count", async () => {
 });
 
 test.each(["classic", "consumer"] as const)(
-  "512 MiB accept 50,000 abandoned %s groups with 50 offsets",
+  "a broker with 512 MiB accepts 50,000 abandoned %s groups with 50 offsets",
   async (kind) => {
     const sim = await started();
     const groupId = "x".repeat(52);
@@ -111,7 +111,7 @@ test.each(["classic", "consumer"] as const)(
   },
 );
 
-test("500 members with 20,000 partitions fit into what one of three brokers with 512 MiB accepts", async () => {
+test("500 members with 20,000 partitions fit into the budget of one of three brokers with 512 MiB", async () => {
   const sim = await started(20_000, { "group.consumer.assignment.interval.ms": 15_000 });
   shareOf(sim).limitBytes = IN_512_MIB / 14;
   for (const from of [0, 1, 2, 3])
@@ -145,7 +145,7 @@ test("members that come and go leave a bounded number of timers, and a bounded h
   expect(history.usedBytes).toBeLessThanOrEqual(10_000);
 });
 
-test("the progress of groups stays within its share, and is released after an idle hour", async () => {
+test("group progress tracking stays within its memory budget, and is released after an idle hour", async () => {
   const sim = await started();
   const progress = sim.groups.world.memoryBudget.shares["group-progress"];
   progress.limitBytes = 5_000;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Names } from "../../../src/broker/groups/offset-records.js";
 
-test("a name is what its bytes say, however many there were, in memory that is used again and again", () => {
+test("the name cache decodes many names correctly from a reused buffer, and a repeated name only once", () => {
   const made: string[] = [];
   const names = new Names((bytes) => {
     made.push(bytes.toString("utf8"));

@@ -23,7 +23,7 @@ const draw = (at: number): Committed => ({
   at,
 });
 
-test("a table returns what a map would, for extreme values too", () => {
+test("an offset table behaves like a Map, even for extreme values", () => {
   const [table, model] = [new OffsetTable(), new Map<number, Committed>()];
   for (let i = 0; i < 10_000; i++) {
     const partition = pick(random.below(200), pick(-1, -(2 ** 31), 2 ** 31 - 1, 1_000));
@@ -41,7 +41,7 @@ test("a table returns what a map would, for extreme values too", () => {
   expect(table.size).toBe(model.size);
 });
 
-test("the bytes of a book return to zero after any commits, transactions and deletions", () => {
+test("the accounted bytes return to zero once all offsets are deleted, after any commits and transactions", () => {
   const book = newOffsetBook();
   for (let i = 0; i < 10_000; i++) {
     const [topic, partition, producerId] = [pick("t", "u"), pick(0, 1, 70), pick(1n, 2n, 3n)];

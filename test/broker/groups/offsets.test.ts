@@ -22,7 +22,7 @@ describe("OffsetCommit", () => {
     expect(await simple.committed(1, { metadata: "x".repeat(4_097) })).toBe("OFFSET_METADATA_TOO_LARGE");
   });
 
-  test("a member of a group that nobody knows is told so in its version's words", async () => {
+  test("an unknown group gives a member GROUP_ID_NOT_FOUND in v9, and ILLEGAL_GENERATION in v8", async () => {
     const sim = await GroupSim.started();
     const lost = new Consumer(sim, { group: "gone" });
     lost.memberId = "m";
@@ -31,7 +31,7 @@ describe("OffsetCommit", () => {
     expect(await lost.committed(1, { version: 8 })).toBe("ILLEGAL_GENERATION");
   });
 
-  test("without a generation an unknown group becomes a simple one, whatever the caller calls itself", async () => {
+  test("a commit without a generation creates a simple group, regardless of the member id", async () => {
     const sim = await GroupSim.started();
     for (const [i, [memberId, instanceId]] of (
       [
@@ -49,7 +49,7 @@ describe("OffsetCommit", () => {
     }
   });
 
-  test("topics by id (v10): the answer carries the id, an unknown one its error", async () => {
+  test("topics by id (v10): the response carries the id, and an unknown id gets an error", async () => {
     const sim = await GroupSim.started();
     const partitions = [{ partitionIndex: 0, committedOffset: 9n, committedLeaderEpoch: -1, committedMetadata: null }];
     const unknown = uuid("BBBBBBBBBBBBBBBBBBBBBA");
@@ -113,7 +113,7 @@ describe("OffsetFetch", () => {
     requireStable: false,
   });
 
-  test("no offset is -1 without an error; null topics are all; every version's answer can be written", async () => {
+  test("a missing offset is -1 without an error; null topics means all topics; the response encodes in every version", async () => {
     const sim = await GroupSim.started();
     const simple = new Consumer(sim, { group: "s" });
     await simple.committed(4, { metadata: "here" });
@@ -148,7 +148,7 @@ describe("OffsetFetch", () => {
     }
   });
 
-  test("version 1 has no place for a group's error but the partitions", async () => {
+  test("version 1 reports a group's error on each partition", async () => {
     const sim = await GroupSim.started();
     sim.resign();
     const answer = await sim.api.offsetFetch(v7([{ name: "t", partitionIndexes: [0] }]), context(1));
@@ -158,8 +158,8 @@ describe("OffsetFetch", () => {
   });
 });
 
-describe("topics come and go", () => {
-  test("a deleted topic takes its offsets along, in the log too", async () => {
+describe("topic deletion", () => {
+  test("deleting a topic deletes its offsets, in the log too", async () => {
     const sim = await GroupSim.started();
     const simple = new Consumer(sim, { group: "s" });
     await simple.committed(4);
@@ -172,7 +172,7 @@ describe("topics come and go", () => {
     expect(await fetchOffset(sim, "s", { topic: "u" })).toBe(5);
   });
 
-  test("a topic created again while nobody looked does not inherit offsets", async () => {
+  test("a topic that is recreated unnoticed by the coordinator inherits no offsets", async () => {
     const sim = await GroupSim.started();
     await new Consumer(sim, { group: "s" }).committed(4);
     sim.topics = sim.topics.map((topic) =>
@@ -184,7 +184,7 @@ describe("topics come and go", () => {
 });
 
 describe("expiry (KIP-211)", () => {
-  test("a simple group's offsets go when they have lain long enough, and the group with them", async () => {
+  test("a simple group's offsets expire after the retention time, and the group is deleted with them", async () => {
     const sim = await GroupSim.started();
     await new Consumer(sim, { group: "s" }).committed(4);
     await sim.clock.advance(7 * day - 700_000);
@@ -196,7 +196,7 @@ describe("expiry (KIP-211)", () => {
     expect(sim.groups.inspect()[0]?.groups).toBe(0);
   });
 
-  test("a group with very many offsets loses them all in one look, in several batches", async () => {
+  test("a group with very many offsets loses them all in one expiry check, in several batches", async () => {
     const sim = await GroupSim.started({
       "offsets.retention.minutes": 60,
       "offsets.retention.check.interval.ms": 60_000,
@@ -229,7 +229,7 @@ describe("expiry (KIP-211)", () => {
     expect(sim.partition.batches.length - before).toBe(3);
   });
 
-  test("a consumer group's count from when it became empty; while it is alive only those of topics it left", async () => {
+  test("a consumer group's retention starts when it becomes empty; until then only unsubscribed topics expire", async () => {
     const sim = await GroupSim.started({
       "offsets.retention.minutes": 60,
       "offsets.retention.check.interval.ms": 60_000,
@@ -251,7 +251,7 @@ describe("expiry (KIP-211)", () => {
     expect(await a.fetch()).toBe(-1);
   });
 
-  test("an old client's own retention is kept (v2-4)", async () => {
+  test("the retention time in an old client's request is honoured (v2-4)", async () => {
     const sim = await GroupSim.started({ "offsets.retention.check.interval.ms": 60_000 });
     await new Consumer(sim, { group: "s" }).committed(4, { version: 4, retentionMs: 3_600_000n });
     await sim.failover();
@@ -261,7 +261,7 @@ describe("expiry (KIP-211)", () => {
     expect(await fetchOffset(sim, "s")).toBe(-1);
   });
 
-  test("the longest retention that there is means for ever", async () => {
+  test("offsets with the maximum retention never expire", async () => {
     const sim = await GroupSim.started({ "offsets.retention.check.interval.ms": 60_000 });
     expect(await new Consumer(sim, { group: "s" }).committed(4, { version: 4, retentionMs: 2n ** 63n - 1n })).toBe(
       "NONE",
@@ -273,7 +273,7 @@ describe("expiry (KIP-211)", () => {
 });
 
 describe("DescribeGroups, ListGroups, DeleteGroups, OffsetDelete", () => {
-  test("unknown groups, as a real broker answers", async () => {
+  test("unknown groups get the same responses as from Kafka", async () => {
     const sim = await GroupSim.started();
     const describe5 = await sim.api.describeGroups(
       { groups: ["no-such-group"], includeAuthorizedOperations: false },
@@ -300,7 +300,7 @@ describe("DescribeGroups, ListGroups, DeleteGroups, OffsetDelete", () => {
     LeaveGroupResponse.toBytes(old, 1);
   });
 
-  test("listed by state and type, whatever the case", async () => {
+  test("ListGroups filters by state and type, ignoring case", async () => {
     const sim = await GroupSim.started();
     await stable(sim, [new Consumer(sim, { group: "alive" })]);
     await new Consumer(sim, { group: "simple" }).committed(1);
@@ -319,7 +319,7 @@ describe("DescribeGroups, ListGroups, DeleteGroups, OffsetDelete", () => {
     expect(await list([], ["consumer"])).toEqual([]);
   });
 
-  test("a group is deleted when it is empty, with its offsets, for good", async () => {
+  test("an empty group is deleted permanently, with its offsets", async () => {
     const sim = await GroupSim.started();
     const a = new Consumer(sim);
     await stable(sim, [a]);
@@ -334,7 +334,7 @@ describe("DescribeGroups, ListGroups, DeleteGroups, OffsetDelete", () => {
     expect(sim.groups.inspect()[0]?.groups).toBe(0);
   });
 
-  test("a deletion that is not committed is not told, not even as 'there is none'", async () => {
+  test("an uncommitted deletion is not visible to other requests", async () => {
     const sim = await GroupSim.started();
     await new Consumer(sim, { group: "s" }).committed(6);
     sim.partition.auto = false;
@@ -348,7 +348,7 @@ describe("DescribeGroups, ListGroups, DeleteGroups, OffsetDelete", () => {
     expect(await fetchOffset(sim, "s")).toBe(6);
   });
 
-  test("offsets are deleted one by one, but not from under those who use them (KIP-496)", async () => {
+  test("offsets are deleted per partition, except for subscribed topics (KIP-496)", async () => {
     const sim = await GroupSim.started();
     const a = new Consumer(sim);
     await stable(sim, [a]);
@@ -380,7 +380,7 @@ describe("FindCoordinator", () => {
   const ask = (keyType: number, keys: string[], version = 4) =>
     version < 4 ? { key: keys[0] ?? "", keyType, coordinatorKeys: [] } : { key: "", keyType, coordinatorKeys: keys };
 
-  test("the leader of the group's partition, on the listener that the client came through", async () => {
+  test("returns the leader of the group's partition, on the client's listener", async () => {
     const sim = await GroupSim.started();
     const answer = await sim.api.findCoordinator(ask(0, ["g", ""]), { ...context(4), listener: "OUTSIDE" });
     expect(answer.coordinators).toEqual(
@@ -400,7 +400,7 @@ describe("FindCoordinator", () => {
   test.each([
     [2, "INVALID_REQUEST"],
     [9, "INVALID_REQUEST"],
-  ] as const)("key type %i: %s, which no client tries again", async (keyType, error) => {
+  ] as const)("key type %i gets %s, which is not retriable", async (keyType, error) => {
     const sim = await GroupSim.started();
     expect(await sim.api.findCoordinator(ask(keyType, ["k"]), context(6))).toMatchObject({
       coordinators: [{ key: "k", nodeId: -1, port: -1 }],
@@ -408,7 +408,7 @@ describe("FindCoordinator", () => {
     expect(named((await sim.api.findCoordinator(ask(keyType, ["k"]), context(6))).coordinators?.[0] ?? {})).toBe(error);
   });
 
-  test("the first question creates the topic, once; a failure is tried again, and said once, with what to do about it", async () => {
+  test("the first request creates the offsets topic once; a failure is retried, and logged once with advice", async () => {
     const sim = await GroupSim.started();
     sim.topics = sim.topics.filter((topic) => topic.name !== "__consumer_offsets");
     sim.adminError = "INVALID_REPLICATION_FACTOR";
@@ -458,7 +458,7 @@ describe("FindCoordinator", () => {
   });
 });
 
-test("a refused join can be written in every version", async () => {
+test("a JoinGroup error response encodes in every version", async () => {
   const sim = await GroupSim.started();
   for (let version = 0; version <= 9; version++) {
     const answer = await new Consumer(sim, { version, sessionTimeoutMs: 1 }).joinOnce();

@@ -12,7 +12,7 @@ import { Movements, noteCommit, noteTransaction, type Progress } from "../../../
 const at = (offset: number, commitMs: number) =>
   ({ offset: BigInt(offset), at: offset, commitMs, metadata: "" }) as Committed;
 
-test("offsets that were sent minutes before their transaction commits leave the last hour in place", () => {
+test("offsets that were sent minutes before their transaction commits do not erase the last hour of progress", () => {
   const book = newOffsetBook();
   putCommitted(book, "t", 0, at(0, 0));
   putOpen(book, 7n, "t", 0, at(5, 600_000));

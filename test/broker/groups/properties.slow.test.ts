@@ -274,7 +274,7 @@ function round(): Command[] {
 }
 
 test(
-  "under crashes, stalls and refusals clients are told nothing that must be taken back",
+  "no response is contradicted later, despite crashes, stalls and rejected writes",
   { timeout: 60_000 },
   async () => {
     let acks = 0;

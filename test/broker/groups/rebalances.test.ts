@@ -4,7 +4,7 @@ import { assign, Consumer, stable, state } from "./consumer.js";
 import { GroupSim, named, subscription } from "./sim.js";
 
 describe("eager, three members", () => {
-  test("they join together, one leads and assigns, each gets its own", async () => {
+  test("the members join together, the leader assigns, and each gets its own assignment", async () => {
     const sim = await GroupSim.started();
     const [a, b, c] = [new Consumer(sim), new Consumer(sim), new Consumer(sim)];
     await stable(sim, [a, b, c]);
@@ -17,7 +17,7 @@ describe("eager, three members", () => {
     expect(sim.halts).toEqual([]);
   });
 
-  test("a member that is killed is missed after its session timeout; the others share its work in the next generation", async () => {
+  test("a killed member is removed after its session timeout, and the next generation reassigns its partitions", async () => {
     const sim = await GroupSim.started();
     const [a, b, c] = [new Consumer(sim), new Consumer(sim), new Consumer(sim)];
     await stable(sim, [a, b, c]);
@@ -36,7 +36,7 @@ describe("eager, three members", () => {
     expect(await c.heartbeat()).toBe("UNKNOWN_MEMBER_ID");
   });
 
-  test("a leader that leaves hands the lead to the next", async () => {
+  test("when the leader leaves, the next member becomes leader", async () => {
     const sim = await GroupSim.started();
     const [a, b, c] = [new Consumer(sim), new Consumer(sim), new Consumer(sim)];
     await stable(sim, [a, b, c]);
@@ -51,7 +51,7 @@ describe("eager, three members", () => {
     expect(await a.heartbeat()).toBe("UNKNOWN_MEMBER_ID");
   });
 
-  test("when the last has left the group is Empty, and its offsets stay", async () => {
+  test("when the last member has left the group is Empty, and its offsets stay", async () => {
     const sim = await GroupSim.started();
     const a = new Consumer(sim);
     await stable(sim, [a]);
@@ -83,7 +83,7 @@ describe("eager, three members", () => {
   });
 });
 
-test("cooperative: what consumers own travels in bytes that the coordinator does not read; a second round follows at once", async () => {
+test("cooperative: owned partitions are opaque to the coordinator, and the second rebalance follows immediately", async () => {
   const sim = await GroupSim.started();
   const owned = (text: string) => [
     { name: "cooperative-sticky", metadata: Buffer.concat([subscription("t"), Buffer.from(text)]) },
@@ -135,7 +135,7 @@ test("a static member restarts within its session: no rebalance, the same assign
   expect(await b.heartbeat()).toBe("FENCED_INSTANCE_ID");
 });
 
-test("joiners of one deployment share a generation: the first pause starts again for each", async () => {
+test("members that start together share a generation: each join restarts the initial rebalance delay", async () => {
   const sim = await GroupSim.started();
   const consumers = [0, 1, 2, 3].map(() => new Consumer(sim));
   const joins: Promise<unknown>[] = [];
@@ -148,7 +148,7 @@ test("joiners of one deployment share a generation: the first pause starts again
   expect(consumers.map((consumer) => consumer.generation)).toEqual([1, 1, 1, 1]);
 });
 
-test("older clients: version 0 knows no member ids to bring back, no rebalance timeout, and is let in at once", async () => {
+test("JoinGroup v0 has no rebalance timeout, and joins without MEMBER_ID_REQUIRED", async () => {
   const sim = await GroupSim.started({ "group.initial.rebalance.delay.ms": 0 });
   const old = new Consumer(sim, { version: 0, rebalanceTimeoutMs: -1 });
   const joining = old.joinOnce();

@@ -39,7 +39,7 @@ const bytes = (text: string | null): Buffer | null => (text === null ? null : Bu
 
 const written = goldenLines<AsWritten>("internal/as-written.ndjson");
 
-describe("records as Kafka's coordinator makes them", () => {
+describe("records match those of Kafka's coordinator", () => {
   test.each(written.filter((line) => line.keyRecord === "OffsetCommitKey"))("$name", (line) => {
     const { value } = line;
     const made = offsetRecord(
@@ -75,7 +75,7 @@ describe("records as Kafka's coordinator makes them", () => {
     expect(hex(groupRecord(line?.key.group ?? "", null).key)).toBe(line?.keyHex);
   });
 
-  test.each(["consumer", "share"] as const)("what %s groups write is written again as it was", (kind) => {
+  test.each(["consumer", "share"] as const)("the records of %s groups round-trip unchanged", (kind) => {
     const lines = written.filter((one) => one.name.startsWith(`${kind}-group`));
     expect(lines.length).toBeGreaterThan(0);
     for (const line of lines) {
@@ -134,7 +134,7 @@ describe("every version that Kafka ever wrote is read", () => {
   });
 });
 
-test("topics of a consumer's subscription, in each version", () => {
+test("the topics of a consumer's subscription are decoded in every version", () => {
   const lines = goldenLines<Vector>("internal/consumer-protocol.ndjson").filter(
     (line) => line.name === "ConsumerProtocolSubscription",
   );
@@ -145,7 +145,7 @@ test("topics of a consumer's subscription, in each version", () => {
       expect(subscribedTopics(Buffer.from(line.hex, "hex").subarray(0, cut))).toBeNull();
 });
 
-test("a group id leads to the partition that Kafka would choose", () => {
+test("a group id maps to the partition that Kafka would choose", () => {
   const hashes = JSON.parse(goldenFile("hashes.json").toString("utf8")) as {
     readonly coordinator: readonly {
       readonly id: string;
@@ -165,7 +165,7 @@ test("a group id leads to the partition that Kafka would choose", () => {
   }
 });
 
-test("a partition that a real broker wrote is read: its classic group, and what its transaction committed", () => {
+test("a partition written by Kafka loads, with its classic group and transactional offsets", () => {
   const shard = new GroupCoordinatorShard(
     new GroupSim().clock.world(),
     { membersMax: 10, initialDelayMs: 0 },
@@ -206,7 +206,7 @@ test("a partition that a real broker wrote is read: its classic group, and what 
   expect([...group.instances].map(([instance, member]) => member.startsWith(instance))).toEqual([true]);
 });
 
-test("what Kafka's coordinator wrote of a consumer group is read, in whatever order compaction has left it", () => {
+test("Kafka's consumer group records load in any order that compaction can leave", () => {
   const written: { readonly key: Uint8Array; readonly value: Uint8Array | null }[] = [];
   const log = goldenFile("disk/broker/__consumer_offsets-0/00000000000000000000.log");
   for (const span of splitBatches(log).spans)

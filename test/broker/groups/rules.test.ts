@@ -105,7 +105,7 @@ function makeStable(group: Group, nowMs: number): void {
 }
 
 describe("JoinGroup", () => {
-  test("a member without an id is given one and asked to come again (KIP-394)", () => {
+  test("a member without an id is given one and asked to rejoin (KIP-394)", () => {
     const group = newGroup("g");
     const effects = did(group, 0, (turn) => join(group, ask({ waiter: 1, needsId: true, newMemberId: "x" }), turn));
     expect(joined(effects, 1)?.response).toMatchObject({ error: "MEMBER_ID_REQUIRED", memberId: "x" });
@@ -115,7 +115,7 @@ describe("JoinGroup", () => {
     expect(group.pending.size).toBe(0);
   });
 
-  test("an id that is not used within the session timeout is forgotten, and unknown then", () => {
+  test("a member id that is not used within the session timeout expires", () => {
     const group = newGroup("g");
     did(group, 0, (turn) => join(group, ask({ waiter: 1, needsId: true, newMemberId: "x" }), turn));
     did(group, 9_999, (turn) => onWake(group, "x", turn));
@@ -127,7 +127,7 @@ describe("JoinGroup", () => {
     ]);
   });
 
-  test("ids that nobody uses have a limit", () => {
+  test("the number of pending member ids is limited", () => {
     const group = newGroup("g");
     for (let i = 0; i < PENDING_MEMBERS_MAX; i++) group.pending.set(`p${i}`, 1);
     expect(answers(did(group, 0, (turn) => join(group, ask({ waiter: 1, needsId: true }), turn)))).toEqual([
@@ -138,7 +138,7 @@ describe("JoinGroup", () => {
   test.each([
     ["no protocol", { protocols: [] }],
     ["no protocol type", { protocolType: "" }],
-  ])("an empty group refuses a member with %s", (_, wrong) => {
+  ])("an empty group rejects a member with %s", (_, wrong) => {
     const group = newGroup("g");
     expect(answers(did(group, 0, (turn) => join(group, ask({ waiter: 1, ...wrong }), turn)))).toEqual([
       { to: 1, error: "INCONSISTENT_GROUP_PROTOCOL" },
@@ -148,7 +148,7 @@ describe("JoinGroup", () => {
   test.each([
     ["another protocol type", { protocolType: "connect" }],
     ["no protocol in common", { protocols: [{ name: "roundrobin", metadata: subscription("t") }] }],
-  ])("a group refuses a member with %s", (_, wrong) => {
+  ])("a group rejects a member with %s", (_, wrong) => {
     const group = twoMembers();
     expect(answers(did(group, 7_000, (turn) => join(group, ask({ waiter: 5, ...wrong }), turn)))).toEqual([
       { to: 5, error: "INCONSISTENT_GROUP_PROTOCOL" },
@@ -156,7 +156,7 @@ describe("JoinGroup", () => {
     expect(group.state).toBe("Stable");
   });
 
-  test("a full group takes nobody new, and lets its own members in again", () => {
+  test("a full group rejects new members, and lets existing members rejoin", () => {
     const group = twoMembers();
     did(group, 7_000, (turn) => join(group, ask({ waiter: 3 }), turn));
     did(group, 7_000, (turn) => join(group, ask({ waiter: 4, memberId: "m1" }), turn));
@@ -170,7 +170,7 @@ describe("JoinGroup", () => {
     ]);
   });
 
-  test("most votes choose the protocol, among those that all can speak", () => {
+  test("the protocol is chosen by vote, among the protocols that all members support", () => {
     const group = newGroup("g");
     const speaks = (...names: string[]) => ({
       protocols: names.map((name) => ({ name, metadata: subscription("t") })),
@@ -181,7 +181,7 @@ describe("JoinGroup", () => {
     expect(electProtocol(group)).toBe("roundrobin");
   });
 
-  test("in Stable a follower with nothing new is told of its generation again; a leader, or a change, begins a new one", () => {
+  test("in Stable, an unchanged follower gets the current generation; the leader or a changed member starts a rebalance", () => {
     const group = twoMembers();
     const again = did(group, 7_000, (turn) => join(group, ask({ waiter: 5, memberId: "m2" }), turn));
     expect(joined(again, 5)?.response).toMatchObject({ error: "NONE", generation: 1, leader: "m1", members: [] });
@@ -199,7 +199,7 @@ describe("JoinGroup", () => {
     expect(leads.state).toBe("PreparingRebalance");
   });
 
-  test("in CompletingRebalance a lost answer is given again, the list of members to the leader only", () => {
+  test("in CompletingRebalance a lost response is repeated, with the member list only for the leader", () => {
     const group = twoMembers("CompletingRebalance");
     const leader = did(group, 7_000, (turn) => join(group, ask({ waiter: 5, memberId: "m1" }), turn));
     const follower = did(group, 7_000, (turn) => join(group, ask({ waiter: 6, memberId: "m2" }), turn));
@@ -208,7 +208,7 @@ describe("JoinGroup", () => {
     expect(group).toMatchObject({ state: "CompletingRebalance", current: { generation: 1 } });
   });
 
-  test("a join sent twice has its first try answered", () => {
+  test("a repeated join completes the first request with REBALANCE_IN_PROGRESS", () => {
     const group = twoMembers();
     did(group, 7_000, (turn) => join(group, ask({ waiter: 5, memberId: "m1" }), turn));
     expect(answers(did(group, 7_100, (turn) => join(group, ask({ waiter: 6, memberId: "m1" }), turn)))).toEqual([
@@ -216,7 +216,7 @@ describe("JoinGroup", () => {
     ]);
   });
 
-  test("a first rebalance waits for more joiners, again for each, up to the rebalance timeout (KIP-134)", () => {
+  test("each new member extends the initial rebalance delay, up to the rebalance timeout (KIP-134)", () => {
     const group = newGroup("g");
     const patient = { rebalanceTimeoutMs: 7_000 };
     did(group, 0, (turn) => join(group, ask({ waiter: 1, ...patient }), turn));
@@ -230,7 +230,7 @@ describe("JoinGroup", () => {
     expect(group).toMatchObject({ state: "CompletingRebalance", current: { generation: 1 } });
   });
 
-  test("a rebalance that not all rejoin ends at the longest rebalance timeout, without the late ones", () => {
+  test("a rebalance ends at the longest rebalance timeout, without the members that have not rejoined", () => {
     const group = twoMembers();
     did(group, 10_000, (turn) => join(group, ask({ waiter: 5, memberId: "m1" }), turn));
     expect(group.joinDeadlineMs).toBe(70_000);
@@ -253,7 +253,7 @@ describe("static members (KIP-345)", () => {
     return group;
   }
 
-  test("a known instance without its id takes over: no rebalance, the same assignment, the old id fenced", () => {
+  test("a known instance without a member id takes over: no rebalance, the same assignment, the old id fenced", () => {
     const group = withStatic();
     const effects = did(group, 7_000, (turn) =>
       join(group, ask({ waiter: 5, instanceId: "i", newMemberId: "m5" }), turn),
@@ -279,7 +279,7 @@ describe("static members (KIP-345)", () => {
     );
   });
 
-  test("a log that refuses the new id leaves the old one in its place", () => {
+  test("the old member id stays if the log rejects the new id", () => {
     const group = withStatic();
     const before = inspect(group, { depth: null });
     const effects = did(group, 7_000, (turn) =>
@@ -298,7 +298,7 @@ describe("static members (KIP-345)", () => {
   test.each([
     ["v9 is told that it leads and need not assign", true, { leader: "m5", skipAssignment: true }, ["m5", "m2"]],
     [
-      "older ones are told of a leader that is gone, so that they do not assign",
+      "older versions get the previous leader id, so that they do not assign",
       false,
       { leader: "m1", skipAssignment: false },
       [],
@@ -322,7 +322,7 @@ describe("static members (KIP-345)", () => {
     expect(response?.members.map((member) => member.memberId)).toEqual(members);
   });
 
-  test("one that comes back with another choice of protocol makes a new generation", () => {
+  test("a member that rejoins with another protocol preference starts a new generation", () => {
     const group = newGroup("g");
     const both = (first: string, second: string) => ({
       protocols: [first, second].map((name) => ({ name, metadata: subscription("t") })),
@@ -334,7 +334,7 @@ describe("static members (KIP-345)", () => {
     expect(group).toMatchObject({ state: "CompletingRebalance", current: { generation: 2, protocol: "sticky" } });
   });
 
-  test("a static member that does not rejoin stays until its session ends; a dynamic one goes with the rebalance", () => {
+  test("a static member that does not rejoin stays until its session ends; a dynamic member is removed by the rebalance", () => {
     const group = withStatic();
     did(group, 7_000, (turn) => join(group, ask({ waiter: 5 }), turn));
     did(group, 7_000, (turn) => join(group, ask({ waiter: 6, memberId: "m1" }), turn));
@@ -343,7 +343,7 @@ describe("static members (KIP-345)", () => {
     expect(group.state).toBe("CompletingRebalance");
   });
 
-  test("an admin removes one by its instance id alone", () => {
+  test("an admin removes a member by its instance id alone", () => {
     const group = withStatic();
     expect(leave(group, { memberId: "", instanceId: "nobody" }, turnAt(7_000))).toBe("UNKNOWN_MEMBER_ID");
     expect(leave(group, { memberId: "other", instanceId: "i" }, turnAt(7_000))).toBe("FENCED_INSTANCE_ID");
@@ -370,12 +370,12 @@ describe("SyncGroup", () => {
     ["another protocol type", { protocolType: "connect" }, "INCONSISTENT_GROUP_PROTOCOL"],
     ["another protocol", { protocolName: "sticky" }, "INCONSISTENT_GROUP_PROTOCOL"],
     ["an unknown instance", { instanceId: "i" }, "UNKNOWN_MEMBER_ID"],
-  ] as const)("%s is refused", (_, wrong, error) => {
+  ] as const)("%s is rejected", (_, wrong, error) => {
     const group = twoMembers("CompletingRebalance");
     expect(answers(did(group, 7_000, (turn) => sync(group, { ...asks, ...wrong }, turn)))).toEqual([{ to: 7, error }]);
   });
 
-  test("nobody gets an assignment before it is committed; who was left out gets an empty one", () => {
+  test("no assignment is sent before it is committed, and an omitted member gets an empty assignment", () => {
     const group = twoMembers("CompletingRebalance");
     expect(answers(did(group, 7_000, (turn) => sync(group, asks, turn)))).toEqual([]);
     const effects = did(group, 7_000, (turn) =>
@@ -393,7 +393,7 @@ describe("SyncGroup", () => {
     expect(group.state).toBe("Stable");
   });
 
-  test("a leader that asks twice has its first assignment taken", () => {
+  test("if the leader syncs twice, its first assignment is used", () => {
     const group = twoMembers("CompletingRebalance");
     const first = did(group, 7_000, (turn) => sync(group, { ...asks, memberId: "m1" }, turn));
     append(group, first, 7_000);
@@ -403,7 +403,7 @@ describe("SyncGroup", () => {
     expect(answers(second)).toEqual([{ to: 7, error: "REBALANCE_IN_PROGRESS" }]);
   });
 
-  test("a log that refuses makes a new rebalance; one that is late is waited for by whoever asks again", () => {
+  test("a rejected write starts a new rebalance, and a retried sync waits for a slow write", () => {
     const refused = twoMembers("CompletingRebalance");
     const write = writeIn(did(refused, 7_000, (turn) => sync(refused, { ...asks, memberId: "m1" }, turn)));
     expect(
@@ -428,7 +428,7 @@ describe("SyncGroup", () => {
     ]);
   });
 
-  test("an assignment still on its way does not keep the next generation from its own", () => {
+  test("an assignment that is still being written does not block the next generation's assignment", () => {
     const group = twoMembers("CompletingRebalance");
     const first = did(group, 7_000, (turn) => sync(group, { ...asks, memberId: "m1" }, turn));
     const slow = append(group, first, 7_000);
@@ -447,7 +447,7 @@ describe("SyncGroup", () => {
     ]);
   });
 
-  test("members that never sync go at the rebalance timeout, the leader too", () => {
+  test("members that never sync are removed at the rebalance timeout, the leader too", () => {
     const group = twoMembers("CompletingRebalance");
     did(group, 7_000, (turn) => sync(group, asks, turn));
     expect(group.syncDeadlineMs).toBe(66_000);
@@ -470,7 +470,7 @@ describe("Heartbeat and sessions", () => {
     );
   });
 
-  test("in PreparingRebalance: come and join, with the session extended", () => {
+  test("in PreparingRebalance: asks the member to rejoin, and extends its session", () => {
     const group = twoMembers();
     did(group, 7_000, (turn) => join(group, ask({ waiter: 5, memberId: "m1" }), turn));
     expect(heartbeat(group, { memberId: "m2", instanceId: null, generation: 1 }, turnAt(8_000))).toBe(
@@ -482,11 +482,11 @@ describe("Heartbeat and sessions", () => {
   test.each([
     ["an unknown member", { memberId: "x", instanceId: null, generation: 1 }, "UNKNOWN_MEMBER_ID"],
     ["an old generation", { memberId: "m2", instanceId: null, generation: 0 }, "ILLEGAL_GENERATION"],
-  ] as const)("%s is refused", (_, who, error) => {
+  ] as const)("%s is rejected", (_, who, error) => {
     expect(heartbeat(twoMembers(), who, turnAt(7_000))).toBe(error);
   });
 
-  test("a session is looked at once per timeout, not once per heartbeat", () => {
+  test("a session is checked once per timeout, not once per heartbeat", () => {
     const group = twoMembers();
     let wakes = 0;
     for (let nowMs = 6_100; nowMs < 15_900; nowMs += 100)
@@ -502,7 +502,7 @@ describe("Heartbeat and sessions", () => {
     expect(group.state).toBe("PreparingRebalance");
   });
 
-  test("who waits for our answer keeps its session, unless it is new and has waited for five minutes", () => {
+  test("a member that awaits a response keeps its session, unless it is new and has waited for five minutes", () => {
     const group = twoMembers();
     did(group, 7_000, (turn) => join(group, ask({ waiter: 5, memberId: "m1", rebalanceTimeoutMs: 900_000 }), turn));
     did(group, 7_000, (turn) => join(group, ask({ waiter: 6, rebalanceTimeoutMs: 900_000 }), turn));
@@ -514,7 +514,7 @@ describe("Heartbeat and sessions", () => {
 });
 
 describe("LeaveGroup", () => {
-  test("the last to leave empties the group, in the log too, at the next generation", () => {
+  test("the last member to leave empties the group, in the log too, at the next generation", () => {
     const group = twoMembers();
     expect(leave(group, { memberId: "m2", instanceId: null }, turnAt(7_000))).toBe("NONE");
     expect(group.state).toBe("PreparingRebalance");
@@ -525,7 +525,7 @@ describe("LeaveGroup", () => {
     expect(group.stored).toEqual({ ...empty, currentStateTimestamp: 1_007_100, members: new Map() });
   });
 
-  test("a log that will not hear that a group is empty is told again", () => {
+  test("a rejected write of the empty group is retried", () => {
     const group = twoMembers();
     leave(group, { memberId: "m2", instanceId: null }, turnAt(7_000));
     const write = writeIn(did(group, 7_100, (turn) => leave(group, { memberId: "m1", instanceId: null }, turn)));
@@ -536,7 +536,7 @@ describe("LeaveGroup", () => {
     expect(did(group, 12_100, (turn) => onWake(group, null, turn))).toEqual([{ ...write }]);
   });
 
-  test("an id that was given out and not used can be given back", () => {
+  test("a pending member can leave", () => {
     const group = newGroup("g");
     did(group, 0, (turn) => join(group, ask({ waiter: 1, needsId: true, newMemberId: "x" }), turn));
     expect(leave(group, { memberId: "x", instanceId: null }, turnAt(1))).toBe("NONE");
@@ -547,13 +547,13 @@ describe("LeaveGroup", () => {
 describe("OffsetCommit and OffsetDelete", () => {
   test.each([
     [
-      "nobody in particular, to an empty group",
+      "a standalone consumer, to an empty group",
       () => newGroup("g"),
       { memberId: "", instanceId: null, generation: -1 },
       "NONE",
     ],
     [
-      "nobody in particular, to a group with members",
+      "a standalone consumer, to a group with members",
       twoMembers,
       { memberId: "", instanceId: null, generation: -1 },
       "UNKNOWN_MEMBER_ID",
@@ -571,9 +571,9 @@ describe("OffsetCommit and OffsetDelete", () => {
       { memberId: "m1", instanceId: null, generation: -1 },
       "ILLEGAL_GENERATION",
     ],
-    ["a stranger", twoMembers, { memberId: "x", instanceId: null, generation: 1 }, "UNKNOWN_MEMBER_ID"],
+    ["an unknown member", twoMembers, { memberId: "x", instanceId: null, generation: 1 }, "UNKNOWN_MEMBER_ID"],
     [
-      "a member of nobody's generation, to an empty group",
+      "a member with an unknown generation, to an empty group",
       () => newGroup("g"),
       { memberId: "x", instanceId: null, generation: 3 },
       "UNKNOWN_MEMBER_ID",

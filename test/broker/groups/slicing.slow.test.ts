@@ -22,7 +22,7 @@ function batchSizes(sim: GroupSim, from: number): readonly number[] {
   return sim.partition.batches.filter(({ base }) => base >= from).map(({ base, last }) => last - base + 1);
 }
 
-test("offsets expire in slices, after a retention and a check interval that no timer can hold", async () => {
+test("offsets expire in time slices, even if the retention and check interval exceed the maximum timer delay", async () => {
   const settings = { "offsets.retention.minutes": 60 * 24 * 60, "offsets.retention.check.interval.ms": 30 * DAY_MS };
   const { sim } = await crowded(1_500, 5, settings);
   const { end } = sim.partition;
@@ -34,7 +34,7 @@ test("offsets expire in slices, after a retention and a check interval that no t
   expect(batchSizes(sim, end).length).toBeLessThan(20);
 });
 
-test("the offsets of a deleted topic go in slices, and a recreated topic neither inherits nor loses any", async () => {
+test("the offsets of a deleted topic are removed in time slices, and a recreated topic neither inherits nor loses any", async () => {
   const { sim } = await crowded(300, 50);
   const producer = new Producer(sim, new TransactionsOf(sim), 1n);
   for (const group of ["reads", "commits"]) await producer.committed(7, { group });
@@ -51,7 +51,7 @@ test("the offsets of a deleted topic go in slices, and a recreated topic neither
   expect(Math.max(...batchSizes(sim, end))).toBeLessThan(1_500);
 });
 
-test("requests for all groups are served in slices", async () => {
+test("requests for all groups are served in time slices", async () => {
   const { sim, ids } = await crowded(12_000, 1);
   const requests: readonly (readonly [ask: () => Promise<unknown>, perTurn: number])[] = [
     [() => sim.api.listGroups({}, context(5)), SLICE_STEPS],

@@ -185,7 +185,7 @@ async function run(commands: readonly Command[], count: Count): Promise<void> {
   expect(sim.halts).toEqual([]);
 }
 
-test("offsets are what the log says, whoever reads it", { timeout: 60_000 }, async () => {
+test("every coordinator serves the offsets that the log contains", { timeout: 60_000 }, async () => {
   const count: Count = { committed: 0, inTransaction: 0, ended: 0, unstable: 0 };
   await fc.assert(
     fc.asyncProperty(fc.array(command, { minLength: 5, maxLength: 60 }), (commands) => run(commands, count)),

@@ -22,25 +22,22 @@ const ask = async (sim: GroupSim, group = "g") => [
 ];
 
 describe("offsets in a transaction", () => {
-  test.each([5, 4, 3, 2, 0])(
-    "are seen once it has committed, never when it was aborted (version %i)",
-    async (version) => {
-      const { sim, transactions } = await started();
-      const producer = new Producer(sim, transactions, 8n, version >= 5);
-      const commit = async (offset: number) => {
-        producer.hasGroup = true; // AddOffsetsToTxn, which clients send below version 5
-        return await producer.committed(offset, { version });
-      };
-      expect(await commit(10)).toBe("NONE");
-      expect(await ask(sim)).toEqual([-1, "UNSTABLE_OFFSET_COMMIT"]);
-      expect(await sim.now(producer.end("commit"))).toBe("NONE");
-      expect(await ask(sim)).toEqual([10, 10]);
-      expect(await commit(20)).toBe("NONE");
-      expect(await ask(sim)).toEqual([10, "UNSTABLE_OFFSET_COMMIT"]);
-      expect(await sim.now(producer.end("abort"))).toBe("NONE");
-      expect(await ask(sim)).toEqual([10, 10]);
-    },
-  );
+  test.each([5, 4, 3, 2, 0])("are visible after a commit, and never after an abort (version %i)", async (version) => {
+    const { sim, transactions } = await started();
+    const producer = new Producer(sim, transactions, 8n, version >= 5);
+    const commit = async (offset: number) => {
+      producer.hasGroup = true; // AddOffsetsToTxn, which clients send below version 5
+      return await producer.committed(offset, { version });
+    };
+    expect(await commit(10)).toBe("NONE");
+    expect(await ask(sim)).toEqual([-1, "UNSTABLE_OFFSET_COMMIT"]);
+    expect(await sim.now(producer.end("commit"))).toBe("NONE");
+    expect(await ask(sim)).toEqual([10, 10]);
+    expect(await commit(20)).toBe("NONE");
+    expect(await ask(sim)).toEqual([10, "UNSTABLE_OFFSET_COMMIT"]);
+    expect(await sim.now(producer.end("abort"))).toBe("NONE");
+    expect(await ask(sim)).toEqual([10, 10]);
+  });
 
   test("are not aborted by a deposed coordinator that lacks the last marker or generation", async () => {
     const { sim, producer } = await started();
@@ -54,7 +51,7 @@ describe("offsets in a transaction", () => {
     expect(await errors()).toEqual(["COORDINATOR_NOT_AVAILABLE", "COORDINATOR_NOT_AVAILABLE"]);
   });
 
-  test("outlive their coordinator, open and ended", async () => {
+  test("survive a coordinator failover, whether the transaction is open or complete", async () => {
     const { sim, producer } = await started();
     await producer.committed(10);
     await sim.failover();
@@ -65,7 +62,7 @@ describe("offsets in a transaction", () => {
     expect(await ask(sim)).toEqual([11, 11]);
   });
 
-  test("count from where they were written: a plain commit after them stands, one before does not", async () => {
+  test("are ordered by log position: a later plain commit wins, and an earlier plain commit loses", async () => {
     const { sim, producer } = await started();
     const plain = new Consumer(sim);
     await plain.committed(1);
@@ -79,7 +76,7 @@ describe("offsets in a transaction", () => {
     expect(await seen()).toEqual([2, 3]);
   });
 
-  test("are written as Kafka does: a batch of the producer's without a sequence; but values have a topic id", async () => {
+  test("are written as in Kafka, in a producer batch without a sequence, but with a topic id in the values", async () => {
     const { sim, producer } = await started();
     const plain = new Consumer(sim).commit(1);
     const inside = producer.commit(2);
@@ -107,8 +104,8 @@ describe("offsets in a transaction", () => {
   });
 });
 
-describe("who may commit in a transaction", () => {
-  test("a member of the current generation, whatever the group's state; before version 3 nobody says who he is", async () => {
+describe("TxnOffsetCommit", () => {
+  test("accepts a member of the current generation in any group state, and checks no member before version 3", async () => {
     const { sim, producer } = await started();
     const member = new Consumer(sim);
     await stable(sim, [member]);
@@ -131,7 +128,7 @@ describe("who may commit in a transaction", () => {
     void other;
   });
 
-  test("the producer that has the transactional id now, for a partition in its transaction", async () => {
+  test("accepts only the current producer of the transactional id, for a partition in its transaction", async () => {
     const { sim, transactions, producer } = await started();
     const refused: (readonly [ErrorName | "waits", ErrorName | "waits"])[] = [];
     const classic = new Producer(sim, transactions, 9n, false);
@@ -156,7 +153,7 @@ describe("who may commit in a transaction", () => {
     expect(sim.groups.inspect()[0]?.groups).toBe(0);
   });
 
-  test("nobody whose transaction has ended while its coordinator was asked", async () => {
+  test("rejects a producer whose transaction ends during verification", async () => {
     const { sim, transactions } = await started();
     const producer = new Producer(sim, transactions, 9n, false);
     producer.hasGroup = true;
@@ -179,7 +176,7 @@ describe("who may commit in a transaction", () => {
 });
 
 describe("markers", () => {
-  test("wait for the partition to be loaded, and are refused by who leads it no longer", async () => {
+  test("wait for the partition to be loaded, and are rejected by a former leader", async () => {
     const { sim, producer } = await started();
     await producer.committed(5);
     sim.resign();
@@ -199,7 +196,7 @@ describe("markers", () => {
     expect(await ask(sim)).toEqual([5, 5]);
   });
 
-  test("are taken where damage keeps the groups from being served: transactions end, and go on elsewhere", async () => {
+  test("are accepted even if corruption makes the groups unavailable, so that transactions can complete", async () => {
     const { sim, producer } = await started();
     await producer.committed(5);
     sim.partition.damaged = true;
@@ -211,7 +208,7 @@ describe("markers", () => {
     expect(await ask(sim)).toEqual([5, 5]);
   });
 
-  test("stand behind what was queued before them, and before what came after", async () => {
+  test("keep their order among queued writes", async () => {
     const { sim, producer } = await started();
     await producer.committed(5);
     const plain = new Consumer(sim, { group: "plain" });
@@ -225,7 +222,7 @@ describe("markers", () => {
     expect(await ask(sim)).toEqual([6, 6]);
   });
 
-  test("that the log refuses change nothing", async () => {
+  test("that the log rejects change nothing", async () => {
     const { sim, producer } = await started();
     await producer.committed(5);
     sim.partition.refuse = "NOT_ENOUGH_REPLICAS";
@@ -255,7 +252,7 @@ describe("while a transaction is open", () => {
     expect(sim.groups.inspect()[0]?.groups).toBe(0);
   });
 
-  test("a topic that is deleted while the partition is being loaded takes its offsets along too", async () => {
+  test("a topic that is deleted while the partition is being loaded loses its offsets too", async () => {
     const { sim, producer } = await started();
     await producer.committed(5);
     await sim.now(producer.end("commit"));
@@ -274,7 +271,7 @@ describe("while a transaction is open", () => {
     expect(await ask(sim)).toEqual([-1, -1]);
   });
 
-  test.each(["group", "offset", "topic"] as const)("a deleted %s takes its offsets along for good", async (what) => {
+  test.each(["group", "offset", "topic"] as const)("deleting a %s deletes its offsets permanently", async (what) => {
     const { sim, producer } = await started();
     const plain = new Consumer(sim);
     await plain.committed(1);

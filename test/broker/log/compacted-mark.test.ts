@@ -8,7 +8,7 @@ import { emptyBatch, NOW, openLog } from "./world.js";
 const WITH_GAP = Buffer.concat([emptyBatch({ base: 0 }), emptyBatch({ base: 5 })]);
 
 test.each(["a kill", "a failed sync"])(
-  "after %s, batches with gaps that become durable outlive a power loss",
+  "after %s, batches with gaps that become durable survive a power loss",
   async (end) => {
     const sim = new Simulation({ seed: 1 });
     const machine = sim.machine("n1", { disk: { syncMs: 100 } });
@@ -58,7 +58,7 @@ async function copied(batches: Uint8Array) {
   return { sim, machine, start, log };
 }
 
-test("a gap above the high watermark of a restarted leader outlives a power loss", async () => {
+test("a gap above the high watermark of a restarted leader survives a power loss", async () => {
   const { sim, machine, start, log } = await copied(WITH_GAP);
   expect(log.durableEnd).toBe(6);
   machine.powerLoss("none");

@@ -15,7 +15,7 @@ function refuseOnce({ view }: Incarnation, which: RegExp): void {
   };
 }
 
-test("a new log that had to wait for a file outlives a power loss", async () => {
+test("a new log that had to wait for a file descriptor survives a power loss", async () => {
   const disk = new MemoryDisk();
   const life = new Incarnation(disk);
   const directory = await life.open();
@@ -30,7 +30,7 @@ test("a new log that had to wait for a file outlives a power loss", async () => 
   expect([next.end, next.recovery.lostBelowDurable]).toEqual([1, false]);
 });
 
-test("nothing was lost of a log that is new, though its topic is non-durable and the machine went down before", async () => {
+test("a new log of a non-durable topic reports no loss after an earlier host crash", async () => {
   const disk = new MemoryDisk();
   const before = new Incarnation(disk);
   await before.open();
@@ -43,7 +43,7 @@ test("nothing was lost of a log that is new, though its topic is non-durable and
   expect((await openLog(directory, {}, { durable: false })).recovery.lostBelowDurable).toBe(false);
 });
 
-test("a sync that fails at the start is told as what it is, though its mark finds no descriptor: tried again it would pass for done", async () => {
+test("a failed fsync at startup is reported as a disk failure, even if no descriptor is free for its marker file", async () => {
   const disk = new MemoryDisk();
   const before = new Incarnation(disk);
   const log = await openLog(await before.open());

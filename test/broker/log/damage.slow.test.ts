@@ -123,9 +123,9 @@ function checkServed(log: PartitionLog, all: readonly Written[], hurt: ReadonlyS
 
 const SEEDS = Array.from({ length: Number(process.env["KONTIKI_LOG_SEEDS"] ?? 60) }, (_, i) => i + 1);
 
-describe("a damaged log is kept whole", () => {
+describe("a corrupt log is not truncated", () => {
   test.each(SEEDS)(
-    "all but the damaged batches is served, through restarts, and appends go on at its end, seed %i",
+    "all but the corrupt batches is served, through restarts, and appends continue at its end, seed %i",
     async (seed) => {
       const draw = drawsFrom(seed);
       const disk = new MemoryDisk();
@@ -158,7 +158,7 @@ describe("a damaged log is kept whole", () => {
   );
 
   test.each(SEEDS)(
-    "set aside and fetched again it is as it was, whatever ends the node on the way, seed %i",
+    "is restored by quarantining and refetching, despite crashes during the repair, seed %i",
     async (seed) => {
       const draw = drawsFrom(seed);
       const disk = new MemoryDisk();
@@ -190,7 +190,7 @@ describe("a damaged log is kept whole", () => {
   );
 
   test.each(SEEDS)(
-    "found while it runs, wherever a batch is hurt, it is set aside and fetched again without a new start, seed %i",
+    "corruption anywhere in a batch is quarantined and refetched without a restart, seed %i",
     async (seed) => {
       const draw = drawsFrom(seed);
       const disk = new MemoryDisk();
@@ -219,7 +219,7 @@ describe("a damaged log is kept whole", () => {
   );
 });
 
-test("a read of several MiB is verified where a header lies across two of its parts", async () => {
+test("a read of several MiB is verified even if a batch header spans two chunks", async () => {
   const disk = new MemoryDisk();
   const log = await openLog(await new Incarnation(disk).open(), { segmentBytes: 1 << 24 });
   const sizeOf = (valueBytes: number) => batch({ valueBytes }).length;

@@ -9,14 +9,14 @@ import { Incarnation, NOW, SETTINGS, TOPIC_ID, append, batch, openLog, readAll, 
 
 const OTHER_ID = uuid("5-coZmVdSKiaOL20CqTqqA");
 
-describe("whose directory it is", () => {
-  test("one process at a time", async () => {
+describe("log directory ownership", () => {
+  test("only one process at a time can open the directory", async () => {
     const disk = new MemoryDisk();
     await new Incarnation(disk).open();
     await expect(new Incarnation(disk).open()).rejects.toThrow(/in use by another process/);
   });
 
-  test("its id stays; another cluster or node is refused with both ids", async () => {
+  test("the directory id is stable, and another cluster or node is rejected with both ids in the error", async () => {
     const disk = new MemoryDisk();
     const first = new Incarnation(disk);
     const directory = await first.open({ clusterId: null });
@@ -37,8 +37,8 @@ describe("whose directory it is", () => {
   });
 });
 
-describe("folders", () => {
-  test("are found with their topic ids; a folder of another id is set aside, never erased", async () => {
+describe("partition directories", () => {
+  test("are found with their topic ids; a directory of another id is set aside, never erased", async () => {
     const disk = new MemoryDisk();
     const life = new Incarnation(disk);
     const directory = await life.open();
@@ -63,7 +63,7 @@ describe("folders", () => {
     expect(await reopened.found()).toEqual([{ topic: "a.b-c", partition: 3, topicId: OTHER_ID }]);
   });
 
-  test("a folder of Apache Kafka's metadata among the logs keeps no stop from being a clean one", async () => {
+  test("a Kafka metadata directory among the logs does not prevent a clean shutdown", async () => {
     const disk = new MemoryDisk();
     const stop = async () => {
       const life = new Incarnation(disk);
@@ -77,7 +77,7 @@ describe("folders", () => {
     expect([await stop(), await stop()]).toEqual([false, true]);
   });
 
-  test("where a disk ignores letter case, a topic waits for the folder of one that is called the same", async () => {
+  test("on a case-insensitive disk, a topic waits for the directory of a topic whose name differs only in case", async () => {
     const disk = new MemoryDisk();
     const life = new Incarnation(disk);
     Object.assign(life.view, { ignoresCase: true });
@@ -93,7 +93,7 @@ describe("folders", () => {
     expect((await directory.openLog(again)).end).toBe(0);
   });
 
-  test("deletion moves the folder at once and removes it later; a crash between is cleaned up", async () => {
+  test("deletion moves the directory immediately and removes it later; a crash between is cleaned up", async () => {
     const disk = new MemoryDisk();
     const life = new Incarnation(disk);
     const directory = await life.open();
@@ -116,7 +116,7 @@ describe("folders", () => {
     expect(disk.names("data").filter((name) => name.endsWith("-delete")).length).toBe(0);
   });
 
-  test("segments that were waiting to go take no file of the next log of that name with them", async () => {
+  test("delayed segment deletion removes no file of a new log with the same name", async () => {
     const life = new Incarnation(new MemoryDisk());
     const directory = await life.open();
     const log = await openLog(directory, { segmentBytes: 300 });
@@ -175,7 +175,7 @@ describe("folders", () => {
     expect(life.halted).toMatch(/could not be written/);
   });
 
-  test("what metadata does not know is set aside, open or not", async () => {
+  test("a log that is not in the metadata is set aside, whether it is open or not", async () => {
     const disk = new MemoryDisk();
     const directory = await new Incarnation(disk).open();
     await openLog(directory);
@@ -198,7 +198,7 @@ describe("folders", () => {
 });
 
 describe("checkpoints", () => {
-  test("are written after syncs now and then, by one timer that an idle directory does not have", async () => {
+  test("are written periodically after syncs, by one timer that stops when the directory is idle", async () => {
     const disk = new MemoryDisk();
     const life = new Incarnation(disk);
     const directory = await life.open({ checkpointMs: 1000 });
@@ -232,7 +232,7 @@ describe("checkpoints", () => {
     );
   });
 
-  test("flush.messages and flush.ms add syncs that nobody asked for", async () => {
+  test("flush.messages and flush.ms trigger additional syncs", async () => {
     const life = new Incarnation(new MemoryDisk());
     const directory = await life.open();
     const byCount = await openLog(directory, { flushMessages: 3 });

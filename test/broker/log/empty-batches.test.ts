@@ -20,8 +20,8 @@ function read(log: PartitionLog, from: number, upTo: number, maxBytes: number) {
   return { plan, headers };
 }
 
-describe.each([1, 2, 3])("a plan that skips batches without records, seed %i", (seed) => {
-  test("begins with the first record from its offset on; where none is left it has the others, and says so", async () => {
+describe.each([1, 2, 3])("a read plan that skips empty batches, seed %i", (seed) => {
+  test("starts at the first record from its offset, or returns the empty batches with a flag if no record follows", async () => {
     const draw = drawsFrom(seed);
     const disk = new MemoryDisk();
     const life = new Incarnation(disk);
@@ -54,7 +54,7 @@ describe.each([1, 2, 3])("a plan that skips batches without records, seed %i", (
   });
 });
 
-test("without records below a damaged place the reader is told of the damage", async () => {
+test("a read reports corruption if only empty batches precede it", async () => {
   const log = await openLog(await new Incarnation(new MemoryDisk()).open());
   log.appendAsLeader(emptyBatch(), { epoch: epoch(1), nowMs: NOW, origin: "coordinator" });
   for (let i = 0; i < 3; i++) append(log);

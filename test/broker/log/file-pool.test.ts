@@ -5,7 +5,7 @@ import { FilePool } from "../../../src/broker/log/files/file-pool.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { drawsFrom, Incarnation } from "./world.js";
 
-test("a pool keeps no more files open than its share, and gives half of them back when the process can open no more", async () => {
+test("the file pool stays within its limit, and closes half of its files when descriptors run out", async () => {
   const owners: (() => void)[] = [];
   const disk = Object.assign(new Incarnation(new MemoryDisk()).view, {
     openFilesMax: 40,
@@ -26,7 +26,7 @@ test("a pool keeps no more files open than its share, and gives half of them bac
   expect(pool.openFiles).toBeLessThanOrEqual(20);
 });
 
-test("held bytes are read correctly from any position, across their chunks", () => {
+test("buffered bytes are read correctly from any position, across their chunks", () => {
   const draw = drawsFrom(1);
   const all = Buffer.from(Uint8Array.from({ length: 300_000 }, () => draw(256)));
   const held = new HeldBytes(new BufferPool({ keepMaxBytes: 0, largestBytes: 1 << 20 }), 1000);

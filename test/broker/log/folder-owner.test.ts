@@ -26,10 +26,10 @@ function folders(more: Partial<NodeFolders>): NodeFolders {
 
 describe("a node starts", () => {
   test.each<[string, Partial<NodeFolders>]>([
-    ["where there is nothing", {}],
+    ["in an empty directory", {}],
     ["on a new disk", { data: folder("/data", ["lost+found"]) }],
     [
-      "where it was",
+      "in its own directory",
       {
         data: folder(
           "/data",
@@ -40,51 +40,51 @@ describe("a node starts", () => {
       },
     ],
     [
-      "where it was, before it knew its cluster",
+      "in its own directory, before it has a cluster id",
       { data: folder("/data", ["quorum"], ours(null)), quorum: folder("/data/quorum", [], ours(null)) },
     ],
     [
-      "without its quorum's folder, which the others have too",
+      "without its quorum directory, which other nodes replicate",
       { data: folder("/data", ["orders-0"], ours("a")), alone: false },
     ],
-    ["as a broker alone", { data: folder("/data", ["orders-0"], ours("a")), quorum: null, alone: false }],
+    ["with only the broker role", { data: folder("/data", ["orders-0"], ours("a")), quorum: null, alone: false }],
   ])("%s", (_, given) => expect(ownershipProblem(folders(given))).toBeNull());
 });
 
-describe("a node is refused, with both ids and what to do,", () => {
+describe("a node fails to start, with both ids and advice,", () => {
   const kafkas = goldenFile("disk/broker/meta.properties").toString("utf8");
   const [, cluster] = /^cluster\.id=(.+)$/m.exec(kafkas) ?? [];
 
   test.each<[string, Partial<NodeFolders>, RegExp]>([
     [
-      "in the folder of a Kafka broker",
+      "in the directory of a Kafka broker",
       { data: folder("/data", ["orders-0"], kafkas) },
       new RegExp(
         `^/data belongs to Apache Kafka \\(node 1 of cluster ${cluster}\\), but this is Kontiki node 1: .*log\\.dirs`,
       ),
     ],
     [
-      "in that of an old one",
+      "in the directory of an old Kafka broker",
       { data: folder("/data", ["orders-0"], "version=0\nbroker.id=4\ncluster.id=x\n") },
       /Apache Kafka \(node 4 of cluster x\)/,
     ],
     [
-      "in that of a Kafka whose meta.properties is gone",
+      "in a Kafka directory without meta.properties",
       { data: folder("/data", ["__cluster_metadata-0", "orders-0"]) },
       /Apache Kafka \(node unknown/,
     ],
     [
-      "below a folder of Kafka, which would take it for a partition",
+      "inside a Kafka log directory, where Kafka would mistake it for a partition",
       { data: folder("/kafka/node-1"), above: [folder("/kafka", ["__cluster_metadata-0"], kafkas)] },
       /^\/kafka belongs to Apache Kafka .* log\.dirs to a separate, empty directory/,
     ],
     [
-      "with its metadata in Kafka's folder",
+      "with its metadata in Kafka's directory",
       { metadata: folder("/meta", ["bootstrap.checkpoint"], kafkas) },
       /^\/meta belongs to Apache Kafka/,
     ],
     [
-      "in another node's folder",
+      "in another node's directory",
       { data: folder("/data", [], ours("a", 7)), quorum: null },
       /^\/data belongs to node 7, but this is node 1: .*log\.dirs/,
     ],
@@ -94,12 +94,12 @@ describe("a node is refused, with both ids and what to do,", () => {
       /^\/data\/quorum belongs to node 7, but this is node 1/,
     ],
     [
-      "between two clusters",
+      "with directories of two clusters",
       { data: folder("/data", [], ours("a")), quorum: folder("/meta/quorum", [], ours("b")) },
       /^\/data belongs to cluster a, but \/meta\/quorum belongs to cluster b: /,
     ],
     [
-      "where it would found a second cluster",
+      "if it would bootstrap a second cluster",
       { data: folder("/data", ["orders-0"], ours("a")) },
       /^\/data belongs to cluster a, whose metadata is not in \/data\/quorum, /,
     ],

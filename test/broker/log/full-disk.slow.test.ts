@@ -152,8 +152,8 @@ async function struck(at: number, removes = true): Promise<{ readonly life: Life
   return { life, lived };
 }
 
-describe("whichever call finds the disk full", () => {
-  test("all goes on when there is room again", async () => {
+describe("with ENOSPC at any disk call", () => {
+  test("the logs resume when disk space is available again", async () => {
     for (const at of strikes(calls, 1, 9)) {
       const { life, lived } = await struck(at, at % 2 === 0);
       await life.sim.sleep(at % 3 === 0 ? 0 : 700);
@@ -164,7 +164,7 @@ describe("whichever call finds the disk full", () => {
     }
   }, 600_000);
 
-  test("a stop does not wait for room, and keeps what was durable", async () => {
+  test("shutdown does not wait for disk space, and keeps durable records", async () => {
     const clean: boolean[] = [];
     for (const at of strikes(calls, 4, 9)) {
       const { life } = await struck(at);
@@ -179,7 +179,7 @@ describe("whichever call finds the disk full", () => {
     expect(clean).toContain(false);
   }, 600_000);
 
-  test("a loss of power meanwhile keeps what was durable", async () => {
+  test("a power loss keeps durable records", async () => {
     for (const at of strikes(calls, 7, 9)) {
       const { life } = await struck(at);
       await life.sim.sleep([0, 0.3, 1, 3, 300][at % 5] ?? 0);
@@ -190,7 +190,7 @@ describe("whichever call finds the disk full", () => {
   }, 600_000);
 });
 
-test("whichever call finds no free descriptor, the logs continue later, and keep what was durable", async () => {
+test("if descriptors run out at any disk call, the logs resume later and keep durable records", async () => {
   const play = async (at: number, losesPower: boolean): Promise<number> => {
     const life = new Life(new CrowdedDisk(at), at);
     const lived = life.live();

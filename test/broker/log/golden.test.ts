@@ -151,7 +151,7 @@ describe.each(PARTITIONS)("$folder", (which) => {
     }
   });
 
-  test("has index, snapshot, epoch and transaction files that come out of our codecs as they went in", () => {
+  test("has index, snapshot, epoch and transaction files that round-trip unchanged", () => {
     for (const [name, expected] of Object.entries(expectedOf(which.folder).files)) {
       const golden = goldenFile(`${which.folder}/${name}`);
       const base = Number.parseInt(name, 10);
@@ -230,7 +230,7 @@ test("txn-0: start, end, last stable offset, aborted transactions and epochs are
   ]);
 });
 
-test("checkpoints of a directory come out as they went in", () => {
+test("checkpoints of a directory round-trip unchanged", () => {
   for (const folder of ["disk/checkpoints", "disk/broker"]) {
     for (const name of [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_STARTS]) {
       const golden = goldenFile(`${folder}/${name}`);
@@ -252,7 +252,7 @@ test("Kafka's meta.properties is read", async () => {
   });
 });
 
-test("Kafka's vectors of producer snapshots are read", () => {
+test("Kafka's producer snapshot test vectors are decoded", () => {
   const lines = goldenFile("internal/producer-snapshot.ndjson")
     .toString("utf8")
     .trimEnd()

@@ -58,7 +58,7 @@ async function filled(directory: LogDirectory): Promise<PartitionLog> {
   return log;
 }
 
-describe("a folder that cannot be renamed", () => {
+describe("a directory that cannot be renamed", () => {
   test("is deleted in place, and its name is free for a new log", async () => {
     const { open, folders } = stage();
     const directory = await open();
@@ -110,7 +110,7 @@ describe("a folder that cannot be renamed", () => {
   });
 
   test.each(["delete", "stray"] as const)(
-    "is whole, or is a %s after the next start, whenever the node crashes",
+    "is intact, or is a %s after the next start, whenever the node crashes",
     async (fate) => {
       const seen = new Set<string>();
       for (let calls = 1, isDone = false; !isDone; calls++) {
@@ -145,7 +145,7 @@ describe("a folder that cannot be renamed", () => {
     },
   );
 
-  test("with the metadata log is set aside whole, and no crash leaves a vote beside a part of it", async () => {
+  test("with the metadata log is set aside completely, and no crash leaves a vote with a partial log", async () => {
     const names = ["0.log", "1.log", "snapshots/0.snapshot", "vote"];
     for (let calls = 1, isDone = false; !isDone; calls++) {
       const { machine, boot } = stage(calls);

@@ -9,7 +9,7 @@ import { effectiveTopicSettings } from "../../../src/controller/metadata/topic-s
 import { topicRules } from "../../../src/broker/replication/replica.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
 
-test("the next process makes the id durable before the log takes records", async () => {
+test("after an interrupted log creation, the next process makes the topic id durable before any append", async () => {
   const sim = new Simulation({ seed: 1 });
   const machine = sim.machine("n1");
   const world = machine.start().world({ role: "broker" });

@@ -91,7 +91,7 @@ function hanging(world: SimWorld, hangs: (path: string) => boolean): SimWorld {
 }
 
 describe("a sync", () => {
-  test("is shared by the small batches of all logs, and they outlive a power loss that takes their segments' pages", async () => {
+  test("is shared by the small batches of all logs, and they survive a power loss that drops their segments' pages", async () => {
     const { machine, open } = stage();
     const { logs, journal } = await open(20, { journalBytes: () => 1 << 20 });
     await warmUp(logs);
@@ -119,7 +119,7 @@ describe("a sync", () => {
     expect(logs.map((log) => unsyncedBytes(machine, log) > 0)).toEqual([isJournaled, isJournaled]);
   });
 
-  test("of one log alone goes there too, but a quiet directory gets no journal", async () => {
+  test("of a single log uses the journal too, but a mostly idle directory gets no journal", async () => {
     const { machine, open } = stage();
     const { logs, journal } = await open(1);
     for (let i = 0; i < 40; i++) await Promise.all([round(logs), sim.sleep(100)]);
@@ -132,7 +132,7 @@ describe("a sync", () => {
     expect(logs.map((log) => unsyncedBytes(machine, log) > 0)).toEqual([true]);
   });
 
-  test("of the journal holds up no write, until a MiB has been written beside it", async () => {
+  test("of the journal blocks no write until 1 MiB has been written during it", async () => {
     const { boot, open } = stage();
     let hangs = false;
     const { logs } = await open(
@@ -153,7 +153,7 @@ describe("a sync", () => {
     expect([log.durableEnd, log.writtenEnd, log.end].map((end) => end - synced)).toEqual([0, 17, 40]);
   });
 
-  test("of a segment follows a MiB behind, so that no single one is long", async () => {
+  test("of a segment trails the writes by 1 MiB, so that no single fsync is long", async () => {
     const { machine, open } = stage(1, { segmentBytes: 1 << 30 });
     const { logs, journal } = await open(1, { journalBytes: () => 16 << 20 });
     await warmUp(logs);
@@ -166,7 +166,7 @@ describe("a sync", () => {
     expect(Math.max(...unsynced) / (1 << 20)).toBeCloseTo(1.1, 0);
   });
 
-  test("that the rest of a lap has no room for does not wait while smaller ones fill it", async () => {
+  test("that does not fit into the rest of a journal half is not starved by smaller syncs", async () => {
     const { open, journalFile } = stage();
     const { logs, journal } = await open(3);
     const [large, ...small] = logs as [PartitionLog, ...PartitionLog[]];
@@ -185,7 +185,7 @@ describe("a sync", () => {
     expect(journal.frames - frames).toBeLessThanOrEqual(2); // the last of this half, and the first of the other
   });
 
-  test("that fails acknowledges nothing, and ends the process", async () => {
+  test("that fails acknowledges nothing, and halts the process", async () => {
     const { machine, open } = stage();
     const { logs, world } = await open(2);
     await warmUp(logs);
@@ -203,8 +203,8 @@ describe("a sync", () => {
   });
 });
 
-describe("the two halves", () => {
-  test("take every sync, lap after lap", async () => {
+describe("the two journal halves", () => {
+  test("serve every sync over many generations", async () => {
     const { open } = stage(1, { segmentBytes: 1 << 30 });
     const { logs, journal } = await open(2, { journalBytes: () => 1 << 20 });
     await warmUp(logs);
@@ -232,7 +232,7 @@ describe("the two halves", () => {
     expect(machine.disk.durablePaths().filter((path) => path.startsWith(JOURNAL))).toEqual([]);
   });
 
-  test("tell damage in the last frame of the older one from a torn write", async () => {
+  test("distinguish corruption in the last frame of the older half from a torn write", async () => {
     const { machine, boot, open, start, journalFile } = stage();
     let hangs = false;
     const { logs } = await open(
@@ -252,7 +252,7 @@ describe("the two halves", () => {
     expect(after.logs.map((log) => log.recovery.lostBelowDurable)).toEqual([true, true]);
   });
 
-  test("are one file that bcfcd22 can replay, with nothing held back, while the way back is open", async () => {
+  test("are one file that bcfcd22 can replay, with no deferred segment writes, while rollback is possible", async () => {
     const { machine, open, journalFile } = stage();
     let hasHalves = false;
     const { logs, journal } = await open(2, { journalHasHalves: () => hasHalves });
@@ -300,7 +300,7 @@ describe("a checkpoint", () => {
     expect(decodeJournal(Buffer.from(machine.disk.durable(JOURNAL) ?? [])).redos).toEqual([]);
   });
 
-  test("follows the time under a light load, and ends when writes stop", async () => {
+  test("is paced by time under a light load, and ends when writes stop", async () => {
     const { writer, synced } = await begun();
     await sim.sleep(SPREAD.ms / 2);
     await round(writer, 1);
@@ -382,10 +382,10 @@ describe("a journal that may grow", () => {
   });
 });
 
-describe("bytes that are held back from a segment", () => {
+describe("deferred segment writes", () => {
   const large = { journalBytes: () => 4 << 20 };
 
-  test("go there in large pieces, and are read like all others meanwhile", async () => {
+  test("are written in large chunks, and are readable meanwhile", async () => {
     const { machine, open } = stage(1, { segmentBytes: 1 << 30 });
     const { logs } = await open(1, large);
     const log = logs[0] as PartitionLog;
@@ -403,7 +403,7 @@ describe("bytes that are held back from a segment", () => {
     expect(now.equals(machine.disk.durable(segmentOf(0)) ?? Buffer.alloc(0))).toBe(true);
   });
 
-  test("outlive kill -9 once they are synced, and a batch of acks=1 as soon as it is written", async () => {
+  test("survive kill -9 once they are synced, and a batch of acks=1 as soon as it is written", async () => {
     const { machine, boot, open } = stage();
     let hangs = false;
     const { logs } = await open(
@@ -425,7 +425,7 @@ describe("bytes that are held back from a segment", () => {
     expect((await open(2)).logs.map((log) => readAll(log))).toEqual(before);
   });
 
-  test("never follow a gap that the folder does not know of", async () => {
+  test("never follow an offset gap that is not recorded in the partition directory", async () => {
     const { machine, open } = stage();
     const { logs } = await open(1, large);
     const log = logs[0] as PartitionLog;
@@ -442,7 +442,7 @@ describe("bytes that are held back from a segment", () => {
   });
 
   test.each([0, 1])(
-    "have their room after another program has filled the disk, with %i files too many",
+    "have reserved space after another program fills the disk, with %i EMFILE errors",
     async (failures) => {
       const { machine, boot, open } = stage();
       const world = boot();
@@ -466,7 +466,7 @@ describe("bytes that are held back from a segment", () => {
     },
   );
 
-  test("wait in the journal while no room can be had at all", async () => {
+  test("stay in the journal while no disk space is available", async () => {
     const { machine, open } = stage();
     const { logs, world } = await open(2, large);
     await warmUp(logs);
@@ -481,8 +481,8 @@ describe("bytes that are held back from a segment", () => {
   });
 });
 
-describe("the file", () => {
-  test("stays within its size, lap after lap", async () => {
+describe("the journal file", () => {
+  test("stays within its size over many generations", async () => {
     const { machine, open } = stage();
     const { logs, journal } = await open(4);
     for (let i = 0; i < 200; i++) await round(logs, 1000);
@@ -496,7 +496,7 @@ describe("the file", () => {
   test.each<[string, (opened: Opened, machine: ReturnType<typeof stage>["machine"]) => Promise<unknown>]>([
     ["nothing was written for 20 s", () => sim.sleep(20_100)],
     [
-      "a clean stop",
+      "a clean shutdown",
       ({ logs, directory }) => Promise.all(logs.map((log) => log.close())).then(() => directory.close(1n)),
     ],
     ["its size is set to 0", ({ logs }) => ((size.bytes = 0), round(logs).then(() => sim.sleep(100)))],
@@ -509,7 +509,7 @@ describe("the file", () => {
         await sim.sleep(100);
       },
     ],
-  ])("is gone, and all is in the segments, after: %s", async (_, happen) => {
+  ])("is removed, with all data in the segments, after: %s", async (_, happen) => {
     size.bytes = JOURNAL_BYTES;
     const { machine, open } = stage();
     const opened = await open(3, { journalBytes: () => size.bytes });
@@ -521,7 +521,7 @@ describe("the file", () => {
     expect(opened.logs.map((log) => unsyncedBytes(machine, log))).toEqual([0, 0, 0]);
   });
 
-  test("that cannot grow gives way, and the logs sync by themselves", async () => {
+  test("that cannot grow is abandoned, and the logs sync their own segments", async () => {
     const { machine, open } = stage();
     const { logs, journal } = await open(2);
     await warmUp(logs);
@@ -532,7 +532,7 @@ describe("the file", () => {
     expect(logs.map((log) => unsyncedBytes(machine, log))).toEqual([0, 0]);
   });
 
-  test("that has room for a frame and no more is gone before that frame's log is truncated", async () => {
+  test("with space for only one frame is removed before that frame's log is truncated", async () => {
     const { machine, open } = stage();
     const { logs } = await open(21);
     const [late, ...others] = logs as [PartitionLog, ...PartitionLog[]];
@@ -564,14 +564,14 @@ describe("the file", () => {
     expect(machine.disk.durable(JOURNAL)).toBeNull();
   });
 
-  test("is damaged if its header is zeros and there is more, and was never in use if all of it is", async () => {
+  test("is corrupt if data follows a zeroed header, and unused if it is all zeros", async () => {
     const { open, journalFile } = stage();
     await warmUp((await open(2)).logs);
     expect(decodeJournal(journalFile().fill(0, 0, HEAD_BYTES)).isCorrupt).toBe(true);
     expect(decodeJournal(journalFile().fill(0)).isCorrupt).toBe(false);
   });
 
-  test("has nothing of a sealed segment once compaction may take that", async () => {
+  test("holds no data of a sealed segment once that segment can be compacted", async () => {
     const { open, journalFile } = stage(1, { segmentBytes: 4_000 });
     const { logs } = await open(2);
     const log = logs[0] as PartitionLog;
@@ -584,14 +584,14 @@ describe("the file", () => {
     expect(hasSealed()).toBe(false);
   });
 
-  test("keeps no more segments open than half of what the directory may", async () => {
+  test("keeps segments open up to half of the directory's open file limit", async () => {
     const { open } = stage();
     const { logs, directory } = await open(40, { openFilesMax: 16 });
     for (let i = 0; i < logs.length * 3; i++) await round(logs.slice(i / 3, i / 3 + 2));
     expect(directory.inspect().openFiles).toBeLessThanOrEqual(16);
   });
 
-  test("with a wrong byte anywhere, also in its last frame, yields what was written and says where", async () => {
+  test("with a corrupt byte anywhere, even in its last frame, yields the written data and reports the position", async () => {
     const { open, journalFile } = stage();
     await warmUp((await open(2)).logs);
     const whole = decodeJournal(journalFile());
@@ -606,7 +606,7 @@ describe("the file", () => {
     }
   });
 
-  test("whose last frame is torn has neither that frame nor damage", async () => {
+  test("drops a torn last frame without reporting corruption", async () => {
     const { open, journalFile } = stage();
     const { logs } = await open(2);
     await warmUp(logs);
@@ -635,7 +635,7 @@ describe("the file", () => {
     ]);
   });
 
-  test("that is damaged is replayed where it is intact and kept, and every log reports a loss", async () => {
+  test("that is corrupt is replayed where it is intact and kept, and every log reports a loss", async () => {
     const { machine, open, start } = stage();
     const { logs } = await open(2);
     await warmUp(logs);
@@ -654,7 +654,7 @@ describe("the file", () => {
   });
 });
 
-describe("a partition's folder that was replaced after a power loss", () => {
+describe("a partition's directory that was replaced after a power loss", () => {
   const others = (count: number, valueBytes: number) =>
     Array.from({ length: count }, (_, i) => {
       const bytes = Buffer.from(batch({ valueBytes, fill: "other" }));
@@ -689,13 +689,9 @@ describe("a partition's folder that was replaced after a power loss", () => {
 
   test.each<[string, Parameters<typeof replaced>[0], RegExp]>([
     ["an older copy", (left) => left.subarray(0, sizeAt(left)), /the segment has only \d+ bytes, but \d+ were synced/],
-    [
-      "a replica that went on with other records",
-      (left) => Buffer.concat([left, ...others(5, 100)]),
-      /different records/,
-    ],
+    ["a replica that has diverged", (left) => Buffer.concat([left, ...others(5, 100)]), /different records/],
     ["a log with other batches from its start", () => Buffer.concat(others(20, 333)), /different records/],
-    ["a folder without that segment", () => null, /the segment is missing/],
+    ["a directory without that segment", () => null, /the segment is missing/],
   ])("by %s is not written to, and its log reports a loss", async (_, replace, detail) => {
     expect(await replaced(replace)).toMatchObject({
       lines: [{ log: "t-0", detail: expect.stringMatching(detail), path: `${JOURNAL}.unreplayed` }],
@@ -707,7 +703,10 @@ describe("a partition's folder that was replaced after a power loss", () => {
 
   test.each<[string, Parameters<typeof replaced>[0]]>([
     ["a complete copy", (_, whole) => whole],
-    ["the same, with noise where the journal writes", (left, whole) => Buffer.from(whole).fill(0x5a, left.length + 30)],
+    [
+      "a complete copy with garbage in the journalled ranges",
+      (left, whole) => Buffer.from(whole).fill(0x5a, left.length + 30),
+    ],
   ])("by %s is replayed", async (_, replace) => {
     expect(await replaced(replace)).toMatchObject({ lines: [], lost: [false, false], isJournalKept: false });
   });
@@ -725,7 +724,7 @@ interface Expected {
 }
 
 test.each(Array.from({ length: 180 }, (_, seed) => seed))(
-  "what was synced is there after a crash at any call, and what was cut or deleted stays away, seed %i",
+  "synced data survives a crash at any disk call, and truncated or deleted data does not reappear, seed %i",
   async (seed) => {
     const draw = drawsFrom(seed);
     const settings = { segmentBytes: [20_000, 1 << 20][seed % 2] ?? 0, fileDeleteDelayMs: 0 };

@@ -10,7 +10,7 @@ import { append, batch, NOW, openLog } from "./world.js";
 
 const MIB = 2 ** 20;
 
-describe("the pace", () => {
+describe("background I/O pacing", () => {
   /** Runs 200 steps on a disk on which an fsync takes `syncMs`, and waits for the step before it. */
   async function settle(syncMs: number, msPerMib: number) {
     let nowMs = 0;
@@ -78,7 +78,7 @@ describe("the pace", () => {
   );
 });
 
-describe("deletion beside a producer", () => {
+describe("deletion while a producer writes", () => {
   let sim: Simulation;
   afterEach(() => sim.end());
 

@@ -127,7 +127,7 @@ test("a deferred read survives retention of other segments, and ends with a trun
   expect((await fetch(log, 1_510))?.[0]).toBe(1_510);
 });
 
-test("a cold read that a truncation interrupts is an error, since an empty one would pass for a gap", async () => {
+test("a cold read that a truncation interrupts is an error, since an empty result would look like an offset gap", async () => {
   const { log, life } = await start(await stored(500));
   const plan = planOf(log, 100);
   await log.truncateTo(offset(400));
@@ -142,7 +142,7 @@ test("a read of tiny segments opens a limited number of them", async () => {
   expect([plan.ranges.length, plan.next, plan.full]).toEqual([64, 64, true]);
 });
 
-test("a sequential reader needs no header walk, until the log is truncated", async () => {
+test("a sequential reader needs no header scan, until the log is truncated", async () => {
   const { log } = await start(await stored(500), {}, 1 << 23);
   const roughPlan = (from: number) =>
     log.plan(offset(from), { maxBytes: 880, upTo: log.end, wholeFirstBatch: true, roughNext: true, defersCold: true });
@@ -309,7 +309,7 @@ describe("aborted transactions", () => {
   });
 });
 
-test("compaction takes several passes for more keys than fit its memory share", async () => {
+test("compaction takes several passes for more keys than fit its memory budget", async () => {
   const { log, life } = await start(new MemoryDisk(), { cleanupCompact: true });
   const share = life.world.memoryBudget.shares.compaction;
   share.limitBytes = 64 * KIB;

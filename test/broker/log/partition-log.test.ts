@@ -27,7 +27,7 @@ async function fresh(settings = {}) {
 }
 
 describe("appending", () => {
-  test("offsets are given at once, written at the end of the tick, durable after a sync", async () => {
+  test("offsets are assigned immediately, written at the end of the tick, durable after a sync", async () => {
     const { log } = await fresh();
     expect(append(log, { count: 3 })).toBe(0);
     expect(append(log, { count: 2 })).toBe(3);
@@ -38,7 +38,7 @@ describe("appending", () => {
     expect(log.durableEnd).toBe(5);
   });
 
-  test("the batches of one tick leave in one write", async () => {
+  test("the batches of one tick share one write", async () => {
     const { log, disk } = await fresh();
     append(log);
     append(log);
@@ -47,7 +47,7 @@ describe("appending", () => {
     expect(headersOf(disk.file("data/t-0/00000000000000000000.log")).map((one) => one.base)).toEqual([0, 1, 2]);
   });
 
-  test("nothing is written to a file while its sync is in flight, and durableEnd counts only what the sync began with", async () => {
+  test("nothing is written to a file while its sync is in flight, and durableEnd covers only data written before the sync", async () => {
     const { log, disk } = await fresh();
     disk.syncTurns = () => 5;
     append(log);
@@ -73,7 +73,7 @@ describe("appending", () => {
     await until(() => log.durableEnd === 1);
   });
 
-  test("the listener is told at most once a tick", async () => {
+  test("the listener is notified at most once a tick", async () => {
     const { log } = await fresh();
     let told = 0;
     log.onProgress(() => told++);
@@ -82,14 +82,14 @@ describe("appending", () => {
     expect(told).toBe(1);
   });
 
-  test("a batch that fits into no segment is refused", async () => {
+  test("a batch that fits into no segment is rejected", async () => {
     const { log } = await fresh({ segmentBytes: 200 });
     const result = log.appendAsLeader(batch({ valueBytes: 300 }), { epoch: epoch(0), nowMs: NOW, origin: "client" });
     expect(result).toMatchObject({ ok: false, error: "RECORD_LIST_TOO_LARGE" });
     expect(log.end).toBe(0);
   });
 
-  test("a large group leaves in writes of at most 256 KiB and a batch larger than that counts once it is whole", async () => {
+  test("a large group is split into writes of at most 256 KiB, and a larger batch counts once it is fully written", async () => {
     const { log } = await fresh({ segmentBytes: 8 << 20 });
     append(log, { valueBytes: 600, count: 1000 });
     await turns(1);
@@ -99,8 +99,8 @@ describe("appending", () => {
   });
 });
 
-describe("following", () => {
-  test("takes batches as they are and gives the buffer back at once", async () => {
+describe("appending as a follower", () => {
+  test("stores batches unchanged and releases the buffer immediately", async () => {
     const { log: leader } = await fresh();
     for (let i = 0; i < 5; i++) append(leader, { count: 2 }, 3);
     await written(leader);
@@ -137,7 +137,7 @@ describe("following", () => {
     expect(log.appendAsFollower(readAll(leader, 1).subarray(0, -5), { fetchEpoch: epoch(3), nowMs: NOW })).toBe(2);
   });
 
-  test("refuses a broken checksum and offsets that fall, and takes nothing then", async () => {
+  test("rejects a bad checksum or decreasing offsets, and appends nothing", async () => {
     const { log: leader } = await fresh();
     append(leader);
     append(leader);
@@ -155,7 +155,7 @@ describe("following", () => {
     expect(() => log.appendAsFollower(bytes, options)).toThrow(/not-contiguous/);
   });
 
-  test("takes the gaps that compaction left", async () => {
+  test("accepts offset gaps left by compaction", async () => {
     const { log: leader } = await fresh();
     for (let i = 0; i < 4; i++) append(leader);
     await written(leader);
@@ -169,7 +169,7 @@ describe("following", () => {
 });
 
 describe("reading", () => {
-  test("every offset and size gives whole batches, the first with `from`, through tail, index and segments alike", async () => {
+  test("any offset and size returns whole batches, starting with the batch that contains `from`, from memory or disk", async () => {
     const { log, directory } = await fresh({ segmentBytes: 2000, indexIntervalBytes: 200 });
     for (let i = 0; i < 150; i++) append(log, { count: 1 + (i % 3), valueBytes: 10 + ((i * 7) % 90) });
     await written(log);
@@ -204,7 +204,7 @@ describe("reading", () => {
     expect(directory.inspect().openFiles).toBeLessThan(2048);
   });
 
-  test("a rough plan ends with a whole batch, too, and its end lies before that of the next one", async () => {
+  test("an approximate read plan ends with a whole batch, and its next offset is before the end of the following batch", async () => {
     const { log } = await fresh({ segmentBytes: 20_000, indexIntervalBytes: 200 });
     for (let i = 0; i < 150; i++) append(log, { count: 1 + (i % 3), valueBytes: 10 + ((i * 7) % 900) });
     await written(log);
@@ -233,7 +233,7 @@ describe("reading", () => {
     expect(rough).toBeGreaterThan(50);
   });
 
-  test("none at the end, none when the first batch is too large and need not come whole, an error outside", async () => {
+  test("returns nothing at the log end or for an oversized first batch under a strict limit, and fails out of range", async () => {
     const { log } = await fresh();
     append(log, { valueBytes: 500 });
     await written(log);
@@ -257,7 +257,7 @@ describe("reading", () => {
     expect([isFull(5, 0), isFull(3, 1 << 20, 3)]).toEqual([false, false]); // nothing there for this reader
   });
 
-  test("a plan for cold data is carried out through the thread pool, also when few files may be open", async () => {
+  test("a plan for cold data is carried out through the thread pool, even when few files may be open", async () => {
     const disk = new MemoryDisk();
     const directory = await new Incarnation(disk).open({ openFilesMax: 2 });
     const log = await openLog(directory, { segmentBytes: 500 });
@@ -319,7 +319,7 @@ describe("rolling", () => {
     expect(disk.violations).toEqual([]);
   });
 
-  test("an index of the least size that Kafka takes has room for one entry, so that not each batch gets files of its own", async () => {
+  test("an index of Kafka's minimum size holds one entry, so that not every batch rolls a segment", async () => {
     const { log } = await fresh({ segmentIndexBytes: 4, indexIntervalBytes: 4096 });
     for (let i = 0; i < 20; i++) append(log, { timestamp: NOW + i });
     expect(log.inspect().segments).toBe(1);
@@ -335,8 +335,8 @@ describe("rolling", () => {
   });
 });
 
-describe("cutting", () => {
-  test("truncation keeps whole batches below, forgets epochs and producers above, and goes on from there", async () => {
+describe("truncating", () => {
+  test("truncation keeps whole batches below the offset, drops later epochs and producer state, and appends resume there", async () => {
     for (let to = 0; to <= 40; to++) {
       const { log, disk } = await fresh({ segmentBytes: 700, indexIntervalBytes: 150 });
       for (let i = 0; i < 20; i++)
@@ -361,7 +361,7 @@ describe("cutting", () => {
     }
   });
 
-  test("epochs above are forgotten also when nothing is cut (KAFKA-10706)", async () => {
+  test("later epochs are dropped even if no batch is truncated (KAFKA-10706)", async () => {
     const { log } = await fresh();
     append(log, {}, 1);
     await synced(log);
@@ -372,7 +372,7 @@ describe("cutting", () => {
     expect(log.endOfEpoch(epoch(5))).toEqual({ epoch: -1, end: -1 });
   });
 
-  test("a reset log is empty and starts elsewhere, also after a restart", async () => {
+  test("a reset log is empty and starts at the new offset, even after a restart", async () => {
     const { log, disk, life, directory } = await fresh({ segmentBytes: 500 });
     for (let i = 0; i < 20; i++) append(log);
     await synced(log);
@@ -389,7 +389,7 @@ describe("cutting", () => {
   });
 
   test.each([0, 1000])(
-    "a log that is reset to %i while old segments wait for their removal has nothing of them, also after a crash",
+    "a reset to %i keeps no data of segments that await deletion, even after a crash",
     async (start) => {
       const { log, disk, life } = await fresh({ segmentBytes: 500 });
       for (let i = 0; i < 20; i++) append(log);
@@ -407,7 +407,7 @@ describe("cutting", () => {
     },
   );
 
-  test("a raised start is durable, refuses reads below, and lets whole segments go later", async () => {
+  test("a raised log start offset is durable, rejects lower reads, and lets whole segments be deleted later", async () => {
     const { log, disk, life } = await fresh({ segmentBytes: 500 });
     for (let i = 0; i < 20; i++) append(log, {}, 1 + Math.floor(i / 10));
     await synced(log);
@@ -428,7 +428,7 @@ describe("cutting", () => {
     await expect(next.raiseStart(offset(21))).rejects.toThrow(/offset-out-of-range/);
   });
 
-  test("retention removes old segments below the high watermark, files go after the delay", async () => {
+  test("retention removes old segments below the high watermark, and deletes their files after the delay", async () => {
     const { log, disk, life } = await fresh({ segmentBytes: 500, retentionMs: 1000, fileDeleteDelayMs: 100 });
     for (let i = 0; i < 20; i++) append(log, { timestamp: NOW + i * 100 });
     await synced(log);
@@ -447,10 +447,10 @@ describe("cutting", () => {
   });
 });
 
-describe("what retention may delete", () => {
+describe("retention", () => {
   const DAY_MS = 24 * 3_600_000;
 
-  test("each deletion is told with its reason", async () => {
+  test("each deletion is reported with its reason", async () => {
     const { log, life } = await fresh({ segmentBytes: 500, retentionMs: 1000 });
     for (let i = 0; i < 10; i++) append(log, { timestamp: NOW + i * 100 });
     await synced(log);
@@ -471,7 +471,7 @@ describe("what retention may delete", () => {
     ]);
   });
 
-  test("records without a timestamp go by when they were written, also after a restart", async () => {
+  test("records without a timestamp expire by their write time, even after a restart", async () => {
     const { log, life, disk } = await fresh({ segmentBytes: 500, retentionMs: DAY_MS });
     for (let i = 0; i < 10; i++) append(log, { timestamp: -1 });
     await synced(log);
@@ -487,7 +487,7 @@ describe("what retention may delete", () => {
     expect(next.start).toBe(10);
   });
 
-  test("a bit that has flipped in an index of times deletes nothing", async () => {
+  test("a flipped bit in a time index deletes nothing", async () => {
     const { log, directory, life, disk } = await fresh({ segmentBytes: 500, retentionMs: 1000 });
     for (let i = 0; i < 10; i++) append(log, { timestamp: NOW + i });
     await synced(log);
@@ -523,7 +523,7 @@ describe("idempotence", () => {
     batch({ count, producer: { id: 77n, epoch: producerEpoch, sequence } });
   const as = { epoch: epoch(1), nowMs: NOW, origin: "client" as const };
 
-  test("a retry of any of the last five batches gets its first answer, also after a clean restart and after a crash", async () => {
+  test("a retry of any of the last five batches gets the original result, even after a clean restart and after a crash", async () => {
     const { log, disk, life, directory } = await fresh();
     for (let i = 0; i < 7; i++) log.appendAsLeader(sent(i * 2, 2), as);
     await synced(log);
@@ -549,7 +549,7 @@ describe("idempotence", () => {
     check(await openLog(await new Incarnation(disk).open()));
   });
 
-  test("a refused batch leaves nothing behind", async () => {
+  test("a rejected batch leaves nothing behind", async () => {
     const { log } = await fresh();
     log.appendAsLeader(sent(0), as);
     expect(log.appendAsLeader(sent(5), as)).toMatchObject({ ok: false, error: "OUT_OF_ORDER_SEQUENCE_NUMBER" });

@@ -91,7 +91,7 @@ test("a batch is discarded only where it was never synced, and so never acknowle
   expect(failures((one) => String(planScan(found(one)).discardFrom) === discardFrom(one))).toEqual([]);
 });
 
-test("the page cache has all that was written, unless the host went down or a sync failed whose reach is in doubt", () => {
+test("the page cache is trusted unless the host crashed or an fsync of unknown extent failed", () => {
   const whole = table(`
     boot  failed-sync  durable  =>
     new   -            -        false
@@ -113,7 +113,7 @@ test.each([
   expect(planScan({ ...usual, ...facts }).everything).toBe(everything);
 });
 
-test("a log that may lack something acknowledged says so", () => {
+test("a log that may lack acknowledged records reports a loss", () => {
   const lost = table(`
     markers   damage  failed-sync  checkpoint  cut            clean  durable  boot  =>
     lost|all  -       -            -           -              -      -        -     true
@@ -154,7 +154,7 @@ function namesOf(step: RecoveryStep): string[] {
   return [step.do];
 }
 
-test("a loss is recorded before anything is cut, doubtful bytes are copied first, and markers go last", () => {
+test("a loss is recorded before any truncation, suspect bytes are copied first, and marker files are removed last", () => {
   const wrong = failures((one) => {
     const { lost, steps } = planRecovery(found(one), scanned(one));
     const due = STEPS.filter(([, isDue]) => isDue(one, lost)).map(([name]) => name);

@@ -46,7 +46,7 @@ test("loading a snapshot does not renew expiry", () => {
   expect([...after.entries()]).toEqual([...before.entries()].filter((_, i) => i % 2 === 1));
 });
 
-test("earlier builds, which read the times of last use as ended transactions, hold back no reader for them", () => {
+test("last-use times, which older builds read as completed transactions, do not block consumers there", () => {
   const producers = filled(3);
   producers.transactions.restoreEnded({ first: 7, marker: 9 });
   const pairs = encodeBatches(producers).subarray(8 + 3 * 33);

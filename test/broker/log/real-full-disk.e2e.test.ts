@@ -59,7 +59,7 @@ async function until(what: string, holds: () => boolean): Promise<number> {
   return Math.round(performance.now() - begunMs);
 }
 
-test("lines of a node whose output goes to the full disk are written when there is room", async (context) => {
+test("a node's output to a full disk is written once disk space is available", async (context) => {
   const path = await mount("tmpfs");
   if (path === null) return context.skip("tmpfs cannot be mounted here");
   const file = fs.openSync(join(path, "node.log"), "a");
@@ -73,7 +73,7 @@ test("lines of a node whose output goes to the full disk are written when there 
   await until("both are there", () => fs.readFileSync(join(path, "node.log"), "utf8") === "full\nroom\n");
 });
 
-test("a folder for which a disk has no room is refused as that, and none stays half made", async (context) => {
+test("creating a directory on a full disk fails with a disk-full error, and leaves no partial directory", async (context) => {
   const path = await mount("tmpfs");
   if (path === null) return context.skip("tmpfs cannot be mounted here");
   await command("mount", ["-o", "remount,nr_inodes=2", path]);
@@ -88,63 +88,66 @@ test("a folder for which a disk has no room is refused as that, and none stays h
 
 const CASES = KINDS.flatMap((kind) => ["with", "without"].map((ballast) => ({ kind, ballast })));
 
-test.for(CASES)("$kind: writes wait, and a start $ballast ballast makes room", async ({ kind, ballast }, context) => {
-  const path = await mount(kind);
-  if (path === null) return context.skip(`${kind} cannot be mounted here`);
-  const making = await hostMaking();
-  onTestFinished(() => making.end());
-  const start = async () => {
-    const world = await making.world({ disk: "unused" });
-    const machine = new TextMachine();
-    const peers = [{ id: nodeId(1), host: "127.0.0.1", port: 1 }];
-    const config = { nodeId: nodeId(1), directory: `${path}/quorum`, peers, electionMs: 300, heartbeatMs: 50 };
-    const [directory, quorum] = await Promise.all([
-      openLogDirectory(world, { path, nodeId: nodeId(1), clusterId: "c" }),
-      startQuorum(world, config, machine),
-    ]);
-    const commit = async (text: string) => {
-      await until("it is proposed", () => quorum.propose(Buffer.from(text)).ok);
-      await until("it is committed", () => machine.texts.includes(text));
+test.for(CASES)(
+  "$kind: writes wait on a full disk, and a start $ballast ballast frees space",
+  async ({ kind, ballast }, context) => {
+    const path = await mount(kind);
+    if (path === null) return context.skip(`${kind} cannot be mounted here`);
+    const making = await hostMaking();
+    onTestFinished(() => making.end());
+    const start = async () => {
+      const world = await making.world({ disk: "unused" });
+      const machine = new TextMachine();
+      const peers = [{ id: nodeId(1), host: "127.0.0.1", port: 1 }];
+      const config = { nodeId: nodeId(1), directory: `${path}/quorum`, peers, electionMs: 300, heartbeatMs: 50 };
+      const [directory, quorum] = await Promise.all([
+        openLogDirectory(world, { path, nodeId: nodeId(1), clusterId: "c" }),
+        startQuorum(world, config, machine),
+      ]);
+      const commit = async (text: string) => {
+        await until("it is proposed", () => quorum.propose(Buffer.from(text)).ok);
+        await until("it is committed", () => machine.texts.includes(text));
+      };
+      const log = await openLog(directory, { segmentBytes: MIB });
+      const synced = () => (log.requestSync(), until("it is synced", () => log.durableEnd === log.end));
+      return { world, directory, quorum, log, commit, synced };
     };
-    const log = await openLog(directory, { segmentBytes: MIB });
-    const synced = () => (log.requestSync(), until("it is synced", () => log.durableEnd === log.end));
-    return { world, directory, quorum, log, commit, synced };
-  };
 
-  const first = await start();
-  for (let i = 0; i < 250; i++) append(first.log, { valueBytes: 100_000 });
-  await first.synced();
-  await first.commit("before");
-  await first.directory.checkpoint();
-  await fill(path);
-  for (let i = 0; i < 20; i++) append(first.log, { valueBytes: 100_000 });
-  await until("the disk refuses", () => first.log.parts.services.diskSpace.isFull);
-  for (let i = 0; i < 20; i++) await first.commit(`full ${i}`.padEnd(5000));
-  await sleep(300);
-  expect(first.log.writtenEnd).toBeLessThan(270);
-  fs.truncateSync(join(path, "filler"), 0);
-  const returnedMs = await first.synced();
-  await until("the level is back", () => first.directory.room.level === "ample");
+    const first = await start();
+    for (let i = 0; i < 250; i++) append(first.log, { valueBytes: 100_000 });
+    await first.synced();
+    await first.commit("before");
+    await first.directory.checkpoint();
+    await fill(path);
+    for (let i = 0; i < 20; i++) append(first.log, { valueBytes: 100_000 });
+    await until("the disk refuses", () => first.log.parts.services.diskSpace.isFull);
+    for (let i = 0; i < 20; i++) await first.commit(`full ${i}`.padEnd(5000));
+    await sleep(300);
+    expect(first.log.writtenEnd).toBeLessThan(270);
+    fs.truncateSync(join(path, "filler"), 0);
+    const returnedMs = await first.synced();
+    await until("the level is back", () => first.directory.room.level === "ample");
 
-  await fill(path);
-  append(first.log, { valueBytes: 900_000 });
-  await until("the disk refuses again", () => first.log.parts.services.diskSpace.isFull);
-  first.world.halt("killed");
-  await sleep(100);
-  if (ballast === "without") for (const name of [".ballast", "quorum/.ballast"]) fs.rmSync(join(path, name));
-  await fill(path);
+    await fill(path);
+    append(first.log, { valueBytes: 900_000 });
+    await until("the disk refuses again", () => first.log.parts.services.diskSpace.isFull);
+    first.world.halt("killed");
+    await sleep(100);
+    if (ballast === "without") for (const name of [".ballast", "quorum/.ballast"]) fs.rmSync(join(path, name));
+    await fill(path);
 
-  const second = await start();
-  await second.commit("after");
-  expect([second.directory.room.level, headersOf(readAll(second.log)).length]).toEqual(["none", 270]);
-  second.log.configure({ ...second.log.parts.state.settings, retentionBytes: 2 * MIB });
-  await second.log.maintain({ nowMs: NOW, upTo: offset(270) });
-  const freedMs = await until("there is room", () => ["near", "ample"].includes(second.directory.room.level));
-  append(second.log, { valueBytes: 900_000 });
-  await second.synced();
-  await second.log.close();
-  await Promise.all([second.directory.close(1n), second.quorum.close()]);
-  expect(fs.existsSync(join(path, ".kafka_cleanshutdown"))).toBe(true);
-  expect(making.halts.filter(({ cause }) => cause !== undefined)).toEqual([]);
-  console.log(`${kind}: written ${returnedMs} ms after there was room, room ${freedMs} ms after retention`);
-});
+    const second = await start();
+    await second.commit("after");
+    expect([second.directory.room.level, headersOf(readAll(second.log)).length]).toEqual(["none", 270]);
+    second.log.configure({ ...second.log.parts.state.settings, retentionBytes: 2 * MIB });
+    await second.log.maintain({ nowMs: NOW, upTo: offset(270) });
+    const freedMs = await until("there is room", () => ["near", "ample"].includes(second.directory.room.level));
+    append(second.log, { valueBytes: 900_000 });
+    await second.synced();
+    await second.log.close();
+    await Promise.all([second.directory.close(1n), second.quorum.close()]);
+    expect(fs.existsSync(join(path, ".kafka_cleanshutdown"))).toBe(true);
+    expect(making.halts.filter(({ cause }) => cause !== undefined)).toEqual([]);
+    console.log(`${kind}: written ${returnedMs} ms after there was room, room ${freedMs} ms after retention`);
+  },
+);

@@ -41,8 +41,8 @@ async function reopened(
   return { log: await openLog(directory, settings, { durable }), life, directory };
 }
 
-describe("a torn tail and damage", () => {
-  test("a last batch that is cut short at any byte is cut off", async () => {
+describe("a torn tail and corruption", () => {
+  test("a last batch that is torn at any byte is truncated", async () => {
     const { disk, life, bytes } = await prepared(4);
     life.kill();
     const last = bytes.length - bytes.length / 4;
@@ -56,7 +56,7 @@ describe("a torn tail and damage", () => {
     }
   });
 
-  test("a last batch with any byte wrong is reported, and cut off unless its checksum is right", async () => {
+  test("a last batch with any byte wrong is reported, and truncated unless its checksum is right", async () => {
     const { disk, life, bytes } = await prepared(3);
     life.kill();
     const last = (bytes.length / 3) * 2;
@@ -73,7 +73,7 @@ describe("a torn tail and damage", () => {
     }
   });
 
-  test("a bad batch before a good one is damage: kept, and reported by each incarnation until it is taken out", async () => {
+  test("a bad batch before a valid batch is corruption: it is kept, and reported at each start until it is removed", async () => {
     const { disk, life, bytes } = await prepared(4);
     life.kill();
     const size = bytes.length / 4;
@@ -97,7 +97,7 @@ describe("a torn tail and damage", () => {
     expect((await reopened(disk)).log.recovery).toMatchObject({ damagedAt: null, lostBelowDurable: false });
   });
 
-  test("where power has failed, a bad batch before a good one is taken for a part of one group commit: cut, and kept aside", async () => {
+  test("after a power loss, a bad batch before a valid batch counts as a torn group commit: truncated, with a copy kept", async () => {
     const { disk, life, bytes } = await prepared(4);
     life.kill();
     disk.powerLoss(drawsFrom(1));
@@ -110,7 +110,7 @@ describe("a torn tail and damage", () => {
     expect(disk.file("data/t-0/00000000000000000004.damaged").equals(torn.subarray(size * 2))).toBe(true);
   });
 
-  test("damage in an older segment leaves the later ones, until a truncation sets them aside whole", async () => {
+  test("corruption in an older segment keeps the later segments, until a truncation sets them aside", async () => {
     const { disk, life } = await prepared(20, { segmentBytes: 500 });
     life.kill();
     const [first, ...later] = disk.names("data/t-0").filter((name) => name.endsWith(".log"));
@@ -127,7 +127,7 @@ describe("a torn tail and damage", () => {
   });
 
   test.each(["all of it", "its last batch"])(
-    "an older segment that has lost %s is damaged there: nobody is led over the hole",
+    "an older segment that has lost %s is corrupt there, and no read skips the hole",
     async (lost) => {
       const { disk, life, directory } = await prepared(20, { segmentBytes: 500 });
       if (lost === "all of it") await directory.checkpoint(); // then a start would not look at it
@@ -152,7 +152,7 @@ describe("a torn tail and damage", () => {
     },
   );
 
-  test("a last batch that a checkpoint knew as durable is damage although nothing follows", async () => {
+  test("a bad last batch below the recovery point is corruption, although no batch follows", async () => {
     const { disk, life, directory, bytes } = await prepared(3);
     await directory.checkpoint();
     life.kill();
@@ -162,7 +162,7 @@ describe("a torn tail and damage", () => {
     expect([log.intact.end, append(log)]).toEqual([4, 6]); // its offsets are not given out again
   });
 
-  test("only what follows the checkpoint is read: damage far below is not recovery's to find", async () => {
+  test("recovery reads only from the checkpoint, and does not detect corruption far below it", async () => {
     const { disk, life, directory, log } = await prepared(0, { segmentBytes: 8 << 20 });
     for (let i = 0; i < 300; i++) append(log, { valueBytes: 500, count: 10 });
     await synced(log);
@@ -206,7 +206,7 @@ describe("a torn tail and damage", () => {
 });
 
 describe("restarts", () => {
-  test("a clean stop is seen once, with the broker epoch, and opens without a scan", async () => {
+  test("a clean shutdown marker is used once, has the broker epoch, and avoids a scan", async () => {
     const { disk, life, directory, log } = await prepared(10, { segmentBytes: 500 });
     log.beginEpoch(epoch(4));
     append(log, {}, 4);
@@ -226,7 +226,7 @@ describe("restarts", () => {
     expect([third.directory.cleanShutdown, third.log.recovery.clean, third.log.end]).toEqual([false, false, 21]);
   });
 
-  test("a clean stop that lies is found out", async () => {
+  test("a clean shutdown marker that contradicts the log is detected", async () => {
     const { disk, life, directory, log } = await prepared(5);
     await log.close();
     await directory.close(1n);
@@ -236,7 +236,7 @@ describe("restarts", () => {
     expect(next.recovery).toMatchObject({ clean: false, lostBelowDurable: true, damagedAt: 8 });
   });
 
-  test("a non-durable topic keeps its place after a kill, and not after the host went down", async () => {
+  test("a non-durable topic reports a loss after a host crash, but not after a process kill", async () => {
     const { disk, life } = await prepared(2);
     life.kill();
     const second = await reopened(disk, {}, false);
@@ -246,7 +246,7 @@ describe("restarts", () => {
     expect((await reopened(disk, {}, false)).log.recovery.lostBelowDurable).toBe(true);
   });
 
-  test("a start that ends before it has opened a log hides no loss of power from the next one", async () => {
+  test("a start that is interrupted before it opens a log does not hide a power loss from the next start", async () => {
     for (const stops of [false, true]) {
       const { disk, life } = await prepared(2);
       life.kill();
@@ -262,7 +262,7 @@ describe("restarts", () => {
     }
   });
 
-  test("a stop before a log was opened does not pass for the sync that it needs", async () => {
+  test("a shutdown before a log was opened does not count as a sync of that log", async () => {
     const { disk, life, log } = await prepared(2);
     append(log);
     await written(log);
@@ -277,7 +277,7 @@ describe("restarts", () => {
     expect((await reopened(disk)).log.end).toBe(5);
   });
 
-  test("a folder that vanished is a loss", async () => {
+  test("a missing partition directory is reported as a loss", async () => {
     const { disk, life, directory } = await prepared(2);
     await directory.checkpoint();
     life.kill();
@@ -301,7 +301,7 @@ describe("restarts", () => {
     return disk;
   }
 
-  test("a failed sync ends the node; the next start discards what no sync has covered, of which nobody was told", async () => {
+  test("a failed sync halts the node, and the next start discards the unsynced, unacknowledged data", async () => {
     const disk = await syncFailed();
     const second = await reopened(disk);
     expect([second.log.end, second.log.recovery.lostBelowDurable]).toEqual([7, false]);
@@ -309,7 +309,7 @@ describe("restarts", () => {
     expect((await reopened(disk)).log.end).toBe(7);
   });
 
-  test("how far the log was synced then may be unknown: all that can be read is written again, and kept", async () => {
+  test("if the synced offset is unknown after a failed sync, all readable data is rewritten and kept", async () => {
     const disk = await syncFailed();
     disk.damage("data/sync-failed", () => Buffer.alloc(0));
     const second = await reopened(disk);
@@ -319,13 +319,13 @@ describe("restarts", () => {
     expect((await reopened(disk)).log.end).toBe(8);
   });
 
-  test("so may what a non-durable topic has acknowledged by then", async () => {
+  test("a non-durable topic keeps its unsynced records after a failed sync", async () => {
     const disk = await syncFailed();
     const { log } = await reopened(disk, {}, false);
     expect([log.end, log.recovery.lostBelowDurable]).toEqual([8, false]);
   });
 
-  test("if it cannot all be read, the rest is a loss until the log is written to again", async () => {
+  test("unreadable data after a failed sync is reported as a loss until the next write", async () => {
     const disk = await syncFailed();
     disk.damage("data/sync-failed", () => Buffer.alloc(0));
     disk.damage(LOG, (content) => content.subarray(0, content.length - 1));
@@ -341,7 +341,7 @@ describe("restarts", () => {
     expect([fourth.log.end, fourth.log.recovery.lostBelowDurable]).toEqual([8, false]);
   });
 
-  test("a sync that fails before a log was opened costs that log nothing", async () => {
+  test("a sync that fails before a log was opened loses no data of that log", async () => {
     const { disk, life, directory } = await prepared(3);
     const other = await openLog(directory, {}, { partition: 1 });
     append(other);
@@ -359,7 +359,7 @@ describe("restarts", () => {
     expect([unopened.end, unopened.recovery.lostBelowDurable]).toEqual([1, false]);
   });
 
-  test("a start whose sync fails leaves word for all logs: the next one writes again what the disk has left out", async () => {
+  test("a failed sync at startup marks all logs, so the next start rewrites their unsynced data", async () => {
     const { disk, life, directory, log } = await prepared(3);
     const other = await openLog(directory, {}, { partition: 1 });
     for (const one of [log, other]) append(one);
@@ -380,23 +380,26 @@ describe("restarts", () => {
     expect([fourth.log.end, (await openLog(fourth.directory, {}, { partition: 1 })).end]).toEqual([7, 1]);
   });
 
-  test.each(["sync", "write"])("so does a failed %s of any other file of a running node", async (call) => {
-    const { disk, life, directory, log } = await prepared(3);
-    append(log);
-    await until(() => log.writtenEnd === 7);
-    const index = directory.disk.open(LOG.replace(".log", ".index"), { create: true });
-    [disk.failSyncs, disk.failWrites] = [call === "sync", call === "write"];
-    const failing = async () => (call === "sync" ? index.sync() : index.writeAt(0, [Buffer.alloc(8)]));
-    await expect(failing()).rejects.toThrow("EIO");
-    life.kill();
-    disk.failSyncs = disk.failWrites = false;
-    disk.forgetUnsynced(LOG); // its sync was under way, and nobody was there to hear that it failed
-    const second = await reopened(disk);
-    expect(second.log.durableEnd).toBe(7);
-    second.life.kill();
-    disk.powerLoss(() => 0);
-    expect((await reopened(disk)).log.end).toBe(7);
-  });
+  test.each(["sync", "write"])(
+    "a failed %s of any other file of a running node marks all logs for rewriting",
+    async (call) => {
+      const { disk, life, directory, log } = await prepared(3);
+      append(log);
+      await until(() => log.writtenEnd === 7);
+      const index = directory.disk.open(LOG.replace(".log", ".index"), { create: true });
+      [disk.failSyncs, disk.failWrites] = [call === "sync", call === "write"];
+      const failing = async () => (call === "sync" ? index.sync() : index.writeAt(0, [Buffer.alloc(8)]));
+      await expect(failing()).rejects.toThrow("EIO");
+      life.kill();
+      disk.failSyncs = disk.failWrites = false;
+      disk.forgetUnsynced(LOG); // its sync was under way, and nobody was there to hear that it failed
+      const second = await reopened(disk);
+      expect(second.log.durableEnd).toBe(7);
+      second.life.kill();
+      disk.powerLoss(() => 0);
+      expect((await reopened(disk)).log.end).toBe(7);
+    },
+  );
 
   test("a producer whose batches were all deleted is known after a crash, whatever the recovery point", async () => {
     const { disk, life, directory, log } = await prepared(1);
@@ -412,7 +415,7 @@ describe("restarts", () => {
     expect([again.start, again.end, again.parts.state.producers.size]).toEqual([3, 3, 1]);
   });
 
-  test("a failed sync costs the other logs of the disk nothing that they had synced", async () => {
+  test("a failed sync loses no synced data of the other logs on the disk", async () => {
     const { disk, life, directory, log } = await prepared(3);
     const other = await openLog(directory, {}, { partition: 1 });
     append(other);
@@ -455,7 +458,7 @@ const CRASHY: Partial<LogSettings> = { segmentBytes: 900, indexIntervalBytes: 15
 
 describe("crashes", () => {
   test.each(Array.from({ length: Number(process.env["KONTIKI_LOG_SEEDS"] ?? 60) }, (_, i) => i + 1))(
-    "what was durable is there, the log is a prefix of what was accepted, and derived files are as the log says, seed %i",
+    "durable records survive, the log is a prefix of the accepted batches, and derived files match it, seed %i",
     async (seed) => {
       const draw = drawsFrom(seed);
       const disk = new MemoryDisk();
@@ -601,7 +604,7 @@ async function compareRebuilt(disk: MemoryDisk, model: Model): Promise<void> {
   }
 }
 
-test("a following log is recovered like a leading one", async () => {
+test("a follower's log is recovered like a leader's", async () => {
   const leader = (await prepared(12, { segmentBytes: 600 })).log;
   const disk = new MemoryDisk();
   const life = new Incarnation(disk);

@@ -13,7 +13,7 @@ const KIB = 1024;
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;
 
-test("the reserve is a share of the disk, within bounds that a number set by hand may lift", () => {
+test("the reserve is a fraction of the disk, within bounds that an explicit setting can override", () => {
   const usual = { share: 0.05 };
   expect([60 * MIB, 200 * MIB, 10 * GIB, 1000 * GIB].map((total) => reserveBytesOf(total, usual) / MIB)).toEqual([
     7.5, 16, 512, 1024,
@@ -22,7 +22,7 @@ test("the reserve is a share of the disk, within bounds that a number set by han
   expect(reserveBytesOf(GIB, { share: 0 })).toBe(0);
 });
 
-test("a level begins at its bound, and ends a little above", () => {
+test("a disk space level is entered at its threshold, and left slightly above it", () => {
   let level: RoomLevel = "ample";
   const walk = (...free: number[]) =>
     free.map((freeBytes) => (level = levelOf({ level, freeBytes, reserveBytes: 800 })));
@@ -59,7 +59,7 @@ describe("a directory on a small disk", () => {
     await sim.sleep(100);
   };
 
-  test("a burst in one turn meets each level, though nothing is measured or written meanwhile", async () => {
+  test("a burst in one tick passes through each disk space level, without a measurement or write in between", async () => {
     const { log, room } = await small(0).start();
     const levels = new Set<RoomLevel>();
     for (; room.level !== "none"; levels.add(room.level)) append(log, { valueBytes: 30 * KIB });
@@ -67,7 +67,7 @@ describe("a directory on a small disk", () => {
     await synced(log);
   });
 
-  test("it looks at the disk only for appends, or while room is short", async () => {
+  test("free space is measured only after appends, or while it is low", async () => {
     const { start, volume } = small(0);
     let looks = 0;
     const { log, room } = await start((world) => {
@@ -85,7 +85,7 @@ describe("a directory on a small disk", () => {
     expect(told).toEqual(["reserve", "ample"]);
   });
 
-  test("a quota that free bytes know nothing of keeps the level at none until it is raised", async () => {
+  test("a disk quota that statfs does not show keeps the disk full until the quota is raised", async () => {
     const { start, volume } = small(32 * KIB);
     const space = () => Promise.resolve({ freeBytes: GIB, totalBytes: GIB });
     const { log, room } = await start((world) => override(world, { disk: override(world.disk, { space }) }));
@@ -100,7 +100,7 @@ describe("a directory on a small disk", () => {
     expect(told).toEqual(["none", "ample"]);
   });
 
-  test("small files draw on the ballast, batches do not, and it is made again", async () => {
+  test("small files can use the ballast's space, batches cannot, and the ballast is recreated", async () => {
     const { start, volume, machine } = small(32 * KIB);
     const { log, room, directory } = await start();
     const ballast = () => machine.disk.cached("/data/.ballast")?.length;
@@ -118,7 +118,7 @@ describe("a directory on a small disk", () => {
     expect([ballast(), room.level]).toEqual([32 * KIB, "ample"]);
   });
 
-  test("retention makes room without a free byte, while batches wait", async () => {
+  test("retention frees space on a completely full disk while batches wait", async () => {
     const { start, volume } = small(0);
     const { log } = await start();
     await write(log, 30);
@@ -131,7 +131,7 @@ describe("a directory on a small disk", () => {
     expect(volume.freeBytes).toBeGreaterThan((24 - 1) * 30 * KIB); // all deleted batches, less the one that has waited
   });
 
-  test("segments that go before the start is saved leave no hole, whenever the power fails", async () => {
+  test("deleting segments before the log start offset is saved leaves no hole after a power loss at any point", async () => {
     const starts = new Set<number>();
     for (let seed = 1; seed <= 12; seed++) {
       const { start, machine } = small(0, seed);
@@ -152,7 +152,7 @@ describe("a directory on a small disk", () => {
     expect(starts.size).toBeGreaterThan(2);
   });
 
-  test("files do not wait for file.delete.delay.ms once room is short, and a search in them starts over", async () => {
+  test("files do not wait for file.delete.delay.ms once disk space is short, and a search in them starts over", async () => {
     const { start, volume } = small(0);
     const { log, room } = await start();
     await write(log, 30);
@@ -170,7 +170,7 @@ describe("a directory on a small disk", () => {
     await removed;
   });
 
-  test("a log that waits for room holds up neither the round of retention nor its deletion", async () => {
+  test("a log that waits for disk space blocks neither the retention check nor its own deletion", async () => {
     const { start, volume } = small(0);
     const { log, directory } = await start();
     await write(log, 9);
@@ -185,7 +185,7 @@ describe("a directory on a small disk", () => {
     await sim.until("it is gone", () => volume.freeBytes > 250 * KIB, 50);
   });
 
-  test("a start without a byte and without ballast removes indexes, and reads all the same", async () => {
+  test("a start on a full disk without ballast removes indexes, and still serves reads", async () => {
     const { start, volume, machine } = small(32 * KIB);
     const first = await start();
     await write(first.log, 30);
@@ -200,7 +200,7 @@ describe("a directory on a small disk", () => {
     await sim.until("the ballast is made", () => machine.disk.cached("/data/.ballast")?.length === 32 * KIB, 250);
   });
 
-  test("a sync that fails for want of room ends the node", async () => {
+  test("a sync that fails with ENOSPC halts the node", async () => {
     const { start } = small(32 * KIB);
     const { log, world } = await start((host) => {
       const open: World["disk"]["open"] = (path, options) => {

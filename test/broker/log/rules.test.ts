@@ -71,7 +71,7 @@ function told(
 describe("idempotence", () => {
   test.each<[string, (readonly [number, number, number])[], string[], number?]>([
     [
-      "what was refused a moment ago comes first, also when a later one overtakes it",
+      "a later batch cannot overtake a recently rejected batch",
       [
         [17, 1, 3],
         [0, 17, 3],
@@ -81,7 +81,7 @@ describe("idempotence", () => {
       0,
     ],
     [
-      "also where sequences begin at 0 again between the two",
+      "a rejected batch is not overtaken across a sequence wraparound",
       [
         [1, 1, 0],
         [MAX, 2, 0],
@@ -91,7 +91,7 @@ describe("idempotence", () => {
       MAX,
     ],
     [
-      "one that comes before what was refused need not wait for it",
+      "a batch that precedes the rejected batch does not wait for it",
       [
         [3, 2, 0],
         [5, 1, 0],
@@ -100,7 +100,7 @@ describe("idempotence", () => {
       5,
     ],
     [
-      "sequences go on",
+      "consecutive sequences are accepted",
       [
         [0, 2, 0],
         [2, 3, 0],
@@ -109,7 +109,7 @@ describe("idempotence", () => {
       ["append", "append", "append"],
     ],
     [
-      "a gap is refused, and the next right one is not",
+      "a sequence gap is rejected, and the expected sequence is still accepted",
       [
         [0, 1, 0],
         [2, 1, 0],
@@ -118,7 +118,7 @@ describe("idempotence", () => {
       ["append", "OUT_OF_ORDER_SEQUENCE_NUMBER", "append"],
     ],
     [
-      "a retry gets the first answer",
+      "a retry gets the original result",
       [
         [0, 2, 0],
         [2, 2, 0],
@@ -127,7 +127,7 @@ describe("idempotence", () => {
       ["append", "append", "duplicate of 0-1"],
     ],
     [
-      "five are remembered, the sixth is not",
+      "only the last five batches are remembered",
       [
         [0, 1, 0],
         [1, 1, 0],
@@ -141,7 +141,7 @@ describe("idempotence", () => {
       ["append", "append", "append", "append", "append", "append", "duplicate of 1-1", "OUT_OF_ORDER_SEQUENCE_NUMBER"],
     ],
     [
-      "half of a batch is no retry",
+      "part of a batch is not a duplicate",
       [
         [0, 4, 0],
         [0, 2, 0],
@@ -149,7 +149,7 @@ describe("idempotence", () => {
       ["append", "OUT_OF_ORDER_SEQUENCE_NUMBER"],
     ],
     [
-      "an older epoch is refused",
+      "an older epoch is rejected",
       [
         [0, 1, 2],
         [1, 1, 1],
@@ -184,7 +184,7 @@ describe("idempotence", () => {
       ["append", "append"],
     ],
     [
-      "a batch may wrap inside",
+      "sequences may wrap within a batch",
       [
         [MAX - 1, 4, 0],
         [2, 1, 0],
@@ -193,10 +193,14 @@ describe("idempotence", () => {
       ],
       ["append", "append", "duplicate of 0-3", "OUT_OF_ORDER_SEQUENCE_NUMBER"],
     ],
-    ["a producer may have been forgotten, or its topic made anew: it goes on where it was", [[17, 1, 3]], ["append"]],
+    [
+      "an unknown producer continues at any sequence, since it may have expired or its topic been recreated",
+      [[17, 1, 3]],
+      ["append"],
+    ],
   ])("%s", (_name, batches, expected, refused) => expect(told(batches, refused)).toEqual(expected));
 
-  test("sequences count on and back again", () => {
+  test("sequence arithmetic wraps in both directions", () => {
     expect([addSequence(MAX, 1), addSequence(MAX - 1, 3), addSequence(0, 5)]).toEqual([0, 1, 5]);
     fc.assert(
       fc.property(fc.nat(MAX), fc.nat(1000), (first, delta) => {
@@ -207,7 +211,7 @@ describe("idempotence", () => {
     );
   });
 
-  test("transactional batches need an open transaction, others must not come into one", () => {
+  test("transactional batches need an open transaction, and other batches are rejected during a transaction", () => {
     const producers = new Producers();
     expect(
       decideBatch(sent(0, 1, 0, 0, { transactional: true }), producers, { origin: "client" }, Infinity),
@@ -238,7 +242,7 @@ describe("idempotence", () => {
     ).toBeNull(); // an empty one
   });
 
-  test("what a coordinator writes has no sequence and is not judged", () => {
+  test("a coordinator's batches have no sequence and are not validated", () => {
     const producers = new Producers();
     expect(decideBatch(sent(-1, 1, 0, 0), producers, { origin: "coordinator" }, Infinity).kind).toBe("append");
     producers.apply(sent(-1, 1, 0, 0), null, 0);
@@ -255,7 +259,7 @@ describe("idempotence", () => {
     expect(producers.size).toBe(1);
   });
 
-  test("a marker of an earlier coordinator is refused, however soon producers expire", () => {
+  test("a marker of an earlier coordinator is rejected, however soon producers expire", () => {
     const producers = new Producers();
     const data = (sequence: number, at: number) => sent(sequence, 1, 0, at, { transactional: true });
     const { producerId, producerEpoch } = data(0, 0);
@@ -272,7 +276,7 @@ describe("idempotence", () => {
     expect(producers.size).toBe(0);
   });
 
-  test("snapshots bring back all five batches, and no byte of them may be wrong", () => {
+  test("a producer snapshot restores all five batches, and any corrupt byte is detected", () => {
     const producers = new Producers();
     for (let i = 0; i < 7; i++) producers.apply(sent(i * 2, 2, 1, i * 2), null, 50);
     const snapshot = encodeSnapshot(producers);
@@ -303,7 +307,7 @@ describe("epochs (KIP-101, KIP-279)", () => {
       { epoch: 5, start: 30 },
     ]);
 
-  test("the end of an epoch is where the next one begins, of the newest the log's end, of an unknown later one unknown", () => {
+  test("an epoch ends where the next begins, the latest at the log end, and a future epoch has no end offset", () => {
     expect([1, 2, 3, 4, 5, 6, -1].map((one) => epochs().endOf(one, 40))).toEqual([
       { epoch: 1, end: 0 },
       { epoch: 2, end: 10 },
@@ -315,7 +319,7 @@ describe("epochs (KIP-101, KIP-279)", () => {
     ]);
   });
 
-  test("an epoch without a batch makes room for the next", () => {
+  test("an epoch without a batch is replaced by the next", () => {
     const table = epochs();
     expect(table.assign(7, 50)).toBe(true);
     expect(table.assign(8, 50)).toBe(true);
@@ -327,7 +331,7 @@ describe("epochs (KIP-101, KIP-279)", () => {
     expect(() => table.assign(7, 70)).toThrow(/does not come after/);
   });
 
-  test("cut at the end and at the start", () => {
+  test("the cache is truncated from the end and from the start", () => {
     const table = epochs();
     expect([table.truncateFromEnd(31), table.truncateFromEnd(30), table.last]).toEqual([false, true, 4]);
     expect([table.truncateFromStart(0), table.truncateFromStart(15), table.entries]).toEqual([
@@ -337,7 +341,7 @@ describe("epochs (KIP-101, KIP-279)", () => {
     ]);
   });
 
-  test("text goes out and comes back; a cut or foreign text does not", () => {
+  test("the checkpoint text round-trips, and truncated or foreign text is rejected", () => {
     const text = epochs().encode();
     expect(text.toString()).toBe("0\n3\n2 0\n4 10\n5 30\n");
     expect(LeaderEpochCache.decode(text)?.entries).toEqual(epochs().entries);
@@ -350,7 +354,7 @@ describe("retention", () => {
   const segments = [0, 1, 2, 3].map((i) => ({ base: i * 10, next: i * 10 + 10, bytes: 100, maxTimestampMs: i * 1000 }));
   const rule = { retentionMs: -1, retentionBytes: -1, start: 0, nowMs: 5000, upTo: 40 };
 
-  test("by time, by size and by start; below the high watermark only", () => {
+  test("deletes by time, size and log start offset, only below the high watermark", () => {
     expect(expiredSegments(segments, rule).length).toBe(0);
     expect(expiredSegments(segments, { ...rule, retentionMs: 3500 }).length).toBe(2);
     expect(expiredSegments(segments, { ...rule, retentionMs: 4000 }).length).toBe(1);
@@ -363,7 +367,7 @@ describe("retention", () => {
     expect(expiredSegments(segments, { ...rule, start: 19 }).length).toBe(1);
   });
 
-  test("it is told why, for each record that could be read until then", () => {
+  test("reports a reason for each deleted record that was still readable", () => {
     const told = (change: Partial<typeof rule>) =>
       deletions(segments, expiredSegments(segments, { ...rule, ...change }), change.start ?? 0);
     expect(told({ retentionMs: 3500 })).toEqual([{ limit: "retention.ms", from: 0, to: 20, segments: 2, bytes: 200 }]);
@@ -376,7 +380,7 @@ describe("retention", () => {
 });
 
 describe("indexes", () => {
-  test("find what a plain search finds, and come back from bytes", () => {
+  test("agree with a linear search, and round-trip through bytes", () => {
     fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.integer({ min: 1, max: 9 }), fc.integer({ min: 1, max: 500 })), { maxLength: 60 }),
@@ -409,7 +413,7 @@ describe("indexes", () => {
     );
   });
 
-  test("a time index says where no later record lies before", () => {
+  test("a time index returns an offset before which all timestamps are below the target", () => {
     const index = new TimeIndex(100);
     index.append(1000, 105);
     index.append(900, 108); // not larger: nothing
@@ -423,7 +427,7 @@ describe("indexes", () => {
 });
 
 describe("the sync scheduler", () => {
-  test("merges requests, keeps one sync of a log in flight and bounds them all", async () => {
+  test("merges requests, keeps one sync of a log in flight and limits concurrent syncs", async () => {
     const running = new Map<string, () => void>();
     const begun: string[] = [];
     const target = (name: string): SyncTarget => ({
@@ -473,7 +477,7 @@ test("requests for the same work share the run that begins after them", async ()
   await third;
 });
 
-test("read buffers are used again, up to a limit", () => {
+test("read buffers are reused, up to a limit", () => {
   const pool = new BufferPool({ keepMaxBytes: 10_000, largestBytes: 1 << 20 });
   const one = pool.take(5000);
   expect(one.length).toBe(8192);
@@ -488,7 +492,7 @@ test("read buffers are used again, up to a limit", () => {
   expect(() => pool.give(one)).toThrow("comes back once");
 });
 
-test("folders have Kafka's names", () => {
+test("directories have Kafka's names", () => {
   expect(parseFolderName("a.b-c_1-12")).toEqual({ topic: "a.b-c_1", partition: 12 });
   expect(parseFolderName("nothing")).toBeNull();
   const aside = retiredFolderName(`${"x".repeat(249)}-0`, "0123456789abcdef0123456789abcdef", "stray");

@@ -42,7 +42,7 @@ test("a clean restart knows which transactions were aborted, and waits for marke
   expect([again.unstableFrom(offset(3)), again.unstableFrom(offset(4))]).toEqual([2, null]);
 });
 
-test("what a truncation takes is aborted no more, also after a restart under other batches", async () => {
+test("truncation removes aborted transactions from the index, even after new appends and a restart", async () => {
   const disk = new MemoryDisk();
   const { directory, log } = await opened(disk);
   transact(log, 1, false);
@@ -103,7 +103,7 @@ async function dieWhileOpening(disk: MemoryDisk, draw: (end: number) => number):
 }
 
 test.each(Array.from({ length: 100 }, (_, i) => i))(
-  "no loss of power makes aborted records look committed, seed %i",
+  "no power loss makes aborted records look committed, seed %i",
   async (seed) => {
     const draw = drawsFrom(seed);
     const disk = new MemoryDisk();

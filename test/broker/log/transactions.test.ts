@@ -136,7 +136,7 @@ const action = fc.oneof(
   { weight: 1, arbitrary: fc.record({ is: fc.constant("restart" as const) }) },
 ); // prettier-ignore
 
-test("whatever comes in whatever order, batches, markers, stable offset and aborted transactions are as the history has it", () => {
+test("batches, markers, last stable offset and aborted transactions match the model for any order of operations", () => {
   const seen = new Map<string, number>();
   const note = (what: string) => seen.set(what, (seen.get(what) ?? 0) + 1);
   fc.assert(
@@ -251,7 +251,7 @@ test("whatever comes in whatever order, batches, markers, stable offset and abor
   for (const one of [...verdicts, ...ends, "restart"]) expect(seen.get(one) ?? 0, one).toBeGreaterThan(20);
 });
 
-test.each([1, 2, 3])("the first of hundreds that are open is known after each that ends, seed %i", (seed) => {
+test.each([1, 2, 3])("the oldest of hundreds of open transactions is tracked as each completes, seed %i", (seed) => {
   const draw = drawsFrom(seed);
   const transactions = new OpenTransactions();
   const open = new Map<number, number>([[1_000, 0]]); // by producer; this one stays open for long
@@ -270,7 +270,7 @@ test.each([1, 2, 3])("the first of hundreds that are open is known after each th
   }
 });
 
-test("a guard that nobody comes back for is forgotten, and the longest waiting makes room", () => {
+test("an unused verification guard expires, and the oldest guard is evicted at the limit", () => {
   const producers = new Producers();
   const ask = (id: number, nowMs: number) =>
     producers.guards.begin({ producerId: BigInt(id), producerEpoch: 0, epochRises: false }, nowMs);

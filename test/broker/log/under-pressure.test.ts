@@ -22,18 +22,18 @@ const tens = (...times: readonly number[]) => times.map((ms): Written => [10, ms
 const deleted = (logs: readonly Log[], totalBytes: number, wantedBytes: number) =>
   segmentsToDelete(logs, { totalBytes, wantedBytes }).map((one) => `${one.log.name}${one.segment.base}`);
 
-test("the oldest segments of all logs go first, and no more than is wanted", () => {
+test("the oldest segments of all logs are deleted first, and no more than needed", () => {
   const logs = [log("a", tens(1, 4, 5, 9)), log("b", tens(2, 3, 6, 9))];
   expect(deleted(logs, 80, 0)).toEqual([]);
   expect(deleted(logs, 80, 30)).toEqual(["a0", "b0", "b10"]);
   expect(deleted(logs, 80, 31)).toEqual(["a0", "b0", "b10", "a10"]);
 });
 
-test("an active segment stays however old it is, and so does one that is not stable to its end", () => {
+test("an active segment is kept regardless of age, as is a segment with unstable records", () => {
   expect(deleted([log("quiet", tens(0)), log("a", tens(1, 2, 3, 4), 19)], 40, 100)).toEqual(["a0"]);
 });
 
-test("a disk that something else has filled is not emptied for it", () => {
+test("logs are not emptied when another program has filled the disk", () => {
   const logs = [log("a", tens(1, 2, 3, 4, 5))];
   expect(deleted(logs, 200, 100)).toEqual([]);
   expect(deleted(logs, 161, 100)).toEqual([]);
@@ -49,7 +49,7 @@ test.each([
   [{ retentionBytes: 0 }, false],
   [{ cleanupCompact: true }, false],
   [{ cleanupDelete: false }, false],
-])("a topic with %j yields to pressure: %s", (own, yields) => {
+])("disk pressure deletes segments of a topic with %j: %s", (own, yields) => {
   const defaults = { cleanupDelete: true, cleanupCompact: false, retentionMs: 604_800_000, retentionBytes: -1 };
   expect(yieldsToPressure({ ...defaults, ...own })).toBe(yields);
 });
@@ -60,7 +60,7 @@ const anyLogs = fc
 const bytesOf = (ones: readonly ({ readonly bytes: number } | undefined)[]) =>
   ones.reduce((sum, one) => sum + (one?.bytes ?? 0), 0);
 
-test("whatever the clocks did, each log loses a stable, closed prefix, and the floor holds", () => {
+test("with any timestamps, each log loses only a prefix of stable, closed segments, and the minimum size is retained", () => {
   const property = fc.property(anyLogs, fc.nat(4_000), fc.nat(2_000), (logs, totalBytes, wantedBytes) => {
     const doomed = segmentsToDelete(logs, { totalBytes, wantedBytes });
     for (const one of logs) {
@@ -79,7 +79,7 @@ test("whatever the clocks did, each log loses a stable, closed prefix, and the f
   fc.assert(property, { seed: 31, numRuns: 500 });
 });
 
-test("the largest active segments are closed, until the others fit their share", () => {
+test("the largest active segments are rolled until the rest fit their budget", () => {
   const property = fc.property(anyLogs, fc.nat(8_000), (logs, totalBytes) => {
     const closed = segmentsToClose(logs, totalBytes * ACTIVE_SHARE);
     const open = logs.filter((one) => !closed.includes(one)).map((one) => one.segments.at(-1));

@@ -48,7 +48,7 @@ test.each([
   expect(others).not.toHaveBeenCalled();
 });
 
-test("a batch whose leader moves while its transaction is verified is sent to the new one", async () => {
+test("a batch whose leader moves while its transaction is verified is redirected to the new leader", async () => {
   cluster = await HandCluster.make([1, 2]);
   const topicId = cluster.topic("t", { replicas: [1, 2] });
   await cluster.until(() => cluster.state(1).role === "leader", "leads");

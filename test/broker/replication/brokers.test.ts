@@ -28,7 +28,7 @@ describe("brokers that replicate", () => {
     );
   });
 
-  test("a dead leader's successor has everything acknowledged; the dead one comes back, follows, and joins the ISR", async () => {
+  test("a dead leader's successor has everything acknowledged; the old leader returns, follows, and joins the ISR", async () => {
     cluster = await HandCluster.make([1, 2, 3]);
     const id = cluster.topic("t", RF3);
     await cluster.until(() => cluster.state(1).role === "leader", "leads");
@@ -47,7 +47,7 @@ describe("brokers that replicate", () => {
     expect((await cluster.produce(1, id, ["again"])).error).toBe("NONE");
   });
 
-  test("a deposed leader cuts what was never acknowledged, by epoch, and takes no watermark before (KAFKA-14704)", async () => {
+  test("a deposed leader truncates unacknowledged records by epoch before it accepts a high watermark (KAFKA-14704)", async () => {
     cluster = await HandCluster.make([1, 2, 3]);
     const id = cluster.topic("t", RF3);
     await cluster.until(() => cluster.state(1).role === "leader", "leads");
@@ -84,7 +84,7 @@ describe("brokers that replicate", () => {
     expect(await cluster.consume(1, id)).toEqual(["kept", "new 0", "new 1", "new 2"]);
   });
 
-  test("who has cut its log learns again where its leader's begins, and joins the ISR though nothing more is written", async () => {
+  test("a truncated follower relearns the leader's log start offset, and joins the ISR without further writes", async () => {
     cluster = await HandCluster.make([1, 2, 3]);
     const id = cluster.topic("t", RF3);
     await cluster.until(() => cluster.state(1).role === "leader", "leads");
@@ -115,7 +115,7 @@ describe("brokers that replicate", () => {
     expect(cluster.state(1)).toMatchObject({ start: 3, end: 3 });
   });
 
-  test("a deposed leader that nobody hears sends no reader away from a place that it does not know", async () => {
+  test("an isolated, deposed leader returns NOT_LEADER_OR_FOLLOWER instead of OFFSET_OUT_OF_RANGE", async () => {
     cluster = await HandCluster.make([1, 2, 3]);
     const id = cluster.topic("t", RF3);
     await cluster.until(() => [1, 2, 3].every((broker) => cluster.state(broker).role !== "offline"), "roles");
@@ -130,7 +130,7 @@ describe("brokers that replicate", () => {
     expect(await cluster.consume(1, id)).toEqual([]); // what it has is still true
   });
 
-  test("below min.insync.replicas nothing is written with acks=all, and what waits is not acknowledged", async () => {
+  test("below min.insync.replicas nothing is written with acks=all, and pending writes are not acknowledged", async () => {
     cluster = await HandCluster.make([1, 2, 3]);
     const id = cluster.topic("t", RF3);
     await cluster.until(
@@ -155,7 +155,7 @@ describe("brokers that replicate", () => {
     await cluster.until(() => cluster.state(1).highWatermark === 3, "the watermark moves on");
   });
 
-  test("an answer of the controller that is lost does not let the watermark pass the member that joined", async () => {
+  test("a lost controller response does not let the high watermark pass a replica that joined the ISR", async () => {
     cluster = await HandCluster.make([1, 2, 3]);
     cluster.onAlterIsr = (outcomes) =>
       Promise.resolve(outcomes.map(() => ({ ok: false, error: "REQUEST_TIMED_OUT" }) as const));
@@ -171,7 +171,7 @@ describe("brokers that replicate", () => {
     expect(cluster.state(3).durableEnd).toBe(3);
   });
 
-  test("who has everything but is fenced joins with the news that it is not any more", async () => {
+  test("a caught-up but fenced replica joins the ISR as soon as it is unfenced", async () => {
     cluster = await HandCluster.make([1, 2, 3]);
     const id = cluster.topic("t", RF3);
     await cluster.until(() => cluster.state(1).role === "leader", "leads");
@@ -212,7 +212,7 @@ describe("brokers that replicate", () => {
     await cluster.until(() => cluster.state(3).end === 2, "3 has the new records");
   });
 
-  test("a topic created again under its name holds nothing of the old one; a replica that was away sets the old folder aside", async () => {
+  test("a recreated topic has no old records, and a replica that was offline sets the old directory aside", async () => {
     cluster = await HandCluster.make([1, 2, 3]);
     const old = cluster.topic("t", RF3);
     await cluster.until(() => cluster.state(1).role === "leader", "leads");
@@ -241,7 +241,7 @@ describe("brokers that replicate", () => {
     expect(directoryId).not.toBe("");
   });
 
-  test("a replica far behind catches up over many fetches, and one below the leader's start begins there", async () => {
+  test("a lagging replica catches up over many fetches, and restarts at the leader's log start offset if it is below it", async () => {
     cluster = await HandCluster.make([1, 2, 3]);
     const id = cluster.topic("t", RF3);
     await cluster.until(() => cluster.state(1).role === "leader", "leads");
@@ -260,7 +260,7 @@ describe("brokers that replicate", () => {
   });
 
   test.each([1, 2])(
-    "deleted records are told to be gone once the new start is on every disk, that of broker %i too",
+    "DeleteRecords completes once the new log start offset is on every disk, including that of broker %i",
     async (slow) => {
       cluster = await HandCluster.make([1, 2]);
       const id = cluster.topic("t", { replicas: [1, 2] });
@@ -279,7 +279,7 @@ describe("brokers that replicate", () => {
     },
   );
 
-  test("a leader whose replica is taken away while its log is being opened leads nothing", async () => {
+  test("a replica that is removed while its log is being opened does not become leader", async () => {
     cluster = await HandCluster.make([1, 2, 4]);
     let release: () => void = () => undefined;
     const held = new Promise<void>((resolve) => (release = resolve));
@@ -317,7 +317,7 @@ describe("brokers that replicate", () => {
     expect((await cluster.produce(4, topicId, ["lost"], { acks: 1 })).error).toBe("NOT_LEADER_OR_FOLLOWER");
   });
 
-  test("a client that claims to be a replica is refused", async () => {
+  test("a client that claims to be a replica is rejected", async () => {
     cluster = await HandCluster.make([1, 2]);
     const id = cluster.topic("t", { replicas: [1, 2] });
     await cluster.until(() => cluster.state(1).role === "leader", "leads");
@@ -394,7 +394,7 @@ describe("brokers that replicate", () => {
     }
   });
 
-  test("a partition whose sync hangs on a follower holds no other one up, and is told when it is over", async () => {
+  test("a hanging sync on a follower delays no other partition, and the write is acknowledged when it completes", async () => {
     cluster = await HandCluster.make([1, 2]);
     const settings = { "min.insync.replicas": "2" };
     const slow = cluster.topic("slow", { replicas: [1, 2], settings });
@@ -425,7 +425,7 @@ describe("brokers that replicate", () => {
     expect(cluster.state(2, "slow")).toMatchObject({ durableEnd: 3, end: 3 });
   });
 
-  test("a disk that hangs holds back who sends, whatever acks they ask for, until it goes on", async () => {
+  test("a hanging disk applies back pressure to producers with any acks until it recovers", async () => {
     cluster = await HandCluster.make([1]);
     const slow = cluster.topic("slow", { replicas: [1] });
     const fast = cluster.topic("fast", { replicas: [1] });
@@ -467,7 +467,7 @@ describe("brokers that replicate", () => {
     await cluster.until(() => cluster.state(1, "slow").durableEnd === 18, "all of it is on the disk");
   });
 
-  test("what was sent to a follower is not sent again before it names its next offset", async () => {
+  test("records are not resent to a follower before it reports its next fetch offset", async () => {
     cluster = await HandCluster.make([1, 2]);
     cluster.broker(2).coordination.hears = false; // it never learns of the topic: a fetch of its own, still on its way, would end the session of ours
     const id = cluster.topic("t", { replicas: [1, 2], partitions: 2 });

@@ -35,7 +35,7 @@ test.each([
   expect(report).toMatchObject({ bytesPerSecond: 1_000, remainingMs, idleMs: 0 });
 });
 
-test("a partition that waits for its turn is no lack of progress", () => {
+test("a partition that waits for its turn does not count as stalled", () => {
   const [waiting, copied] = [new Log(), new Log()];
   const report = after(60, (meter, second) => {
     meter.add(waiting, 0);
@@ -52,7 +52,7 @@ test("small partitions that join the ISR between two samples are progress", () =
   expect(report).toMatchObject({ partitions: 40, idleMs: 0, remainingMs: 40_000 });
 });
 
-test("what a follower had before its first fetch does not count as copied", () => {
+test("data that a follower had before its first fetch does not count as copied", () => {
   const log = new Log();
   const report = after(20, (meter, second) => meter.add(log, second < 5 ? -1 : 1_500));
   expect(report).toMatchObject({ lagBytes: 5_000, bytesPerSecond: 0, idleMs: 15_000 });

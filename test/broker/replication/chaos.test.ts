@@ -5,7 +5,7 @@ let cluster: HandCluster;
 afterEach(() => cluster.end());
 
 test(
-  "what was acknowledged survives brokers that die, come back and change leadership under load",
+  "acknowledged records survive broker crashes, restarts and leader changes under load",
   { timeout: 60_000 },
   async () => {
     const rounds = Number(process.env["KONTIKI_CHAOS_ROUNDS"] ?? "12");

@@ -10,7 +10,7 @@ const ROUNDS_MS = 1_000;
 let cluster: HandCluster;
 afterEach(() => cluster.end());
 
-test('only what has "delete" in its policy loses records to retention; DeleteRecords is refused where compaction alone may take them', async () => {
+test('retention applies only if cleanup.policy includes "delete", and DeleteRecords is rejected for compact-only topics', async () => {
   cluster = await HandCluster.make([1]);
   cluster.settings.set("log.retention.check.interval.ms", 10);
   const policies = ["", "compact", "compact,delete", "delete"];
@@ -45,7 +45,7 @@ test('only what has "delete" in its policy loses records to retention; DeleteRec
   expect(starts()).toEqual([4, 0, 4, 4]);
 });
 
-test("committed offsets are not deleted with old records, though their topic was created by first use and says nothing of its policy", async () => {
+test("retention does not delete committed offsets, even if their topic was auto-created without a cleanup policy", async () => {
   cluster = await HandCluster.make([1]);
   cluster.settings.set("log.retention.check.interval.ms", 10);
   const names = ["__consumer_offsets", "z"];

@@ -7,7 +7,7 @@ test.each([
   [0, 10],
   [11, 11],
   [Number(2n ** 63n - 1n), 2 ** 31 - 1],
-])("work that is asked for again and again with a delay of %d rests for %d ms", async (setting, restMs) => {
+])("a continuously requested task with a delay of %d waits %d ms between runs", async (setting, restMs) => {
   const waits: number[] = [];
   const timers: (() => void)[] = [];
   const owned: Promise<unknown>[] = [];

@@ -59,7 +59,7 @@ const invalid = (index: number, words: string) => ({
   recordErrors: [{ index, message: expect.stringContaining(words) as unknown }],
 });
 
-test("a batch is refused whole, with the reason and the index of the first record that is not of the subject", async () => {
+test("the whole batch is rejected, with the reason and index of the first record whose schema is not in the subject", async () => {
   const { send } = await stage(["key", "value"]);
   const good = { key: framed(2), value: framed(1) };
   const inHeader = (value: Uint8Array) => [{ key: "__value_schema_id", value }];
@@ -78,18 +78,21 @@ test("a batch is refused whole, with the reason and the index of the first recor
   expect(await send(passing)).toMatchObject({ error: "NONE", baseOffset: 0 });
 });
 
-test.each(["gzip", "snappy", "lz4", "zstd"] as const)("%s hides nothing, here or in a worker thread", async (codec) => {
-  const { send } = await stage();
-  const draw = drawsFrom(1);
-  for (const body of [PLAIN, Uint8Array.from({ length: 100_000 }, () => draw(256))]) {
-    const ending = (id: number) => batch([{ key: PLAIN, value: framed(1, body) }, { value: framed(id) }], { codec });
-    expect(isExpensive(ending(1))).toBe(body !== PLAIN);
-    expect(await send(ending(3))).toMatchObject(invalid(1, "schema 3"));
-    expect(await send(ending(1))).toMatchObject({ error: "NONE" });
-  }
-});
+test.each(["gzip", "snappy", "lz4", "zstd"] as const)(
+  "%s does not bypass validation, on the main thread or in a worker thread",
+  async (codec) => {
+    const { send } = await stage();
+    const draw = drawsFrom(1);
+    for (const body of [PLAIN, Uint8Array.from({ length: 100_000 }, () => draw(256))]) {
+      const ending = (id: number) => batch([{ key: PLAIN, value: framed(1, body) }, { value: framed(id) }], { codec });
+      expect(isExpensive(ending(1))).toBe(body !== PLAIN);
+      expect(await send(ending(3))).toMatchObject(invalid(1, "schema 3"));
+      expect(await send(ending(1))).toMatchObject({ error: "NONE" });
+    }
+  },
+);
 
-test("a refusal says that the registry is off, and `kontiki produce` adds its option", async () => {
+test("a rejection says that the registry is off, and `kontiki produce` adds its option", async () => {
   const { send } = await stage(["key", "value"]);
   const advised = async (record: Partial<NewRecord>) => withAdvice((await send(batch([record])))?.message ?? "");
   expect(await advised({ value: PLAIN })).toContain("; use --schema to encode JSON");
@@ -97,7 +100,7 @@ test("a refusal says that the registry is off, and `kontiki produce` adds its op
   expect(await advised({ value: framed(3) })).toMatch(/registry is disabled .* are not queried$/);
 });
 
-test("another topic is appended to at once, and the registry is not asked", async () => {
+test("a topic without schema validation is appended to immediately, without a registry lookup", async () => {
   const { begin, registry } = await stage();
   const { admitted, done } = begin(ofIds(3), "free");
   expect([admitted, (await done)[0]?.error, registry.calls]).toEqual([null, "NONE", 0]);
@@ -114,7 +117,7 @@ test("a request is not admitted before its batch has its offset", async () => {
   expect([await first.done, await second.done]).toMatchObject([[{ baseOffset: 1 }], [{ baseOffset: 2 }]]);
 });
 
-test("a schema passes as soon as it is registered, even while an older question is out", async () => {
+test("a schema passes as soon as it is registered, even while an older lookup is in flight", async () => {
   const { errorOf, registry, sim } = await stage();
   expect(await errorOf(ofIds(3))).toBe("INVALID_RECORD");
   registry.delayMs = 100;
@@ -125,7 +128,7 @@ test("a schema passes as soon as it is registered, even while an older question 
   expect([await before, ...(await after), registry.calls]).toEqual(["INVALID_RECORD", "NONE", "NONE", 3]);
 });
 
-test("a known schema is asked for again beside its batches, and refused once it is deleted", async () => {
+test("a cached schema is refreshed in the background, and rejected once it is deleted", async () => {
   const { errorOf, registry, sim } = await stage();
   await errorOf(ofIds(1));
   registry.subjects.delete("1");
@@ -148,7 +151,7 @@ test("without a registry, known schemas pass for a while, and others get an erro
   expect(await errorOf(ofIds(1))).toBe("NOT_ENOUGH_REPLICAS");
 });
 
-test("a registry that hangs holds up one request, and a later batch does not overtake the refused one", async () => {
+test("a registry that hangs blocks one request, and a later batch does not overtake the rejected one", async () => {
   const { errorOf, registry, sim } = await stage();
   await errorOf(ofIds(1));
   for (const id of ["3", "4", "5"]) registry.subjects.set(id, ["t-value"]);
@@ -167,7 +170,7 @@ test("a registry that hangs holds up one request, and a later batch does not ove
   expect(await sendAll(), "the late answers count").toEqual(ids.map(() => "NONE"));
 });
 
-test("a batch that waited beside another is checked if its topic has begun to demand schemas", async () => {
+test("a batch that waited for another batch is validated if its topic has begun to require schemas", async () => {
   const { cluster, registry, sim } = await stage();
   registry.delayMs = 1_000;
   const items = ["t", "free"].map((topic) => ({ ref: { topic, partition: 0 }, records: ofIds(1) }));
@@ -178,7 +181,7 @@ test("a batch that waited beside another is checked if its topic has begun to de
   expect(await done).toMatchObject([{ error: "NONE" }, { error: "NOT_ENOUGH_REPLICAS" }]);
 });
 
-test("the schemas of a batch, and those that are remembered, are limited", async () => {
+test("the number of schemas per batch and in the cache is limited", async () => {
   const { errorOf, send, registry } = await stage();
   const range = (first: number, count: number) => Array.from({ length: count }, (_, i) => first + i);
   expect(await send(ofIds(...range(3, SCHEMA_USES_MAX + 1)))).toMatchObject(invalid(SCHEMA_USES_MAX, "at most 1000"));

@@ -48,7 +48,7 @@ function alter(name: string, settings: Settings): void {
   cluster.write([{ kind: "config-changed", type: "topic", name, changes }]);
 }
 
-test("three disks' worth is written without a refusal, and most of a disk is kept", async () => {
+test("three times the disk's capacity is written without an error, and most of the capacity is retained", async () => {
   await start([1]);
   const quiet = await topic("quiet", DELETE);
   await write(quiet, 1);
@@ -66,7 +66,7 @@ test.each<Settings>([
   { ...DELETE, "retention.ms": "-1" },
   { ...DELETE, "retention.ms": "9223372036854775807" },
   { ...DELETE, "retention.bytes": String(2 * DISK_BYTES) },
-])("a topic with %j loses nothing: its producer is refused", async (settings) => {
+])("a topic with %j loses nothing: its producer is rejected", async (settings) => {
   await start([1]);
   const id = await topic("t", { ...settings, "internal.segment.bytes": "200000" });
   expect(await write(id, DISKFUL)).toBeGreaterThan(0);
@@ -87,7 +87,7 @@ test.each<Settings>([{ "retention.bytes": "1000000" }, DELETE])(
   },
 );
 
-test("what has expired goes first, without waiting for the retention check", async () => {
+test("expired segments are deleted first, without waiting for the retention check", async () => {
   await start([1]);
   const [id, expiring] = [await topic("t", DELETE), await topic("expiring", { "retention.ms": "1000" })];
   await write(id, 0.3 * DISKFUL);
@@ -109,7 +109,7 @@ async function meddle(times: number, change: () => void): Promise<void> {
   }
 }
 
-test("another program that takes all that is freed gets no more than down to a quarter of the disk", async () => {
+test("deletion stops at a quarter of the disk if another program consumes all freed space", async () => {
   await start([1]);
   const id = await topic("t", DELETE);
   await write(id, 0.6 * DISKFUL);
@@ -121,7 +121,7 @@ test("another program that takes all that is freed gets no more than down to a q
   expect(kept()).toBeLessThan(0.35);
 });
 
-test("the floor stays where it was while the disk shrinks with each deletion, as on ZFS", async () => {
+test("the minimum retained size is constant while the disk shrinks with each deletion, as on ZFS", async () => {
   await start([1]);
   const id = await topic("t", { ...DELETE, "internal.segment.bytes": "100000" });
   await write(id, 0.7 * DISKFUL);
@@ -130,7 +130,7 @@ test("the floor stays where it was while the disk shrinks with each deletion, as
   expect(kept()).toBeGreaterThanOrEqual(0.7 / 4);
 });
 
-test("where a snapshot keeps what is deleted, deleting stops, and goes on once the snapshot is gone", async () => {
+test("deletion stops while a file system snapshot retains deleted data, and resumes once the snapshot is gone", async () => {
   await start([1]);
   const id = await topic("t", { ...DELETE, "internal.segment.bytes": "100000" });
   await write(id, 0.7 * DISKFUL);
@@ -142,7 +142,7 @@ test("where a snapshot keeps what is deleted, deleting stops, and goes on once t
   expect(await write(id, DISKFUL)).toBe(0);
 });
 
-test("deleting that has stopped is tried anew after the disk has had ample room", async () => {
+test("stopped deletion is retried after the disk has had ample free space", async () => {
   await start([1]);
   const other = await topic("other", {});
   await write(other, 0.2 * DISKFUL);
@@ -157,7 +157,7 @@ test("deleting that has stopped is tried anew after the disk has had ample room"
   expect(await write(id, DISKFUL)).toBe(0);
 });
 
-test("an open transaction, and a broker without its lease, hold deletion back", async () => {
+test("an open transaction or a missing broker lease blocks deletion", async () => {
   await start([1]);
   const id = await topic("t", DELETE);
   expect((await send(cluster, 1, id, { sequence: 0, timestamp: cluster.wallMs(1) })).error).toBe("NONE");
@@ -186,7 +186,7 @@ test("a follower with a smaller disk deletes on its own, stays in sync, and lead
   await cluster.until(() => cluster.state(1).start >= first, "the follower starts there too");
 });
 
-test("a retention.bytes that is set once the disk is full makes room, and keeps the newest records", async () => {
+test("a retention.bytes that is set once the disk is full frees space, and keeps the newest records", async () => {
   await start([1]);
   const id = await topic("t", { [UNDER_PRESSURE]: "keep" });
   expect(await write(id, DISKFUL)).toBeGreaterThan(0);

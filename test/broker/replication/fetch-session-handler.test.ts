@@ -75,7 +75,7 @@ function round(sessionId = 9): { listed: string[]; forgotten: string[]; maxWaitM
   };
 }
 
-test("the first request lists everything, later ones what has moved to another place", () => {
+test("the first request lists all partitions, and later requests only partitions whose position changed", () => {
   const [a, b] = [follow(0), follow(1)];
   expect(round()).toEqual({ listed: ["0 at 0", "1 at 0"], forgotten: [], maxWaitMs: WAIT_MS });
   a.end = 5;
@@ -84,7 +84,7 @@ test("the first request lists everything, later ones what has moved to another p
   expect(round()).toEqual({ listed: [], forgotten: [], maxWaitMs: WAIT_MS });
 });
 
-test("one whose disk is behind stays in the session, unnamed, and bounds the wait until it is ready", () => {
+test("a partition with unsynced records stays in the session unlisted, and shortens the fetch wait until it is synced", () => {
   const [a] = [follow(0), follow(1)];
   round();
   Object.assign(a, { end: 5, durable: false });
@@ -96,7 +96,7 @@ test("one whose disk is behind stays in the session, unnamed, and bounds the wai
   expect(round()).toEqual({ listed: ["0 at 5"], forgotten: [], maxWaitMs: WAIT_MS });
 });
 
-test("one that is removed and comes back before the next request is taken out and listed by it", () => {
+test("a partition that is removed and added again is both forgotten and listed in the next request", () => {
   const [a] = [follow(0), follow(1)];
   round();
   unfollow(a);
@@ -105,7 +105,7 @@ test("one that is removed and comes back before the next request is taken out an
   expect(round()).toEqual({ listed: [], forgotten: [], maxWaitMs: WAIT_MS });
 });
 
-test("one that its leader refused is left out for a moment, and listed again", () => {
+test("a partition with an error is omitted during a backoff, and then listed again", () => {
   const [a] = [follow(0), follow(1)];
   round();
   a.one.delay(nowMs);
@@ -116,7 +116,7 @@ test("one that its leader refused is left out for a moment, and listed again", (
   expect(round()).toEqual({ listed: ["0 at 0"], forgotten: [], maxWaitMs: WAIT_MS });
 });
 
-test("one whose log was cut is named again, though it stands where it stood", () => {
+test("a truncated partition is listed again, even if its fetch offset is unchanged", () => {
   const a = follow(0);
   round();
   a.busy = true;
@@ -138,7 +138,7 @@ test("without a session, a partition that has received records comes last in the
   expect(listed()).toEqual([1, 2, 0]);
 });
 
-test("a leader that refuses a session, and a new connection, are sent every partition", () => {
+test("a full fetch follows a rejected session or a new connection", () => {
   follow(0);
   expect(round(0)).toMatchObject({ listed: ["0 at 0"] });
   expect(round(0)).toMatchObject({ listed: ["0 at 0"] });
@@ -148,7 +148,7 @@ test("a leader that refuses a session, and a new connection, are sent every part
   expect(round()).toMatchObject({ listed: ["0 at 0"], forgotten: [] });
 });
 
-test("a throttle that leaves nothing takes replicas out of the session, though they have not moved; later they share what is left", () => {
+test("an exhausted throttle removes even unchanged replicas from the session; later they share the remaining quota", () => {
   follow(0);
   follow(1);
   round();

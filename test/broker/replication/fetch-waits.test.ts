@@ -64,7 +64,7 @@ async function atOnce(answer: Promise<readonly number[]>): Promise<readonly numb
   return answer;
 }
 
-test("who asks for as much as a partition or an answer may hold is answered when no further batch fits", async () => {
+test("a fetch whose MinBytes equals the partition or response limit completes when no further batch fits", async () => {
   const id = await withBatches(5);
   for (const minBytes of [MAX_BYTES, 10 * MAX_BYTES]) {
     for (const limit of [{ partitionMaxBytes: MAX_BYTES }, { maxBytes: MAX_BYTES }]) {
@@ -75,13 +75,13 @@ test("who asks for as much as a partition or an answer may hold is answered when
   }
 });
 
-test("what lies in an older segment is served at once", async () => {
+test("records in an older segment are served immediately", async () => {
   const id = await withBatches(5, { "internal.segment.bytes": "10000" }); // three and two
   const [bytes] = await atOnce(fetch(id, { minBytes: 1 << 20 }));
   expect(bytes).toBeGreaterThan(5 * VALUE.length);
 });
 
-test("less than was asked for waits until there is more", async () => {
+test("a fetch waits until MinBytes are available", async () => {
   const id = await withBatches(1);
   let over = false;
   const answer = fetch(id, { minBytes: 2 * VALUE.length }).finally(() => (over = true));
@@ -92,7 +92,7 @@ test("less than was asked for waits until there is more", async () => {
   expect(bytes).toBeGreaterThan(2 * VALUE.length);
 });
 
-test("a batch without records is no reason to answer; it comes when the time is over, or is skipped for a record", async () => {
+test("an empty batch does not complete a fetch: it is returned at the timeout, or skipped if a record follows", async () => {
   const id = await withBatches(0);
   const log = cluster.broker(1).manager.leaderLog("t", 0, epoch(cluster.state(1).epoch));
   expect(log?.append(emptyBatch()).ok).toBe(true);

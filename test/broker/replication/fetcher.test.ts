@@ -5,7 +5,7 @@ import { HandCluster } from "./brokers.js";
 let cluster: HandCluster;
 afterEach(() => cluster.end());
 
-test("a leader that does not know our registration yet is asked more and more seldom; once it does, the ISR grows", async () => {
+test("a follower backs off until the leader knows its registration, and then joins the ISR", async () => {
   cluster = await HandCluster.make([1, 2]);
   const id = cluster.topic("t", { replicas: [1, 2] });
   await cluster.until(() => cluster.state(1).role === "leader", "leads");
@@ -32,7 +32,7 @@ test("a leader that does not know our registration yet is asked more and more se
   await cluster.until(() => cluster.partition(id).isr.length === 2, "2 joins");
 });
 
-test("a broker that registers anew under a living process follows on, with the token of its new registration", async () => {
+test("a broker that registers again without a restart keeps fetching, with its new token", async () => {
   cluster = await HandCluster.make([1, 2]);
   const id = cluster.topic("t", { replicas: [1, 2], settings: { "min.insync.replicas": "2" } });
   await cluster.until(() => cluster.state(1).role === "leader", "leads");
@@ -45,7 +45,7 @@ test("a broker that registers anew under a living process follows on, with the t
   expect((await cluster.produce(1, id, ["b"])).error).toBe("NONE");
 });
 
-test("a follower outlives a leader that serves it, for its empty log, a batch from nowhere", async () => {
+test("a follower with an empty log survives a batch with an invalid offset from its leader", async () => {
   cluster = await HandCluster.make([1, 2]);
   const id = cluster.topic("t", { replicas: [1, 2] });
   await cluster.until(() => cluster.state(1).role === "leader", "leads");
@@ -78,7 +78,7 @@ test("a follower outlives a leader that serves it, for its empty log, a batch fr
   expect(cluster.state(2)).toMatchObject({ start: 1, end: 3 });
 });
 
-test("a partition that the leader goes on naming, though nobody follows it here any more, leaves the session", async () => {
+test("a partition that is no longer followed is removed from the session if the leader keeps returning it", async () => {
   cluster = await HandCluster.make([1, 2]);
   const { fetches } = cluster.broker(1);
   const fetch = fetches.fetch.bind(fetches);
@@ -99,7 +99,7 @@ test("a partition that the leader goes on naming, though nobody follows it here 
   expect((await cluster.produce(1, id, ["b"])).error).toBe("NONE");
 });
 
-test("a broker that closes while a log is being opened follows nobody afterwards", async () => {
+test("a broker that closes while a log is being opened starts no fetcher afterwards", async () => {
   cluster = await HandCluster.make([1, 2]);
   let release = (): void => undefined;
   const held = new Promise<void>((resolve) => (release = resolve));
@@ -119,7 +119,7 @@ test("a broker that closes while a log is being opened follows nobody afterwards
 });
 
 test.each(["INELIGIBLE_REPLICA", "REQUEST_TIMED_OUT"] as const)(
-  "a replica joins the ISR of a partition at rest, though the controller first answers %s",
+  "a replica joins the ISR of an idle partition, even if the controller first returns %s",
   async (error) => {
     cluster = await HandCluster.make([1, 2]);
     const id = cluster.topic("t", { replicas: [1, 2] });
@@ -158,7 +158,7 @@ test.each([
   if (hurries) expect([...cluster.broker(1).connections]).toEqual([connection]);
 });
 
-test("partitions that join over a long line, one after the other, end no answer that is on its way", async () => {
+test("partitions that are added one by one on a high-latency link abort no response in flight", async () => {
   cluster = await HandCluster.make([1, 2]);
   const replicas = [1, 2];
   cluster.sim.network.spread(

@@ -29,7 +29,7 @@ test.each([
   ["length", 0],
   ["leader epoch", 3],
 ] as const)(
-  "a leader finds a wrong %s when a follower reads it, which gets the batch from another",
+  "a leader finds a wrong %s when a follower reads it, which gets the batch from another replica",
   async (field, batch) => {
     stage = await DamagedCluster.make(4);
     const [leader = 0, other = 0, behind = 0] = await stage.create(3);
@@ -47,7 +47,7 @@ test.each([
   ["leader epoch", "clean"],
   ["base offset", "kill"],
 ] as const)(
-  "the last batch of the first replica to return has a wrong %s, after %s: no other loses it",
+  "the last batch of the first replica to return has a wrong %s, after %s: no other replica loses it",
   async (field, how) => {
     stage = await DamagedCluster.make(5);
     const [first = 0, second = 0] = await stage.create(2, [["min.insync.replicas", "2"]]);
@@ -91,7 +91,7 @@ test("the only copy leads in spite of an impossible epoch, and serves all but th
   expect(await stage.read(6)).toEqual(["6:g"]);
 });
 
-test("a leader that has found damage while it was alone gives way to a replica that returns, without another read", async () => {
+test("a leader that found corruption as the only replica hands over to a returning replica, without another read", async () => {
   stage = await DamagedCluster.make(5);
   const [first = 0, second = 0] = await stage.create(2);
   await stage.write(...VALUES);

@@ -22,7 +22,7 @@ async function stage(partitions = 1) {
   return { id, clock: world.clock, manager };
 }
 
-test("partitions without new records are not looked at, though every response has records", async () => {
+test("partitions without new records are not examined, though every response has records", async () => {
   const { id, clock, manager } = await stage(50);
   const sent: Promise<unknown>[] = [];
   const looked = vi.spyOn(manager, "fetch");
@@ -34,7 +34,7 @@ test("partitions without new records are not looked at, though every response ha
   await Promise.all(sent);
 });
 
-test("a partition for which a response had no room is in a later one", async () => {
+test("a partition that does not fit into a response is included in a later response", async () => {
   const { id } = await stage(5);
   cluster.settings.set("replica.fetch.response.max.bytes", 1_000);
   const outcomes = [0, 1, 2, 3, 4].map((partition) => cluster.produce(1, id, ["v".repeat(900)], { partition }));

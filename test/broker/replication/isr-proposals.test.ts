@@ -165,7 +165,7 @@ class Bench {
 }
 
 describe("partitions do not wait for each other", () => {
-  test("what is wanted in one tick leaves in one call; a call without an answer holds nobody else up", async () => {
+  test("ISR changes of one tick share a request, and a pending request blocks no other partition", async () => {
     const bench = new Bench();
     const [a, b, c] = [0, 1, 2].map((index) => bench.partition(index, [one, two]));
     a?.fetch(three, 10);
@@ -182,7 +182,7 @@ describe("partitions do not wait for each other", () => {
   });
 
   test.each(["REQUEST_TIMED_OUT", "NOT_CONTROLLER", "STALE_BROKER_EPOCH"] as const)(
-    "one that hears %s for ever is asked for again and again, the others get on",
+    "a partition that always gets %s is retried while the others make progress",
     async (error) => {
       const bench = new Bench();
       const stuck = bench.partition(0, [one, two]);
@@ -217,7 +217,7 @@ describe("partitions do not wait for each other", () => {
     },
   );
 
-  test("at most four calls are without an answer; the fifth leaves when one of them comes back, with all that waits", async () => {
+  test("at most four requests are in flight, and the next one carries all queued changes", async () => {
     const bench = new Bench();
     const all = Array.from({ length: 8 }, (_, index) => bench.partition(index, [one]));
     for (const partition of all) {
@@ -230,7 +230,7 @@ describe("partitions do not wait for each other", () => {
     expect(bench.calls.map((call) => call.changes.length)).toEqual([1, 1, 1, 1, 4]);
   });
 
-  test("an answer that comes after the metadata has told it ends no later change: whoever joins by that one still counts", async () => {
+  test("a response that arrives after its metadata update does not complete a later ISR expansion", async () => {
     const bench = new Bench();
     const partition = bench.partition(0, [one]);
     partition.fetch(two, 10);
@@ -248,7 +248,7 @@ describe("partitions do not wait for each other", () => {
     expect(partition.view).toMatchObject({ isr: [one, two, three], proposed: null });
   });
 
-  test("a leader epoch that has ended meanwhile is not asked for again", async () => {
+  test("a proposal is not retried after its leader epoch has ended", async () => {
     const bench = new Bench();
     const old = bench.partition(0, [one]);
     old.fetch(two, 10);
@@ -261,8 +261,8 @@ describe("partitions do not wait for each other", () => {
   });
 });
 
-describe("time", () => {
-  test("a follower that stays behind leaves when the bound is over, not at a tick; nobody's timer stands while all are caught up", async () => {
+describe("timers", () => {
+  test("a lagging follower leaves the ISR exactly at the lag limit, and no timer runs while all are caught up", async () => {
     const bench = new Bench();
     const partition = bench.partition(0, [one, two, three]);
     partition.fetch(two, 10);
@@ -283,7 +283,7 @@ describe("time", () => {
     expect(bench.timers).toEqual([]);
   });
 
-  test("under steady writing one timer a bound is enough", async () => {
+  test("under steady writes, one timer fires per replica.lag.time.max.ms", async () => {
     const bench = new Bench();
     const partition = bench.partition(0, [one, two]);
     partition.fetch(two, 10);
@@ -299,7 +299,7 @@ describe("time", () => {
     expect(bench.timers).toEqual([]);
   });
 
-  test("after INELIGIBLE_REPLICA it is looked at again by itself, once the pause is over", async () => {
+  test("after INELIGIBLE_REPLICA the ISR is checked again when the backoff ends", async () => {
     const bench = new Bench();
     const partition = bench.partition(0, [one]);
     partition.fetch(two, 10);
@@ -314,7 +314,7 @@ describe("time", () => {
     expect(partition.view.isr).toEqual([one, two]);
   });
 
-  test("who had to leave for its lag comes back with its next fetch, though that names the offset which it named before", async () => {
+  test("a follower that was removed for lag rejoins with its next fetch, even at an unchanged offset", async () => {
     const bench = new Bench();
     const partition = bench.partition(0, [one, two, three]);
     partition.fetch(two, 10);
@@ -331,7 +331,7 @@ describe("time", () => {
     expect(bench.calls[1]?.changes).toMatchObject([{ isr: [{ id: 1 }, { id: 2 }, { id: 3 }] }]);
   });
 
-  test("growth that waited for a shrinking follows it at once", async () => {
+  test("an ISR expansion that waited for a shrink follows it immediately", async () => {
     const bench = new Bench();
     const partition = bench.partition(0, [one, two]);
     bench.nowMs = LAG_MS + 1;
@@ -385,7 +385,7 @@ class Controlled {
   }
 }
 
-describe("whatever has happened", () => {
+describe("after any sequence of events", () => {
   const follower = fc.constantFrom(two, three);
   const step = fc.oneof(
     fc.record({ do: fc.constant("fetch" as const), id: follower, behind: fc.nat(2) }),
@@ -399,7 +399,7 @@ describe("whatever has happened", () => {
     fc.record({ do: fc.constant("pass" as const), ms: fc.constantFrom(0, 100, 499, LAG_MS + 1) }),
   );
 
-  test("once all is at rest no other ISR is wanted: nobody waits outside for the next record", () =>
+  test("the ISR of an idle partition converges: no follower needs another record to rejoin", () =>
     fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
         const bench = new Bench();

@@ -69,7 +69,7 @@ const rules = (change: { nowMs?: number; leaderStart?: number; leaderEnd?: numbe
 describe("the high watermark", () => {
   test.each([
     ["waits for the slowest member", [one, two, three], 10, { 2: 7, 3: 4 }, 4],
-    ["does not wait for who is out", [one, two], 10, { 2: 7, 3: 4 }, 7],
+    ["does not wait for a replica outside the ISR", [one, two], 10, { 2: 7, 3: 4 }, 7],
     ["is bounded by the leader's own disk", [one, two, three], 5, { 2: 7, 3: 6 }, 5],
     ["waits for a member that has not fetched in this leader epoch", [one, two, three], 10, { 2: 7 }, 0],
     ["does not move below min.insync.replicas (KIP-966)", [one], 10, { 2: 7, 3: 7 }, 0],
@@ -80,7 +80,7 @@ describe("the high watermark", () => {
     expect(view.highWatermark).toBe(expected);
   });
 
-  test("never goes back", () => {
+  test("never decreases", () => {
     const view = leader();
     fetches(view, 2, 7);
     fetches(view, 3, 7);
@@ -102,10 +102,10 @@ describe("the high watermark", () => {
   });
 });
 
-describe("who joins", () => {
+describe("a follower joins the ISR", () => {
   test.each([
     ["at the high watermark", 6, { highWatermark: 6, epochStart: 0 }, {}, [one, two, three]],
-    ["not below it", 5, { highWatermark: 6, epochStart: 0 }, {}, null],
+    ["not below the high watermark", 5, { highWatermark: 6, epochStart: 0 }, {}, null],
     ["not below the start of the leader epoch (KAFKA-7128)", 6, { highWatermark: 4, epochStart: 8 }, {}, null],
     ["at the start of the leader epoch", 8, { highWatermark: 4, epochStart: 8 }, {}, [one, two, three]],
     ["not while fenced or stopping (KIP-841)", 9, { highWatermark: 6, epochStart: 0 }, { ineligible: 3 }, null],
@@ -132,7 +132,7 @@ describe("who joins", () => {
     expect(wantedIsr(view, rules())).toBeNull();
   });
 
-  test("not by what it said before it fell silent and had to leave", () => {
+  test("not on the basis of a fetch from before its removal", () => {
     const view = leader({ isr: [one, two, three] }, { highWatermark: 6, epochStart: 0 });
     fetches(view, 3, 6);
     const later = rules({ nowMs: 100_000 });
@@ -144,7 +144,7 @@ describe("who joins", () => {
     expect(wantedIsr(view, later)).toEqual([one, two, three]);
   });
 
-  test("nobody while a change is under way, or soon after a refusal", () => {
+  test("not while a change is in flight, or soon after a rejection", () => {
     const view = leader({ isr: [one, two] });
     fetches(view, 2, 10);
     fetches(view, 3, 10);
@@ -157,8 +157,8 @@ describe("who joins", () => {
   });
 });
 
-describe("who leaves", () => {
-  test("who has not caught up for replica.lag.time.max.ms", () => {
+describe("a follower leaves the ISR", () => {
+  test("if it has not caught up for replica.lag.time.max.ms", () => {
     const view = leader();
     fetches(view, 2, 10, { nowMs: 1 });
     fetches(view, 3, 4, { nowMs: 1 });
@@ -166,7 +166,7 @@ describe("who leaves", () => {
     expect(wantedIsr(view, rules({ nowMs: LAG + 1 }))).toEqual([one, two]);
   });
 
-  test("nobody who has just joined with less than everything", () => {
+  test("not if it has just joined below the log end offset", () => {
     const view = leader({ isr: [one, two] }, { highWatermark: 5 });
     fetches(view, 2, 10, { nowMs: 100_000 });
     fetches(view, 3, 5, { nowMs: 100_000 }); // all that is committed; when it had everything last is long ago
@@ -176,14 +176,14 @@ describe("who leaves", () => {
     expect(wantedIsr(view, rules({ nowMs: 100_001 + LAG }))).toEqual([one, two]);
   });
 
-  test("nobody who holds everything, however long ago it fetched", () => {
+  test("not if it has all records, however long ago it fetched", () => {
     const view = leader();
     fetches(view, 2, 10);
     fetches(view, 3, 10);
     expect(wantedIsr(view, rules({ nowMs: 10 * LAG }))).toBeNull();
   });
 
-  test("nobody who reached each time what we had the time before", () => {
+  test("not if each fetch reaches the leader's log end offset at the previous fetch", () => {
     const view = leader();
     fetches(view, 2, 10);
     for (let round = 0; round < 10; round++)
@@ -192,8 +192,8 @@ describe("who leaves", () => {
   });
 });
 
-describe("what the controller and the feed say", () => {
-  test("old news does not end a later proposal", () => {
+describe("controller responses and metadata updates", () => {
+  test("a stale update does not complete a later proposal", () => {
     const view = leader({ isr: [one, two] });
     settleIsr(view, { isr: [one], partitionEpoch: 11, recovering: false });
     view.proposed = [one, two];
@@ -212,14 +212,14 @@ describe("what the controller and the feed say", () => {
     ["UNKNOWN_TOPIC_ID", "await-metadata", true],
     ["INELIGIBLE_REPLICA", "dropped", false],
     ["INVALID_REQUEST", "dropped", false],
-  ] as const)("after %s: %s, and the proposal counts on: %s", (error, next, counts) => {
+  ] as const)("after %s: %s, and the proposal stays pending: %s", (error, next, counts) => {
     const view = leader({ isr: [one, two] });
     view.proposed = [one, two, three];
     expect(onProposalRefused(view, 10, error)).toBe(next);
     expect(view.proposed !== null).toBe(counts);
   });
 
-  test("an answer that comes after the feed changes nothing", () => {
+  test("a response that arrives after the metadata update changes nothing", () => {
     const view = leader({ isr: [one, two] });
     settleIsr(view, { isr: [one], partitionEpoch: 11, recovering: false });
     view.proposed = [one, two];
@@ -228,14 +228,14 @@ describe("what the controller and the feed say", () => {
   });
 });
 
-test("an old connection that speaks after its successor is not heard", () => {
+test("a fetch on a superseded connection is ignored", () => {
   const view = leader();
   expect(fetches(view, 2, 4, { brokerEpoch: 101n })).toBe(true);
   expect(fetches(view, 2, 9, { brokerEpoch: 100n, registered: 101n })).toBe(false);
   expect(view.followers.get(two)?.end).toBe(4);
 });
 
-describe("where a reader's log diverges from ours", () => {
+describe("divergence of a fetcher's log from the leader's", () => {
   const ours = (asked: number) =>
     asked < 2
       ? { epoch: asked, end: 0 }
@@ -248,10 +248,10 @@ describe("where a reader's log diverges from ours", () => {
     ["same epoch, within it", { offset: 15, epoch: 2 }, null],
     ["same epoch, at its end", { offset: 20, epoch: 2 }, null],
     ["same epoch, beyond its end", { offset: 25, epoch: 2 }, { epoch: 2, end: 20 }],
-    ["an epoch that we never had", { offset: 15, epoch: 3 }, { epoch: 2, end: 20 }],
-    ["an epoch before all of ours, at our start", { offset: 0, epoch: 1 }, null],
-    ["an epoch before all of ours, beyond our start", { offset: 5, epoch: 1 }, { epoch: 1, end: 0 }],
+    ["an epoch that the leader never had", { offset: 15, epoch: 3 }, { epoch: 2, end: 20 }],
+    ["an epoch before the leader's first, at the log start offset", { offset: 0, epoch: 1 }, null],
+    ["an epoch before the leader's first, beyond the log start offset", { offset: 5, epoch: 1 }, { epoch: 1, end: 0 }],
     ["no epoch to compare", { offset: 99, epoch: -1 }, null],
-    ["an epoch to come", { offset: 5, epoch: 9 }, { epoch: -1, end: -1 }],
+    ["a future epoch", { offset: 5, epoch: 9 }, { epoch: -1, end: -1 }],
   ])("%s", (_, reader, expected) => expect(divergence(ours, reader)).toEqual(expected));
 });

@@ -32,7 +32,7 @@ function imageOf(
   );
 }
 
-test("who is in ISR or ELR without a log misses it; who is in neither has yet to fetch it", () => {
+test("an absent log counts as missing only if the replica is in the ISR or ELR", () => {
   const image = imageOf(
     { isr: [US], elr: [] },
     { isr: [OTHER], elr: [US] },

@@ -20,7 +20,7 @@ function run(seed: number, plant: Plant | null, steps: number): Model {
   return model;
 }
 
-describe("a partition under crashes, fences and lost answers", () => {
+describe("a partition under crashes, fences and lost responses", () => {
   test("nothing acknowledged is missing from the disk of an ISR member, and all logs agree in the end", () => {
     const reached = new Map<string, number>();
     for (let seed = 1; seed <= 300; seed++) {
@@ -55,7 +55,7 @@ describe("a partition under crashes, fences and lost answers", () => {
     "join-before-watermark",
     "count-unsynced",
   ];
-  test.each(plants)("the model sees %s", (plant) => {
+  test.each(plants)("the model detects %s", (plant) => {
     const caught = () => {
       for (let seed = 1; seed <= 1000; seed++) run(seed, plant, 1500);
     };

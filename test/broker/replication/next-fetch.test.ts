@@ -19,23 +19,43 @@ const state = (change: Partial<FollowedState>): FollowedState => ({
 });
 
 test.each<readonly [string, Partial<FollowedState>, ReturnType<typeof nextFetch>]>([
-  ["one that is new to the session is listed", {}, { do: "list", at, maxBytes: Infinity }],
-  ["one that was sent already is not", { sent: { ...at } }, { do: "nothing" }],
-  ["one whose leader refused it waits", { delayedUntilMs: 1_030.5 }, { do: "sit-out", forMs: 31 }],
-  ["and no longer than that", { delayedUntilMs: 1_000 }, { do: "list", at, maxBytes: Infinity }],
-  ["one whose disk is behind waits a moment", { position: null, unreadySinceMs: 990 }, { do: "sit-out", forMs: 20 }],
-  ["and longer on a slow disk", { position: null, unreadySinceMs: 0 }, { do: "sit-out", forMs: 250 }],
-  ["in the session, too", { position: null, sent: at }, { do: "sit-out", forMs: 20 }],
-  ["a throttled one asks for what is left", { throttledBytes: 700 }, { do: "list", at, maxBytes: 700 }],
-  ["and waits where nothing is", { throttledBytes: 0, throttledForMs: 300 }, { do: "sit-out", forMs: 300 }],
-  ["outside the session", { throttledBytes: 0, throttledForMs: 3, sent: at }, { do: "leave", forMs: 20 }],
+  ["a partition that is new to the session is listed", {}, { do: "list", at, maxBytes: Infinity }],
+  ["an unchanged partition is not listed again", { sent: { ...at } }, { do: "nothing" }],
+  ["a partition backs off after an error", { delayedUntilMs: 1_030.5 }, { do: "sit-out", forMs: 31 }],
+  ["a partition is listed when its backoff ends", { delayedUntilMs: 1_000 }, { do: "list", at, maxBytes: Infinity }],
+  [
+    "a partition with unsynced records waits briefly",
+    { position: null, unreadySinceMs: 990 },
+    { do: "sit-out", forMs: 20 },
+  ],
+  [
+    "a partition with unsynced records waits longer on a slow disk",
+    { position: null, unreadySinceMs: 0 },
+    { do: "sit-out", forMs: 250 },
+  ],
+  [
+    "a partition with unsynced records waits even if it is in the session",
+    { position: null, sent: at },
+    { do: "sit-out", forMs: 20 },
+  ],
+  ["a throttled partition requests the remaining quota", { throttledBytes: 700 }, { do: "list", at, maxBytes: 700 }],
+  [
+    "a throttled partition waits if no quota remains",
+    { throttledBytes: 0, throttledForMs: 300 },
+    { do: "sit-out", forMs: 300 },
+  ],
+  [
+    "a throttled partition waits outside the session",
+    { throttledBytes: 0, throttledForMs: 3, sent: at },
+    { do: "leave", forMs: 20 },
+  ],
 ])("%s", (_, change, next) => expect(nextFetch(state(change))).toEqual(next));
 
 test.each(["offset", "epoch", "lastEpoch", "logStart"] as const)("a new %s is sent to the leader", (what) =>
   expect(nextFetch(state({ sent: { ...at, [what]: 1 } }))).toEqual({ do: "list", at, maxBytes: Infinity }),
 );
 
-describe("whatever the state", () => {
+describe("in any state", () => {
   const place = fc.record({ offset: fc.nat(1), epoch: fc.nat(1), lastEpoch: fc.nat(1), logStart: fc.nat(1) });
   const states: fc.Arbitrary<FollowedState> = fc.record({
     nowMs: fc.constant(1_000),
@@ -47,7 +67,7 @@ describe("whatever the state", () => {
     throttledForMs: fc.nat(1_000),
   });
 
-  test("a partition is listed only from what is on this disk, and only with something new to tell", () =>
+  test("a partition is listed only at an offset that is on disk, and only if its state has changed", () =>
     fc.assert(
       fc.property(states, (one) => {
         const next = nextFetch(one);
@@ -59,7 +79,7 @@ describe("whatever the state", () => {
       }),
     ));
 
-  test("a partition that sits out is looked at again, and never at once; only one in the session leaves it", () =>
+  test("a skipped partition is checked again after a delay, and is forgotten only if it is in the session", () =>
     fc.assert(
       fc.property(states, (one) => {
         const next = nextFetch(one);

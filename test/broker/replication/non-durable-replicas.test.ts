@@ -18,7 +18,7 @@ async function run<T>(paths: readonly string[], work: (list: NonDurableReplicas)
   return result;
 }
 
-test("what was added is there for the next incarnation, however many come at once", async () => {
+test("the list of non-durable replicas survives a restart, even after many concurrent additions", async () => {
   making = await hostMaking();
   await run(["a"], async (first) => {
     await Promise.all(Array.from({ length: 100 }, (_, i) => first.add(`t/${i}`)));
@@ -30,7 +30,7 @@ test("what was added is there for the next incarnation, however many come at onc
   ]);
 });
 
-test("a directory that is added gets the list, so the first one can go", async () => {
+test("an added log directory gets the list, so the first directory can be removed", async () => {
   making = await hostMaking();
   await run(["a"], (list) => list.add("t/0"));
   await run(["a", "b"], () => undefined);

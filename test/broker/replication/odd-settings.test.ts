@@ -16,7 +16,7 @@ afterEach(() => cluster.end());
 
 test.each([
   [
-    "the least",
+    "replication works with minimum settings",
     -1,
     {
       "flush.ms": "0",
@@ -31,7 +31,7 @@ test.each([
   ],
   ["zero", 0, { "flush.ms": "0", "retention.bytes": "-1", "message.timestamp.after.max.ms": "3600000" }],
   [
-    "the most",
+    "replication works with maximum settings",
     Number(LONG_MAX),
     {
       "flush.ms": LONG_MAX,

@@ -22,14 +22,14 @@ function directory(code: DiskFaultCode, failures: number) {
   return { tries, directory: { openLog } as unknown as LogDirectory };
 }
 
-describe("a log that cannot be opened since too many files are", () => {
-  test("is opened when there is room", async () => {
+describe("a log that cannot be opened for lack of file descriptors", () => {
+  test("is opened when a descriptor is free", async () => {
     const { tries, directory: busy } = directory("crowded", 1);
     expect(await openWithRetries(world, busy, WHICH, () => true)).toBe(LOG);
     expect(tries.count).toBe(2);
   });
 
-  test("is opened when another log has left its folder", async () => {
+  test("is opened when another log has left its directory", async () => {
     let tries = 0;
     const openLog = async () => {
       if (tries++ === 0) throw new FolderTaken("taken");
@@ -38,13 +38,13 @@ describe("a log that cannot be opened since too many files are", () => {
     expect(await openWithRetries(world, { openLog } as unknown as LogDirectory, WHICH, () => true)).toBe(LOG);
   });
 
-  test("is forgotten when nobody wants it any more", async () => {
+  test("is not retried once it is no longer needed", async () => {
     const { tries, directory: busy } = directory("crowded", 9);
     expect(await openWithRetries(world, busy, WHICH, () => false)).toBeNull();
     expect(tries.count).toBe(1);
   });
 
-  test("is not confused with one on a failed disk", async () => {
+  test("is not confused with a log on a failed disk", async () => {
     await expect(openWithRetries(world, directory("failed", 1).directory, WHICH, () => true)).rejects.toThrow("failed");
   });
 });

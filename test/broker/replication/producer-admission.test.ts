@@ -99,7 +99,7 @@ test("another client's leak costs an expired producer no retry", async () => {
   expect(await send(2, { sequence: 40 })).toBe(count + 1);
 });
 
-test("a follower of three leaders holds what they accepted", async () => {
+test("a follower of three leaders holds all producer state that they accepted", async () => {
   const topics = { t: [1, 4], u: [2, 4], v: [3, 4], a: [1], b: [1], c: [2], d: [2], e: [3], f: [3] };
   await start([1, 2, 3, 4], topics);
   let count = 0;

@@ -15,7 +15,7 @@ function stage() {
   return { clock: world.clock, purgatory, replica: replica as unknown as Replica, move };
 }
 
-test("a request looks once a turn, when the high watermark is at its offset or the role is another", async () => {
+test("a delayed request is checked once per tick, when the high watermark reaches its offset or the role changes", async () => {
   const { clock, purgatory, replica, move } = stage();
   const looks = new Map([ANY_MOVE, 5, 9].map((end) => [end, 0]));
   for (const end of looks.keys()) {

@@ -69,7 +69,7 @@ const served = (batches: number) => ({ error: "NONE", preferred: -1, batches });
 const sentTo = (preferred: number) => ({ error: "NONE", preferred, batches: 0 });
 const sleep = (ms: number) => cluster.broker(1).world.clock.sleep(ms);
 
-test("the leader sends a consumer to the follower in its rack at once, which serves it and no other", async () => {
+test("the leader immediately redirects a consumer to the follower in its rack, which serves only that rack", async () => {
   await start();
   expect(await fetch(1, "r2", { from: 1, maxWaitMs: 1e9 })).toMatchObject(sentTo(2));
   expect(await fetch(2, "r2")).toMatchObject({ ...served(1), highWatermark: 1 });
@@ -93,7 +93,7 @@ test("a follower shows a record only once it is committed, and wakes its consume
   expect(await waiting).toMatchObject({ ...served(1), highWatermark: 2 });
 });
 
-test("with read_committed it stops at an open transaction, and names aborted ones", async () => {
+test("with read_committed a follower stops at an open transaction, and lists aborted transactions", async () => {
   await start();
   await send(cluster, 1, topicId, { sequence: 0 });
   await commit("behind it");
@@ -113,7 +113,7 @@ test("only the leader says that an offset is out of range, and epochs are checke
   expect(await fetch(2, "r2", { epoch: 0 })).toMatchObject({ error: "FENCED_LEADER_EPOCH" });
 });
 
-test("an idle follower keeps its consumers; one that is cut off gives them back, and the leader keeps them", async () => {
+test("an idle follower keeps its consumers; an isolated follower returns them to the leader, which keeps them", async () => {
   await start();
   await sleep(60_000);
   expect([await fetch(1, "r2"), await fetch(2, "r2")]).toMatchObject([sentTo(2), served(1)]);
@@ -138,12 +138,12 @@ test("no consumer is sent to a fenced broker", async () => {
   expect(await fetch(1, "r2")).toMatchObject(served(1));
 });
 
-test("nor to an older build, which would refuse it", async () => {
+test("no consumer is sent to an older build, which would reject it", async () => {
   await start(3);
   expect(await fetch(1, "r2")).toMatchObject(served(1));
 });
 
-test("a follower whose disk hangs gives its consumers back once it has left the ISR", async () => {
+test("a follower whose disk hangs returns its consumers to the leader once it has left the ISR", async () => {
   await start();
   let release: () => void = () => undefined;
   const held = new Promise<void>((resolve) => (release = resolve));
@@ -158,13 +158,13 @@ test("a follower whose disk hangs gives its consumers back once it has left the 
   expect([await fetch(1, "r2", { from: 1 }), await fetch(2, "r2", { from: 1 })]).toMatchObject([sentTo(2), served(1)]);
 });
 
-test("with kontiki.fetch.from.followers=false a leader keeps consumers; a follower serves those that another sends", async () => {
+test("with kontiki.fetch.from.followers=false a leader keeps consumers; a follower serves redirected consumers", async () => {
   await start();
   cluster.settings.set("kontiki.fetch.from.followers", 0);
   expect([await fetch(1, "r2"), await fetch(2, "r2")]).toMatchObject([served(1), served(1)]);
 });
 
-test("a follower gives its consumers back when that is set for its leader at run time", async () => {
+test("a follower returns its consumers when follower fetching is disabled dynamically on its leader", async () => {
   await start();
   const set = async (name: string, value: string) => {
     const changes = [{ name: "kontiki.fetch.from.followers", value }];

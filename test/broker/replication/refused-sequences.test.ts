@@ -39,7 +39,7 @@ async function lead(made: HandCluster): Promise<Uuid> {
 
 const BY_NAME = { topic: "t", partition: 0 };
 
-test("batches that are under way while their partition is created get there in order", async () => {
+test("batches that are in flight while their partition is created are appended in order", async () => {
   const made = (cluster = await HandCluster.make([1]));
   expect(await send(BY_NAME, 0)).toBe("UNKNOWN_TOPIC_OR_PARTITION");
   const topicId = made.topic("t", { replicas: [1] });
@@ -65,7 +65,7 @@ test("a batch that a full disk rejected is not overtaken once there is space aga
   for (const sequence of [0, 1]) expect(await send(BY_NAME, sequence)).toBe("NONE");
 });
 
-test("a producer goes on where it was when its topic is deleted and made again, however often", async () => {
+test("a producer continues its sequence each time its topic is deleted and recreated", async () => {
   const made = (cluster = await HandCluster.make([1]));
   let sequence = 0;
   for (let round = 0; round < 3; round++) {
@@ -81,7 +81,7 @@ test("a producer goes on where it was when its topic is deleted and made again, 
   expect(await send({ topicId, partition: 0 }, sequence)).toBe("NONE");
 });
 
-test("a leader that may have been replaced calls no batch out of order", async () => {
+test("a leader that may have been replaced does not return OUT_OF_ORDER_SEQUENCE_NUMBER", async () => {
   const made = (cluster = await HandCluster.make([1]));
   await lead(made);
   expect(await send(BY_NAME, 0)).toBe("NONE");
@@ -225,7 +225,7 @@ function remembering() {
   return { refused, topicId, item, requiresRetry, pass: (ms: number) => (nowMs += ms) };
 }
 
-test("the first refused one is waited for, in its own partition, topic and epoch, until it is there or long over", () => {
+test("the lowest rejected sequence is awaited per partition, topic id and epoch, until it is appended or expires", () => {
   const { refused, topicId, item, pass } = remembering();
   for (const sequence of [5, 4, 6]) refused.settle(item(sequence), topicId, "NOT_ENOUGH_REPLICAS");
   expect(refused.before(item(9), topicId)).toBe(4);

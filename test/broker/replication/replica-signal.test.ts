@@ -10,7 +10,7 @@ function listening(): { readonly signal: ReplicaSignal; readonly called: string[
   return { signal: new ReplicaSignal(), called, hear: (name) => () => void called.push(name) };
 }
 
-test("a partition's own listeners are called before those of all, each in the order in which it came", () => {
+test("partition listeners are called before global listeners, each in subscription order", () => {
   const { signal, called, hear } = listening();
   signal.onAny(hear("purgatory"));
   signal.on("t/0", hear("session"));
@@ -21,7 +21,7 @@ test("a partition's own listeners are called before those of all, each in the or
   expect(called).toEqual(["session", "fetcher", "purgatory", "checkpoint"]);
 });
 
-test("who waits for a partition hears of it when its replica was removed and opened anew", () => {
+test("a partition's listener is still notified after the replica is removed and reopened", () => {
   const { signal, called, hear } = listening();
   signal.on("t/0", hear("session"));
   signal.emit(replica("t/0"));
@@ -29,7 +29,7 @@ test("who waits for a partition hears of it when its replica was removed and ope
   expect(called).toEqual(["session", "session"]);
 });
 
-test("a listener may unsubscribe itself and others while it is called, and nobody else is left out", () => {
+test("a listener may unsubscribe itself and others while it is called, and no remaining listener is skipped", () => {
   const { signal, called, hear } = listening();
   const stop: (() => void)[] = [];
   signal.on("t/0", hear("first"));
@@ -46,7 +46,7 @@ test("a listener may unsubscribe itself and others while it is called, and nobod
   expect(called).toEqual(["first", "leaves, and takes one with it", "last", "first", "last"]);
 });
 
-test("to unsubscribe twice takes nobody else away, not even where the first was the last one there", () => {
+test("unsubscribing twice removes no other listener, even if the first call removed the last listener", () => {
   const { signal, called, hear } = listening();
   const stop = signal.on("t/0", hear("gone"));
   stop();

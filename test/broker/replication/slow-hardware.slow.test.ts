@@ -148,7 +148,7 @@ describe("a follower that catches up", () => {
     expect(await rejoinMs()).toBeLessThan(15_000);
   });
 
-  test("fills a long link with a single partition", async () => {
+  test("saturates a high-latency link with a single partition", async () => {
     await stage();
     await fill(12 * MB, 0, MB / 4);
     shape({ roundTripMs: 300, bytesPerSecond: MB });
@@ -195,7 +195,7 @@ describe("a follower that catches up", () => {
     expect(unsyncedCounted).toBe(0);
   });
 
-  test("holds no more fetched records than its replication share", async () => {
+  test("holds no more fetched records than its replication memory budget", async () => {
     await stage(4);
     for (const partition of [0, 1, 2, 3]) await fill(6 * MB, partition);
     delaySyncs(1_000);

@@ -69,7 +69,7 @@ function successor(situation: Situation): number | null {
 
 test.each<[string, Situation, number | null]>([
   ["no follower can connect", { failing: CUT_OFF }, 2],
-  ["that has not lasted long enough", { failing: CUT_OFF, forMs: UNREACHABLE_MS - 1 }, null],
+  ["the connection failures are too recent", { failing: CUT_OFF, forMs: UNREACHABLE_MS - 1 }, null],
   ["a fetch contradicts the reports", { failing: CUT_OFF, nowMs: 2_999 }, null],
   ["one follower can connect", { failing: ["2>1"] }, null],
   ["the followers are down", { failing: CUT_OFF, down: [2, 3] }, null],

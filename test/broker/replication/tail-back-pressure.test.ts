@@ -70,7 +70,7 @@ test("a follower without a window gets no more of a partition until it has synce
   expect(link.deliveries).toEqual([[0], [0]]);
 });
 
-test("a backlog leaves in deliveries of about 1 MiB, and a busy partition does not overtake the others", async () => {
+test("a backlog is sent in deliveries of about 1 MiB, and a busy partition does not overtake the others", async () => {
   const { link, append, drain, report } = await stage(4);
   link.isCongested = true;
   for (const partition of [0, 1, 2, 3, 0]) await append(partition, 600_000);

@@ -74,7 +74,7 @@ test("a follower whose link is slower than the producer leaves the ISR", async (
 });
 
 test.each([2_000, 100_000])(
-  "a flood of %i-byte batches does not bury a quiet partition on a slow link",
+  "a flood of %i-byte batches does not starve a quiet partition on a slow link",
   async (bytes) => {
     const { load } = await stage({ roundTripMs: 20, bytesPerSecond: MB });
     const flood = load((12 * MB) / bytes, bytes / 2_000, bytes, { acks: 1 });

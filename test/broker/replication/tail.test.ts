@@ -66,13 +66,13 @@ atEachLevel("followers that are in sync", () => {
     await cluster.until(() => [2, 3].every((on) => cluster.state(on).highWatermark === 5), "both know all");
   });
 
-  test("go on fetching from a leader of an older build", async () => {
+  test("keep using Fetch with a leader of an older build", async () => {
     const id = await stage({ levels: [TAIL_LEVEL - 1, TAIL_LEVEL] });
     expect(await usesFetch(id)).toBe(true);
     expect(reports).toEqual([]);
   });
 
-  test("report only what is synced, and a sync that hangs delays no other partition", async () => {
+  test("report only synced offsets, and a sync that hangs delays no other partition", async () => {
     const id = await stage({ partitions: 2 });
     const release = holdSyncs(2, /t-0\/.*\.log$/);
     expect((await cluster.produce(1, id, ["held"], { timeoutMs: 2_000 })).error).toBe("REQUEST_TIMED_OUT");
@@ -81,7 +81,7 @@ atEachLevel("followers that are in sync", () => {
     expect((await cluster.produce(1, id, ["after"])).error).toBe("NONE");
   });
 
-  test("get large records in portions, and all partitions have their turn", async () => {
+  test("get large records in several deliveries, and no partition is starved", async () => {
     const id = await stage({ partitions: 6 });
     const sent = Array.from({ length: 24 }, (_, i) =>
       cluster.produce(1, id, ["v".repeat(400_000)], { partition: i % 6 }),
@@ -90,7 +90,7 @@ atEachLevel("followers that are in sync", () => {
     expect(attached()).toHaveLength(6);
   });
 
-  test("keep their slots through a long silence", async () => {
+  test("keep their slots through a long idle period", async () => {
     const id = await stage();
     await sleep(40_000);
     expect(await usesFetch(id)).toBe(false);
@@ -99,7 +99,7 @@ atEachLevel("followers that are in sync", () => {
 });
 
 atEachLevel("a slot ends", () => {
-  test("with its leader epoch, and the next one has another number", async () => {
+  test("with its leader epoch, and the next slot has another number", async () => {
     const id = await stage();
     await cluster.produce(1, id, ["v"]);
     cluster.elect(id, 1);
@@ -113,7 +113,7 @@ atEachLevel("a slot ends", () => {
     expect(await usesFetch(id)).toBe(false);
   });
 
-  test("on the leader too, where the follower has not heard of the next epoch", async () => {
+  test("on the leader too, if the follower has not learned of the next epoch", async () => {
     const id = await stage();
     cluster.broker(2).coordination.hears = false;
     cluster.elect(id, 1);
@@ -150,7 +150,7 @@ atEachLevel("a slot ends", () => {
     expect(reports.flatMap(({ synced }) => synced)).toEqual([]);
   });
 
-  test("with its connection, and replication goes on", async () => {
+  test("with its connection, and replication continues", async () => {
     const id = await stage();
     const sent = cluster.produce(1, id, ["v"]);
     for (const connection of cluster.broker(1).connections) connection.destroy();
@@ -167,10 +167,10 @@ atEachLevel("a leader commits nothing by", () => {
     ["a broker epoch that the connection has not proven", { replicaEpoch: 1n }],
     ["another broker's id", { replicaId: 1 }],
     ["another leader epoch", { leaderEpoch: 7 }],
-    ["an end beyond its own", { end: 3 }],
-    ["an end that is no offset", { end: 1.5 }],
+    ["an end offset beyond the leader's", { end: 3 }],
+    ["an invalid end offset", { end: 1.5 }],
     ["a log that diverges", { lastEpoch: 7 }],
-    ["nothing wrong, as a check of these tests", {}],
+    ["valid fields (the control case, which commits)", {}],
   ])("a slot with %s", async (_, wrong) => {
     const id = await stage();
     const release = holdSyncs(2);

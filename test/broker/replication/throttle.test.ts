@@ -40,14 +40,14 @@ test.each([
   [100 * MIB, 10 * MIB, MIB],
   [60 * MIB, MIB, 10 * MIB],
   [600_000, 10_000, MIB],
-])("%i bytes at %i a second take as long as that says", (total, rate, piece) => {
+])("%i bytes at %i B/s take the expected time", (total, rate, piece) => {
   const { ms, most } = moved(total, rate, piece);
   expect(ms).toBeGreaterThan((total / rate - 1.5) * 1_000);
   expect(ms).toBeLessThan((total / rate + 1.5) * 1_000);
   expect(most).toBeLessThanOrEqual(2.2 * rate); // the first second's worth comes at once
 });
 
-test("what was sent beyond the rate is waited for, and a rate of nothing lets nothing through", () => {
+test("bytes above the rate delay later transfers, and a rate of 0 blocks all transfers", () => {
   const window = new RateWindow();
   window.record(3_000, 0); // a batch comes whole
   expect(window.left(1_000, 1_000)).toBe(-2_000);
@@ -58,7 +58,7 @@ test("what was sent beyond the rate is waited for, and a rate of nothing lets no
   expect(new RateWindow().waitMs(0, 0, 0)).toBe(1_000);
 });
 
-test("a topic's list names replicas by partition and broker, or all; without a rate nobody looks at it", () => {
+test("the throttled replica list takes partition:broker pairs or a wildcard, and is ignored without a rate", () => {
   let image = ClusterImage.empty;
   const list = (value: string | null) => {
     const record: MetadataRecord = {
@@ -89,7 +89,7 @@ test("a topic's list names replicas by partition and broker, or all; without a r
   expect(slowed()).toEqual([]);
 });
 
-test("nobody whom the high watermark waits for, or who could join the ISR at once, is slowed down", () => {
+test("a replica is not throttled if the high watermark waits for it or it could join the ISR immediately", () => {
   const replicas = [1, 2, 3].map(nodeId);
   const [leader = nodeId(1), member = leader, newcomer = leader] = replicas;
   const row = {

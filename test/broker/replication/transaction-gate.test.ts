@@ -32,7 +32,7 @@ function hold(): {
   return { asked, answer: (error) => waiting.splice(0).forEach((resolve) => resolve(error)) };
 }
 
-test("the coordinator is asked before the first batch of a transaction, not before the next, and again after its end", async () => {
+test("only the first batch of each transaction is verified with the coordinator", async () => {
   const id = await oneTopic();
   const coordinator = hold();
   const first = begin(cluster, 1, [{ topicId: id, sequence: 0 }]);
@@ -56,7 +56,7 @@ test("the coordinator is asked before the first batch of a transaction, not befo
   expect((await next.done)[0]).toMatchObject({ error: "NONE", baseOffset: 3 });
 });
 
-test("all partitions of a request are asked about in one turn, and a refusal is that partition's alone", async () => {
+test("all partitions of a request are verified in one tick, and an error affects only its partition", async () => {
   const id = await oneTopic(3);
   const asked: number[] = [];
   cluster.verify = (_producer, { partition }) => {
@@ -75,8 +75,8 @@ test("all partitions of a request are asked about in one turn, and a refusal is 
 
 test.each<readonly [string, ErrorName, ErrorName, number]>([
   ["the batch's own transaction has ended", "TRANSACTION_ABORTABLE", "INVALID_TXN_STATE", 1],
-  ["it was the end of the one before", "NONE", "NONE", 2],
-])("where a marker comes while the coordinator answers, it is asked again: %s", async (_, second, told, logEnd) => {
+  ["the previous transaction has ended", "NONE", "NONE", 2],
+])("verification is repeated if a marker arrives during it: %s", async (_, second, told, logEnd) => {
   const id = await oneTopic();
   const coordinator = hold();
   const early = begin(cluster, 1, [{ topicId: id, sequence: 0 }]);
@@ -112,19 +112,22 @@ const WAYS: readonly (readonly [string, (epoch: number, add: boolean) => Promise
   ],
 ];
 
-test.each(WAYS)("%s that is early with the next transaction outlasts the marker of the last one", async (_, write) => {
-  const id = await oneTopic();
-  expect((await send(cluster, 1, id, { sequence: 0 })).error).toBe("NONE");
-  const coordinator = hold();
-  const early = write(1, true);
-  expect(await end(cluster, 1, id, true, { producerEpoch: 1, epochRises: true })).toBe("NONE");
-  coordinator.answer("NONE");
-  expect(await early).toBe("NONE");
-  expect(coordinator.asked, "the marker is known to be of the last one").toHaveLength(1);
-  expect(cluster.state(1).end).toBe(3);
-});
+test.each(WAYS)(
+  "%s of the next transaction is accepted if the previous marker arrives during verification",
+  async (_, write) => {
+    const id = await oneTopic();
+    expect((await send(cluster, 1, id, { sequence: 0 })).error).toBe("NONE");
+    const coordinator = hold();
+    const early = write(1, true);
+    expect(await end(cluster, 1, id, true, { producerEpoch: 1, epochRises: true })).toBe("NONE");
+    coordinator.answer("NONE");
+    expect(await early).toBe("NONE");
+    expect(coordinator.asked, "the marker is known to be of the last one").toHaveLength(1);
+    expect(cluster.state(1).end).toBe(3);
+  },
+);
 
-test.each(WAYS)("%s does not come behind the marker of its own transaction", async (_, write) => {
+test.each(WAYS)("%s is not appended after the marker of its own transaction", async (_, write) => {
   const id = await oneTopic();
   const coordinator = hold();
   const late = write(1, true);
@@ -136,7 +139,7 @@ test.each(WAYS)("%s does not come behind the marker of its own transaction", asy
   expect(cluster.state(1).end).toBe(1);
 });
 
-test.each(WAYS)("%s whose epoch is that of the last transaction is asked about again", async (_, write) => {
+test.each(WAYS)("%s with the epoch of the previous transaction is verified again", async (_, write) => {
   const id = await oneTopic();
   const coordinator = hold();
   const early = write(0, false);
@@ -147,7 +150,7 @@ test.each(WAYS)("%s whose epoch is that of the last transaction is asked about a
   expect(await early).toBe("NONE");
 });
 
-test("batches outside of transactions ask nobody, also beside a transactional id", async () => {
+test("non-transactional batches are not verified, even in a request with a transactional id", async () => {
   const id = await oneTopic();
   const coordinator = hold();
   const plain = begin(cluster, 1, [{ topicId: id, sequence: 0, transactional: false }]);
@@ -174,7 +177,7 @@ test.each<readonly [ErrorName, Partial<ProduceOptions>, ErrorName]>([
   ["UNKNOWN_SERVER_ERROR", classic, "UNKNOWN_SERVER_ERROR"],
   ["POLICY_VIOLATION", v12, "TRANSACTION_ABORTABLE"],
   ["INVALID_PRODUCER_ID_MAPPING", v12, "INVALID_PRODUCER_ID_MAPPING"],
-])("where the coordinator says %s to a client with %j, that is told %s", async (said, client, told) => {
+])("if the coordinator returns %s, a client with %j gets %s", async (said, client, told) => {
   const id = await oneTopic();
   cluster.verify = () => Promise.resolve(said);
   expect((await send(cluster, 1, id, { sequence: 0 }, client)).error).toBe(told);

@@ -21,7 +21,7 @@ async function sends(id: Uuid, sequence: number, value: string, more: { epoch?: 
   expect((await send(cluster, 1, id, { sequence, values: [value], ...more })).error).toBe("NONE");
 }
 
-test("a read-committed reader sees a transaction once it is committed, never one that was aborted, and waits for those that are open", async () => {
+test("a read_committed consumer sees committed transactions, skips aborted transactions, and waits for open ones", async () => {
   const id = await replicated(1, 2);
   await sends(id, 0, "committed");
   await sends(id, 0, "aborted", { producerId: 8n });
@@ -36,7 +36,7 @@ test("a read-committed reader sees a transaction once it is committed, never one
   expect(await cluster.consume(1, id)).toContain("aborted"); // who does not ask for more sees all
 });
 
-test("the list of aborted transactions covers what is served, and nothing else", async () => {
+test("the list of aborted transactions covers the fetched range, and nothing else", async () => {
   const id = await replicated(1);
   for (let i = 0; i < 3; i++) {
     await sends(id, i, `aborted ${i}`); // at 2i, its marker behind it
@@ -53,7 +53,7 @@ test("the list of aborted transactions covers what is served, and nothing else",
   expect(await firsts(6)).toEqual([]); // nothing to read
 });
 
-test("from every offset, and with answers of every size, a reader gets what was committed", async () => {
+test("a consumer gets the committed records from any offset and with any response size", async () => {
   const id = await replicated(1);
   const committed = new Map<number, string>();
   const sequences = [0, 0, 0];
@@ -90,7 +90,7 @@ test("from every offset, and with answers of every size, a reader gets what was 
   }
 });
 
-test("a reader who waits is woken by the marker", async () => {
+test("a marker wakes a waiting consumer", async () => {
   const id = await replicated(1, 2);
   await sends(id, 0, "a");
   const waiting = readCommitted(cluster, 1, id, { maxWaitMs: 50_000 });
@@ -101,7 +101,7 @@ test("a reader who waits is woken by the marker", async () => {
 });
 
 test.each([true, false])(
-  "a leader that dies between data and marker is followed by one that ends the transaction, committed: %s",
+  "if the leader dies between data and marker, the new leader completes the transaction, committed: %s",
   async (commit) => {
     const id = await replicated(1, 2, 3);
     await sends(id, 0, "a");
@@ -136,7 +136,7 @@ test("after a failover the new leader gives the same aborted transactions as the
   });
 });
 
-test("a marker that is not committed yet ends nothing for readers, also on a follower that was restarted and leads then", async () => {
+test("an uncommitted marker is invisible to consumers, even on a restarted follower that becomes leader", async () => {
   const id = await replicated(1, 2, 3);
   await sends(id, 0, "a");
   cluster.kill(3); // and stays in the ISR
@@ -159,7 +159,7 @@ test("a marker that is not committed yet ends nothing for readers, also on a fol
   expect(await values(id, 2)).toEqual(["a"]);
 });
 
-test("a marker that comes twice changes nothing, and its producer goes on", async () => {
+test("a marker that comes twice changes nothing, and its producer continues", async () => {
   const id = await replicated(1, 2);
   await sends(id, 0, "a");
   for (let i = 0; i < 2; i++) expect(await end(cluster, 1, id, true)).toBe("NONE");
@@ -169,7 +169,7 @@ test("a marker that comes twice changes nothing, and its producer goes on", asyn
   expect(await values(id)).toEqual(["a"]);
 });
 
-test("a producer of whom a repeated marker is all that is known goes on where it was; where epochs rise it begins anew", async () => {
+test("a producer known only from a repeated marker continues its sequence, or starts at 0 after an epoch bump", async () => {
   const id = await replicated(1);
   expect(await end(cluster, 1, id, true)).toBe("NONE");
   await sends(id, 14, "a");
@@ -182,7 +182,7 @@ test("a producer of whom a repeated marker is all that is known goes on where it
   expect((await next(0)).error).toBe("NONE");
 });
 
-test("where epochs rise, a late marker of the transaction before does not end the next", async () => {
+test("with epoch bumps, a late marker of the previous transaction does not end the next", async () => {
   const id = await replicated(1);
   const first: Partial<TransactionEnd> = { producerEpoch: 1, epochRises: true };
   await sends(id, 0, "a");
@@ -208,7 +208,7 @@ test("a fenced producer and a deposed coordinator write nothing more", async () 
   expect(await values(id)).toEqual(["new"]);
 });
 
-test("a marker that was sent to an earlier leadership is refused: another leader may have written it", async () => {
+test("a marker that was sent to an earlier leader epoch is rejected: another leader may have written it", async () => {
   const id = await replicated(1, 2);
   const linkedMs = cluster.broker(1).world.clock.nowMs() + 1;
   await cluster.sim.sleep(10);
@@ -253,7 +253,7 @@ test("producers are described on leaders and followers", async () => {
   });
 });
 
-test("ListOffsets ends where read-committed readers end", async () => {
+test("ListOffsets returns the last stable offset for read_committed", async () => {
   const id = await replicated(1);
   await sends(id, 0, "a");
   await sends(id, 0, "b", { producerId: 8n });

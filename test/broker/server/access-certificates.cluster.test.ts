@@ -13,7 +13,7 @@ const SUBJECT = [
 const NAME = "CN=Al B-1,OU=a\\=b,O=Example\\, Inc"; // as Kafka writes it
 const FORMER_NAME = "CN=Al B-1,OU=a=b,O=Example\\, Inc"; // as earlier builds did
 
-test("a certificate's subject may do what its rules say, and another one may not", async () => {
+test("ACLs apply to a certificate's subject, and another subject is denied", async () => {
   const authority = Authority.create();
   const server = authority.issue();
   const [open = 0, secure = 0, controller = 0] = await freePorts(3);

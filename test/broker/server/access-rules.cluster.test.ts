@@ -68,7 +68,7 @@ const remove = async (...filters: readonly object[]) => {
   return answer?.["filterResults"] as readonly (Json & { readonly matchingAcls: readonly Json[] })[];
 };
 
-test("are made, found by what they speak of, and removed", async () => {
+test("ACLs are created, described by filter, and deleted", async () => {
   const certificate = { ...READ, principal: "User:CN=Al B,O=x=1", resourceName: "ord", resourcePatternType: 4 };
   expect(await create(READ, READ, certificate, { ...READ, resourceName: "*", operation: 8 })).toEqual(
     Array(4).fill("NONE"),
@@ -91,7 +91,7 @@ test("are made, found by what they speak of, and removed", async () => {
   expect(await describe({})).toEqual([]);
 });
 
-test("are refused one by one where they say nothing", async () => {
+test("invalid ACLs are rejected individually", async () => {
   const wrong = [
     { ...READ, resourceName: "" },
     { ...READ, resourceType: 1 },
@@ -109,7 +109,7 @@ test("are refused one by one where they say nothing", async () => {
   );
 });
 
-test("hold at once for who is connected, a denial above what is allowed", async () => {
+test("ACLs apply immediately to existing connections, and DENY overrides ALLOW", async () => {
   await root.ask("CreateTopics", 7, {
     topics: [{ name: "orders", numPartitions: 1, replicationFactor: 1 }],
     timeoutMs: 10_000,
@@ -128,7 +128,7 @@ test("hold at once for who is connected, a denial above what is allowed", async 
   await remove({});
 });
 
-test("do not bind the nodes: records are replicated where everybody is denied all but writing", async () => {
+test("ACLs do not restrict nodes: replication works when all principals are denied everything but WRITE", async () => {
   const three = await startCluster({
     nodes: 3,
     settings: { "authorizer.class.name": STANDARD, "allow.everyone.if.no.acl.found": true, "min.insync.replicas": 3 },

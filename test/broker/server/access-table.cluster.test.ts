@@ -146,16 +146,19 @@ const hasNoError = (name: ApiName, version: number) => name === "DescribeLogDirs
 describe.each(apis)("$name", ({ name, versions }) => {
   const newest = versions[1];
 
-  test.skipIf(BEFORE_LOGIN.includes(name))("is closed to who has not logged in, or has a wrong password", async () => {
-    const question = casesOf(name, newest)[0]?.question(topicId) ?? {};
-    const nobody = await WireClient.open(cluster.saslPort);
-    expect(await nobody.ask(name, newest, question)).toBeNull();
-    const stranger = await WireClient.open(cluster.saslPort);
-    expect(errorName(await stranger.logIn("u0", "guess"))).toBe("SASL_AUTHENTICATION_FAILED");
-    expect(await stranger.ask(name, newest, question)).toBeNull();
-  });
+  test.skipIf(BEFORE_LOGIN.includes(name))(
+    "rejects a client that is unauthenticated or has a wrong password",
+    async () => {
+      const question = casesOf(name, newest)[0]?.question(topicId) ?? {};
+      const nobody = await WireClient.open(cluster.saslPort);
+      expect(await nobody.ask(name, newest, question)).toBeNull();
+      const stranger = await WireClient.open(cluster.saslPort);
+      expect(errorName(await stranger.logIn("u0", "guess"))).toBe("SASL_AUTHENTICATION_FAILED");
+      expect(await stranger.ask(name, newest, question)).toBeNull();
+    },
+  );
 
-  test.skipIf(ACCESS[name].length === 0)("needs its rights, and no others", async () => {
+  test.skipIf(ACCESS[name].length === 0)("needs its permissions, and no others", async () => {
     for (const one of versionsOf(versions).flatMap((version) => casesOf(name, version))) {
       await haveGroup();
       const { may, lack } = usersOf(one);

@@ -65,7 +65,7 @@ class Cluster {
   }
 }
 
-test("rules hold from the image that brings them until the one that takes them away", () => {
+test("an ACL applies from the metadata image that adds it until the image that removes it", () => {
   const cluster = new Cluster();
   const { authorizer } = cluster;
   const mayRead = (name: string) => authorizer.allows(ALICE, "read", "topic", name);
@@ -80,7 +80,7 @@ test("rules hold from the image that brings them until the one that takes them a
   expect([mayRead("a"), mayRead("ab"), authorizer.rules.count]).toEqual([false, false, 1]);
 });
 
-test("what was found out for a connection is not what another principal may do there", () => {
+test("a connection's cached decisions do not apply to another principal", () => {
   const cluster = new Cluster();
   cluster.change("topic/literal/a", { "allow read * User:alice": "" });
   const who = { principal: ANONYMOUS, remoteHost: "h" };
@@ -89,7 +89,7 @@ test("what was found out for a connection is not what another principal may do t
   expect(cluster.authorizer.allows(who, "read", "topic", "a")).toBe(true);
 });
 
-test("nobody but a super user may anything by a part of the metadata", () => {
+test("only super users are authorized until the metadata has loaded completely", () => {
   const cluster = new Cluster({ allowsUnruled: true });
   const { authorizer, admission } = cluster;
   const root = { principal: { type: "User", name: "root" }, remoteHost: "h" };
@@ -102,7 +102,7 @@ test("nobody but a super user may anything by a part of the metadata", () => {
   expect([mayAlter(ALICE), authorizer.allows(ALICE, "read", "topic", "b")]).toEqual([false, true]);
 });
 
-test("a node does what nodes do among themselves, whatever rules say of everybody", () => {
+test("requests between nodes are allowed regardless of wildcard ACLs", () => {
   const cluster = new Cluster({ allowsUnruled: true });
   cluster.change("topic/literal/*", { "allow all * User:*": "" });
   const node = { principal: NODE, remoteHost: "h" };
@@ -119,7 +119,7 @@ test("a node does what nodes do among themselves, whatever rules say of everybod
 });
 
 describe("the audit log", () => {
-  test("has one line for a request, however much of it was refused", () => {
+  test("has one line for a request, however much of it was rejected", () => {
     const cluster = new Cluster();
     cluster.change("topic/literal/a", { "allow read * User:alice": "" });
     cluster.ask(ALICE, (context) => {
@@ -136,14 +136,14 @@ describe("the audit log", () => {
     expect(cluster.lines).toHaveLength(1);
   });
 
-  test("tells what was allowed where lines for debugging are written", () => {
+  test("includes allowed operations at debug level", () => {
     const cluster = new Cluster({ tellsDebug: true, allowsUnruled: true });
     cluster.change("topic/literal/a", { "allow read * User:alice": "" });
     cluster.ask(ALICE, (context) => void context.may("read", "topic", "a"));
     expect(cluster.lines).toMatchObject([{ resource: "topic:a", result: "allowed" }]);
   });
 
-  test("counts what a flood leaves out, and others keep their lines", () => {
+  test("counts the lines suppressed during a flood, and still logs other clients", () => {
     const cluster = new Cluster();
     for (let i = 0; i < 1_000; i++) cluster.ask(ALICE, (context) => void context.may("read", "topic", `t${i}`));
     cluster.ask({ ...ALICE, remoteHost: "10.0.0.2" }, (context) => void context.may("read", "topic", "t"));
@@ -155,11 +155,11 @@ describe("the audit log", () => {
   });
 });
 
-describe("rules have limits", () => {
+describe("the number of ACLs is limited", () => {
   const changes = (from: number, to: number) =>
     Array.from({ length: to - from }, (_, i) => ({ name: `allow read * User:${from + i}`, value: "" }));
 
-  test("in all", () => {
+  test("in total", () => {
     let image = ClusterImage.empty;
     const perName = 10_000;
     for (let i = 0; i < RULES_MAX / perName; i++) {
@@ -178,7 +178,7 @@ describe("rules have limits", () => {
     expect(results).toMatchObject([{ error: "NONE" }]);
   });
 
-  test("and for one name", () => {
+  test("per resource name", () => {
     const count = Math.ceil(ENTRY_MAX_CHARACTERS / "allow read * User:10000".length);
     const some = (to: number) =>
       ({ type: "acl", name: "topic/literal/t", changes: changes(10_000, 10_000 + to) }) as const;

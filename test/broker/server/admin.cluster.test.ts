@@ -68,7 +68,7 @@ function ask<T>(run: (client: KafkaClient) => Promise<T>): Promise<T> {
   return withClient(cluster, run);
 }
 
-test("rules of access are refused, each in its place", async () => {
+test("without an authorizer, each entry of an ACL request gets SECURITY_DISABLED", async () => {
   const any = {
     resourceTypeFilter: 1,
     resourceNameFilter: null,
@@ -98,8 +98,8 @@ test("rules of access are refused, each in its place", async () => {
   });
 });
 
-describe("authorised operations are all of them when they are asked for", () => {
-  test.each([true, false])("asked: %s", async (asked) => {
+describe("without an authorizer, authorized operations include all operations", () => {
+  test.each([true, false])("requested: %s", async (asked) => {
     const bits = (resource: keyof typeof OPERATIONS) => (asked ? OPERATIONS[resource] : NOT_ASKED);
     await ask(async (client) => {
       const named = {
@@ -133,7 +133,7 @@ describe("authorised operations are all of them when they are asked for", () => 
     });
   });
 
-  test("of groups that exist, and of topics that are described in pages, unasked", async () => {
+  test("for existing groups, and always in DescribeTopicPartitions", async () => {
     await ask(async (client) => {
       const topics = [
         {
@@ -183,7 +183,7 @@ describe("authorised operations are all of them when they are asked for", () => 
   });
 });
 
-test("what has settings is listed by its kind; the first version knows client metrics alone", async () => {
+test("ListConfigResources lists resources by type, and version 0 lists only client metrics", async () => {
   await ask(async (client) => {
     const list = async (resourceTypes: readonly number[], newest = 1) => {
       const answer = await client.ask(
@@ -208,7 +208,7 @@ test("what has settings is listed by its kind; the first version knows client me
   });
 });
 
-test("features are told at the level that is built, with what they were read at", async () => {
+test("ApiVersions reports the supported and finalized features, with their epoch", async () => {
   await ask(async (client) => {
     const answer = await client.ask(ApiVersionsRequest, ApiVersionsResponse, {
       clientSoftwareName: "test",
@@ -229,7 +229,7 @@ test("features are told at the level that is built, with what they were read at"
   });
 });
 
-test("names that Kafka refuses or keeps for itself are refused, with its codes and words", async () => {
+test("invalid and reserved names are rejected with Kafka's error codes and messages", async () => {
   const invalid = (what: string) => ["INVALID_TOPIC_EXCEPTION", `Topic name is invalid: ${what}`];
   const characters = "contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'";
   const long = "x".repeat(250);
@@ -260,7 +260,7 @@ test("names that Kafka refuses or keeps for itself are refused, with its codes a
   });
 });
 
-test("first use creates topics, but not those of the quorum and of coordinators", async () => {
+test("auto-creation excludes the metadata topic and the coordinators' topics", async () => {
   await ask(async (client) => {
     const theirs = ["__cluster_metadata", "__transaction_state", "__share_group_state"];
     const look = () =>
@@ -275,7 +275,7 @@ test("first use creates topics, but not those of the quorum and of coordinators"
   });
 });
 
-test("a replica on a broker with a negative id is refused, not given to broker 0", async () => {
+test("a replica on a broker with a negative id is rejected, not given to broker 0", async () => {
   await ask(async (client) => {
     const created = await client.ask(CreateTopicsRequest, CreateTopicsResponse, {
       topics: [
@@ -303,7 +303,7 @@ test("a replica on a broker with a negative id is refused, not given to broker 0
   });
 });
 
-test("a topic that a request names more than once is refused in plain words", async () => {
+test("a topic that a request names more than once is rejected with a clear message", async () => {
   const topic = { name: "double", numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
   await ask(async (client) => {
     const made = await client.ask(CreateTopicsRequest, CreateTopicsResponse, { topics: [topic, topic] });
@@ -318,7 +318,7 @@ test("a topic that a request names more than once is refused in plain words", as
   });
 });
 
-test("settings of a resource that is named twice, or badly, are not touched", async () => {
+test("the settings of a duplicate or invalid resource are not altered", async () => {
   const one = (resourceName: string, value: string) => ({
     resourceType: 2,
     resourceName,
@@ -352,7 +352,7 @@ test("settings of a resource that is named twice, or badly, are not touched", as
   });
 });
 
-test("a node tells its own id under both of its names, though one was given", async () => {
+test("a node reports both node.id and broker.id, even if only one is set", async () => {
   await ask(async (client) => {
     const described = await client.ask(DescribeConfigsRequest, DescribeConfigsResponse, {
       resources: [{ resourceType: 4, resourceName: "1", configurationKeys: ["broker.id", "node.id"] }],
@@ -376,7 +376,7 @@ test("a group that is named twice is deleted once, and one without a name has no
   });
 });
 
-test("questions that contradict themselves are refused: a page of topics that were not asked for, half a producer, an unknown election", async () => {
+test("inconsistent requests are rejected: a cursor outside the topic list, a partial producer id and epoch, an unknown election type", async () => {
   await ask(async (client) => {
     const page = await client.ask(DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, {
       topics: [{ name: "t" }],

@@ -102,7 +102,7 @@ const askAll = (broker: StartingBroker) =>
 const countOf = (asked: ReadonlyMap<number, () => string>, what: string) =>
   [...asked].filter(([, become]) => become() === what).map(([key]) => key);
 
-test("every API waits until the broker is let in and its metadata says so; those that say what it speaks and what is wrong answer at once", async () => {
+test("requests wait until the broker's metadata shows it unfenced, except for version and diagnostic APIs", async () => {
   answerAll();
   const broker = new StartingBroker();
   const asked = askAll(broker);
@@ -126,7 +126,7 @@ test("every API waits until the broker is let in and its metadata says so; those
   broker.sim.end();
 });
 
-test("whoever waits for too long is sent elsewhere, and whoever waits when the broker stops", async () => {
+test("a waiting client is disconnected after a timeout, or when the broker stops", async () => {
   answerAll();
   const broker = new StartingBroker();
   const early = broker.ask(3, 1);
@@ -142,7 +142,7 @@ test("whoever waits for too long is sent elsewhere, and whoever waits when the b
   broker.sim.end();
 });
 
-test("a broker that was fenced answers as long as others serve, and waits to be let in where it is alone", async () => {
+test("a fenced broker responds while other brokers are active, and waits to be unfenced if it is alone", async () => {
   answerAll();
   const broker = new StartingBroker();
   broker.session("active");
@@ -158,7 +158,7 @@ test("a broker that was fenced answers as long as others serve, and waits to be 
   broker.sim.end();
 });
 
-test("who may ask for the quorum is not guessed before the rules are known", () => {
+test("quorum requests are not authorized before the ACLs have loaded", () => {
   answerAll();
   const broker = new StartingBroker({ allows: () => false, allowsAny: () => false });
   expect(broker.ask(DescribeQuorumRequest.key, 0)()).toBe("waits");

@@ -399,7 +399,7 @@ const TABLE: readonly (readonly [string, number, object, readonly (readonly Righ
   ["RemoveRaftVoter", 0, voter, [on("alter")], [CLUSTER]],
 ];
 
-describe("without a right nothing is done, and the client is told which kind it lacks", () => {
+describe("an unauthorized request has no effect, and gets the authorization error of its resource type", () => {
   const needs = (enough: readonly (readonly Right[])[]) => enough.map((rights) => rights.join(" and ")).join(", or ");
   const named = TABLE.map((row) => [`${row[0]} ${row[1]}: ${needs(row[3])}`, row] as const);
   test.each(named)("%s", async (_, [api, version, question, enough, errors]) => {
@@ -414,7 +414,7 @@ describe("without a right nothing is done, and the client is told which kind it 
     }
   });
 
-  test("of every API that names something", () => {
+  test("the table covers every API that names a resource", () => {
     const askedNothing = ["SaslHandshake", "ApiVersions", "SaslAuthenticate", "DescribeCluster"];
     const inAccessTable = /Share|Streams|Telemetry/; // access-table.cluster.test.ts, against real coordinators
     const inTestGroups =
@@ -424,8 +424,8 @@ describe("without a right nothing is done, and the client is told which kind it 
   });
 });
 
-describe("where some is allowed and some is not", () => {
-  test("Produce answers each partition in its place; without acks the connection ends", async () => {
+describe("a partly authorized request", () => {
+  test("Produce returns a result per partition, and closes the connection with acks=0", async () => {
     const two = [...produced, { index: 1, records: null }];
     const topicData = ["t", "other", "t2"].map((name) => ({ name, partitionData: two }));
     const rights = ["write topic t", "write topic t2"];
@@ -468,13 +468,13 @@ describe("where some is allowed and some is not", () => {
     ]);
   });
 
-  test("Fetch serves what may be read", async () => {
+  test("Fetch serves the authorized topics", async () => {
     const topics = ["other", "t"].map((topic) => ({ topic, partitions: fetched }));
     const { errors, reached } = await ask("Fetch", 12, { topics }, ["read topic t"]);
     expect({ errors, reached }).toEqual({ errors: [TOPIC], reached: ["t"] });
   });
 
-  test("all topics are those that may be described", async () => {
+  test("a request for all topics returns only topics with DESCRIBE permission", async () => {
     const names = async (api: string, version: number, question: object) => {
       const { body } = await ask(api, version, question, ["describe topic t"]);
       return (body["topics"] as readonly { readonly name: string }[]).map(({ name }) => name);
@@ -484,7 +484,7 @@ describe("where some is allowed and some is not", () => {
     expect(await names("DescribeTopicPartitions", 0, { topics: [] })).toEqual(["t"]);
   });
 
-  test("whoever may not describe a topic does not learn whether there is one", async () => {
+  test("a client without DESCRIBE does not learn whether a topic exists", async () => {
     for (const name of ["t", "none"]) {
       const named = await ask("Metadata", 12, { topics: [{ name }] }, []);
       expect(named.body["topics"]).toMatchObject([{ name, topicId: NO_UUID, errorCode: 29, partitions: [] }]);
@@ -498,7 +498,7 @@ describe("where some is allowed and some is not", () => {
     ]);
   });
 
-  test("a topic is created, and its settings are kept from whoever may not see them", async () => {
+  test("CreateTopics omits the settings for a client that may not describe them", async () => {
     const { body } = await ask("CreateTopics", 7, { topics: [{ name: "new" }] }, ["create topic new"]);
     expect(body["topics"]).toMatchObject([
       { name: "new", errorCode: 0, topicConfigErrorCode: 29, numPartitions: -1, replicationFactor: -1 },
@@ -507,7 +507,7 @@ describe("where some is allowed and some is not", () => {
 });
 
 describe("transactions", () => {
-  test("a partition that is refused keeps the others out of the transaction", async () => {
+  test("a partition that is rejected keeps the others out of the transaction", async () => {
     const topics = ["t", "other", "none"].map((name) => ({ name, partitions: [0] }));
     const question = { v3AndBelowTransactionalId: "x", v3AndBelowTopics: topics };
     const rights = ["write transactional-id x", "write topic t", "write topic none"];
@@ -529,7 +529,7 @@ describe("transactions", () => {
     expect(await matching("(")).toEqual([["INVALID_REGULAR_EXPRESSION"], 0]);
   });
 
-  test("only what may be described is told", async () => {
+  test("are visible only with DESCRIBE permission", async () => {
     const listed = await ask("ListTransactions", 1, {}, ["describe transactional-id y"]);
     expect(listed.body["transactionStates"]).toMatchObject([{ transactionalId: "y" }]);
     const rights = ["describe transactional-id x", "describe topic t"];
@@ -538,7 +538,7 @@ describe("transactions", () => {
   });
 });
 
-test("DescribeProducers tells of each producer, and -1 where it has no transaction open", async () => {
+test("DescribeProducers lists each producer, with -1 if it has no open transaction", async () => {
   const topics = [{ name: "t", partitionIndexes: [0] }];
   const { body } = await ask("DescribeProducers", 0, { topics }, ["read topic t"]);
   const { lastTimestampMs, openSince: _, ...told } = PRODUCER;
@@ -546,7 +546,7 @@ test("DescribeProducers tells of each producer, and -1 where it has no transacti
   expect(body["topics"]).toMatchObject([{ name: "t", partitions: [{ errorCode: 0, activeProducers: [producer] }] }]);
 });
 
-test("ListOffsets refuses a place that its version does not know before it looks for the partition", async () => {
+test("ListOffsets rejects a special timestamp that its version lacks before it looks up the partition", async () => {
   const refused = async (version: number, timestamp: bigint) => {
     const partition = { partitionIndex: 0, timestamp };
     const topics = [{ name: "t", partitions: [partition] }];

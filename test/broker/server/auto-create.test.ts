@@ -6,7 +6,7 @@ import type { AdminResult } from "../../../src/controller/coordination/admin.js"
 import type { Coordination } from "../../../src/controller/coordination/coordination.js";
 import type { World } from "../../../src/platform/world/world.js";
 
-test("a refusal is told once, though clients go on asking; one that has to do with the replication factor once for all topics", async () => {
+test("an auto-creation failure is logged once despite retries, and a replication factor error once for all topics", async () => {
   const lines: unknown[] = [];
   const asked: Promise<unknown>[] = [];
   const world = {

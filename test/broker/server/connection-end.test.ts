@@ -4,7 +4,7 @@ import { answersOf } from "./scripted-broker.js";
 
 afterEach(() => vi.restoreAllMocks());
 
-test("what an answer lends is given back when its client was gone before it was ready", async () => {
+test("a response's buffers are released if the client disconnects before it is ready", async () => {
   const release = vi.fn();
   const { told } = await answersOf(
     [
@@ -24,7 +24,7 @@ test("what an answer lends is given back when its client was gone before it was 
   expect(release).toHaveBeenCalledTimes(1);
 });
 
-test("what an answer lends is given back when a request before it ends the connection", async () => {
+test("a response's buffers are released if an earlier request closes the connection", async () => {
   const release = vi.fn();
   const { told, begun } = await answersOf([
     async (context, clock) => {
@@ -38,7 +38,7 @@ test("what an answer lends is given back when a request before it ends the conne
   expect(release).toHaveBeenCalledTimes(1);
 });
 
-test("behind a request that ends its connection none begins; what came before is answered", async () => {
+test("after a request that closes the connection no request starts, and earlier requests get responses", async () => {
   const { told, begun } = await answersOf([
     async (context, clock) => {
       context.admit();

@@ -49,7 +49,7 @@ function dialServed(): Promise<ReturnType<typeof dial>> {
   });
 }
 
-test("a frame longer than socket.request.max.bytes ends the connection, one of that length does not", async () => {
+test("a frame longer than socket.request.max.bytes closes the connection, one of that length does not", async () => {
   const tooLong = dial();
   tooLong.socket.write(length(1_048_577));
   await tooLong.ended;
@@ -61,7 +61,7 @@ test("a frame longer than socket.request.max.bytes ends the connection, one of t
   await allowed.ended;
 });
 
-test("a length is judged before memory is taken, and a promised frame holds what was sent and not what was promised", () => {
+test("a frame's length is checked before allocation, and a partial frame holds memory only for the received bytes", () => {
   const splitter = new FrameSplitter(100 << 20);
   expect(() => [...splitter.push(length((100 << 20) + 1))]).toThrow(ProtocolError);
   const before = process.memoryUsage().arrayBuffers;
@@ -82,7 +82,7 @@ test("hostile connections do not disturb another one", async () => {
   });
 });
 
-test("max.connections.per.ip refuses the next one, and one that leaves makes room", async () => {
+test("max.connections.per.ip rejects further connections until a connection closes", async () => {
   // The broker may still count the connections of earlier tests, until it has seen them close.
   const held = await Promise.all(Array.from({ length: PER_IP }, () => vi.waitFor(dialServed, 10_000)));
   const refused = dial();

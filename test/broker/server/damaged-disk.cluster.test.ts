@@ -97,7 +97,7 @@ function damage(data: string, partition: string, n: number, where = 61): void {
   writeFileSync(file, bytes);
 }
 
-test("what it has changed is told to who asks for it, all else goes on", async () => {
+test("requests for corrupt data get an error, and all other requests are served", async () => {
   const data = await makeTemporaryFolder("kontiki-damaged-");
   try {
     const first = await startCluster({ data, settings });
@@ -139,7 +139,7 @@ test("what it has changed is told to who asks for it, all else goes on", async (
   }
 });
 
-test("what a start has found is kept with all that stands behind it, until the log's start has passed it", async () => {
+test("corruption found at startup is kept with all later records, until the log start offset passes it", async () => {
   const data = await makeTemporaryFolder("kontiki-damaged-");
   const cluster = { data, settings };
   try {

@@ -31,14 +31,14 @@ test.each([
   ["pod", "192.0.2.1", "172.17.0.2", "172.17.0.2"],
 ] as const)("in a %s, from %s to %s: %s", (place, from, to, host) => expect(told(place, from, to)).toBe(host));
 
-test("with TLS it is the name that the client asked for, and never an address that the certificate may lack", () => {
+test("with TLS the advertised host is the SNI name, never an address that the certificate may lack", () => {
   const tls = { subject: null };
   expect(told("container", "192.0.2.1", "172.17.0.2", { tls, serverName: "kafka.example" })).toBe("kafka.example");
   for (const serverName of [undefined, "a b", "a:1", "a".repeat(254)])
     expect(told("container", "172.17.0.3", "172.17.0.2", { tls, serverName })).toBeNull();
 });
 
-test("gateways are those of default routes", () => {
+test("gateways are read from the default routes", () => {
   const four = "Iface\tDestination\tGateway\neth0\t00000000\t010011AC\t0003\neth0\t000011AC\t00000000\t0001\n";
   const none = "0".repeat(32);
   const six = `${none} 00 ${none} 00 fd${"0".repeat(29)}1 00000400 eth0\n${none} 00 ${none} 00 ${none} ffffffff lo\n`;

@@ -83,7 +83,7 @@ function another(setting: BrokerSetting): string {
   return found ?? expect.fail(`no other value for ${setting.name}`);
 }
 
-test("a setting is taken from clients, kept and shown exactly if it is not read-only", async () => {
+test("a setting can be altered, stored and described if and only if it is not read-only", async () => {
   const before = await describe();
   const settings = [...before.keys()].flatMap((name) => brokerSetting(name) ?? []);
   const values = new Map(settings.map((one) => [one.name, another(one)]));
@@ -99,7 +99,7 @@ test("a setting is taken from clients, kept and shown exactly if it is not read-
   expect(new Set((await alter([...values.keys()].map((name) => [name, null]))).values())).toEqual(new Set(["NONE"]));
 });
 
-test("the same settings as in Kafka, but for those that are read at the start", async () => {
+test("the dynamic settings are Kafka's, except for settings that are read at startup", async () => {
   const dynamic = [...(await describe()).values()].filter((one) => !one.readOnly).map((one) => one.name);
   const kafkas = KAFKAS.filter((name) => !AT_THE_START.some((rule) => rule.test(name)));
   const rates = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"]; // Kafka has them, and describes them only once they are set
@@ -107,7 +107,7 @@ test("the same settings as in Kafka, but for those that are read at the start", 
   expect(others.filter((name) => name !== "replica.alter.log.dirs.io.max.bytes.per.second")).toEqual(kafkas);
 });
 
-test("docs/reference/configuration.md says of each whether it can be changed", async () => {
+test("docs/reference/configuration.md says of each setting whether it can be changed", async () => {
   const page = readFileSync(join(__dirname, "../../../docs/reference/configuration.md"), "utf8");
   const told = await describe();
   const rows = [...page.matchAll(/^\| `([^`]+)` +\| [^|]+ \| (read-only|per-broker|cluster-wide) +\|$/gm)];

@@ -33,7 +33,7 @@ const UNORDERED: readonly string[] = ["Produce", "WriteTxnMarkers", "AlterUserSc
 const UNANSWERED: readonly string[] = ["Produce", "DescribeAcls", "DescribeUserScramCredentials"];
 
 test.each(APIS.filter(({ name }) => name !== "SaslAuthenticate").map((api) => [api.name, api] as const))(
-  "%s tells an error where Kafka does",
+  "%s reports an error in the same fields as Kafka",
   (name, { request, response }) => {
     const lines = LINES.filter(({ api, version }) => api === request.key && request.speaks(version));
     expect(new Set(lines.map(({ version }) => version)).size).toBe(request.versions[1] - request.versions[0] + 1);

@@ -9,7 +9,7 @@ let kafka: TestCluster;
 beforeAll(async () => void (kafka = await startTestCluster({ topics: { "pay.in": {} } })));
 afterAll(() => kafka.close());
 
-test("a kafkajs consumer subscribes to a topic that is made on first use, and gets its partition", async () => {
+test("a kafkajs consumer subscribes to an auto-created topic, and gets its partition", async () => {
   const consumer = new Kafka({ brokers: [...kafka.bootstrap], logLevel: logLevel.NOTHING }).consumer({ groupId: "g" });
   const joined = new Promise((resolve) => consumer.on("consumer.group_join", ({ payload }) => resolve(payload)));
   try {
@@ -21,7 +21,7 @@ test("a kafkajs consumer subscribes to a topic that is made on first use, and ge
   }
 });
 
-test("a topic that cannot be made, or is not to be, is unknown", () =>
+test("a topic is unknown if auto-creation fails or is not allowed", () =>
   withClient(kafka, async (client) => {
     const errorOf = async (name: string, allowAutoTopicCreation: boolean) => {
       const request = { topics: [{ name }], allowAutoTopicCreation };

@@ -15,7 +15,7 @@ const LARGEST_BYTES = 0x7fffffff; // any length that is a number may be allowed
 let making: HostMaking;
 afterEach(() => making.end());
 
-test("each is named once for a peer, however often it tries, and its connection is closed", async () => {
+test("a non-Kafka protocol is logged once per peer, and its connections are closed", async () => {
   making = await hostMaking();
   const world = await making.world();
   const settings = {
@@ -89,6 +89,6 @@ test.each([
   [undefined, Buffer.from("160300000001000c00000001", "hex")], // a Fetch of 352 MiB
   [undefined, Buffer.from("1603", "hex")],
   [undefined, Buffer.alloc(0)],
-])("%s is told by its first bytes", (what, bytes) =>
+])("%s is recognized by its first bytes", (what, bytes) =>
   expect(foreignProtocolOf(bytes, "kafka", CLIENTS)?.split(/[:,]/)[0]).toBe(what && `received ${what}`),
 );

@@ -46,7 +46,7 @@ test.each<[string, Partial<Waiting>, number, number]>([
   expect(after(5).delayMs(nowMs, { ...SMALL, ...waiting })).toBe(expectedMs);
 });
 
-test("a waiting write keeps waiting after the earlier one is answered, and its whole round begins together", () => {
+test("a waiting write keeps waiting after the previous write's response, and its whole round begins together", () => {
   const policy = after(5);
   expect(policy.delayMs(2, SMALL)).toBe(6);
   expect(policy.delayMs(6, { ...SMALL, requests: 3, inFlight: 0 })).toBe(2);

@@ -99,29 +99,33 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-test("hostile requests: Kafka's closes, answers, error codes and positions", { timeout: 120_000 }, async () => {
-  const wrong: string[] = [];
-  for (const line of goldenLines<Line>("hostile.ndjson")) {
-    if (line.listener === "controller") continue; // our controllers speak no Kafka: their port is another protocol
-    const bytes = Buffer.from(line.hex, "hex");
-    const deviation = DEVIATIONS[line.name];
-    const expected =
-      deviation === undefined
-        ? line.kafka
-        : { closes: deviation.we === "closes", answers: deviation.we === "closes" ? 0 : 1 };
-    const found = await send(port, { bytes, thenHalfClose: line.thenHalfClose === true, expected });
-    const ours = told(bytes, found);
-    const kafkas = told(bytes, {
-      closes: line.kafka.closes,
-      frames: frames(Buffer.from(line.kafka.response_hex ?? "", "hex")),
-    });
-    if (deviation === undefined ? ours !== kafkas : ours === kafkas || !ours.includes(deviation.we))
-      wrong.push(`${line.group} ${line.name}\n  kafka ${kafkas}\n  we    ${ours}`);
-  }
-  expect(wrong).toEqual([]);
-});
+test(
+  "malformed requests get the same disconnects, responses, error codes and positions as in Kafka",
+  { timeout: 120_000 },
+  async () => {
+    const wrong: string[] = [];
+    for (const line of goldenLines<Line>("hostile.ndjson")) {
+      if (line.listener === "controller") continue; // our controllers speak no Kafka: their port is another protocol
+      const bytes = Buffer.from(line.hex, "hex");
+      const deviation = DEVIATIONS[line.name];
+      const expected =
+        deviation === undefined
+          ? line.kafka
+          : { closes: deviation.we === "closes", answers: deviation.we === "closes" ? 0 : 1 };
+      const found = await send(port, { bytes, thenHalfClose: line.thenHalfClose === true, expected });
+      const ours = told(bytes, found);
+      const kafkas = told(bytes, {
+        closes: line.kafka.closes,
+        frames: frames(Buffer.from(line.kafka.response_hex ?? "", "hex")),
+      });
+      if (deviation === undefined ? ours !== kafkas : ours === kafkas || !ours.includes(deviation.we))
+        wrong.push(`${line.group} ${line.name}\n  kafka ${kafkas}\n  we    ${ours}`);
+    }
+    expect(wrong).toEqual([]);
+  },
+);
 
-test("a name that grows beyond its limit when it is written again costs the connection alone", async () => {
+test("a name that exceeds its length limit when it is re-encoded closes only that connection", async () => {
   const group = "g".repeat(12_000);
   const commit = encodeRequestFrame(
     OffsetCommitRequest,
@@ -135,7 +139,7 @@ test("a name that grows beyond its limit when it is written again costs the conn
   expect(await send(port, { bytes, thenHalfClose: false, expected })).toEqual({ closes: true, frames: [] });
 });
 
-test("after all of them the broker serves others as before", async () => {
+test("the broker still serves other clients after all malformed requests", async () => {
   await withClient(port, async (client) => {
     const answer = await client.ask(FindCoordinatorRequest, FindCoordinatorResponse, {
       keyType: 0,

@@ -36,29 +36,29 @@ const replica = (shown: string, clientId: string | null) => ({
   softwareVersion: tokenAsVersion(shown),
 });
 
-test("a replica is known by its token", () => {
+test("a replica is authenticated by its token", () => {
   expect(nodeThatShows(coordination, replica(token, "replica-2"))).toBe(OTHER);
 });
 
-test("a link between brokers is known by its claim, whatever its client's id", () => {
+test("an inter-broker connection is authenticated by its claim, regardless of its client id", () => {
   const claim = claimAsText({ from: OTHER, brokerEpoch: 7n, purpose: "markers", link: 1, token });
   const shown = { clientId: "", softwareName: PEER_SOFTWARE, softwareVersion: tokenAsVersion(claim) };
   expect(nodeThatShows(coordination, shown)).toBe(OTHER);
 });
 
 test.each([
-  ["another's name", replica(token, "replica-1")],
+  ["another node's name", replica(token, "replica-1")],
   ["a node that has not registered", replica(token, "replica-3")],
   ["no name", replica(token, null)],
   ["a name without a number", replica(token, "replica-x")],
-  ["a number that is no id", replica(token, "replica-9999999999")],
+  ["an invalid node id", replica(token, "replica-9999999999")],
   ["no token", replica("", "replica-2")],
   ["a token for another broker", replica(sessionToken(coordination.image, OTHER, OTHER) ?? "", "replica-2")],
   [
     "a token of another cluster",
     replica(sessionToken(coordinationOf(new Map([[2, "else"]])).image, OTHER, SELF) ?? "", "replica-2"),
   ],
-  ["a client's software", { ...replica(token, "replica-2"), softwareName: "librdkafka" }],
-])("%s proves nothing", (_, shown) => {
+  ["a client's software name", { ...replica(token, "replica-2"), softwareName: "librdkafka" }],
+])("%s does not authenticate a node", (_, shown) => {
   expect(nodeThatShows(coordination, shown)).toBeNull();
 });

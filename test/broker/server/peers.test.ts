@@ -54,7 +54,7 @@ test("a link names the registration that its token was made for, though a newer 
   expect(sent).toContain(tokenAsVersion(claimAsText(claim)));
 });
 
-test("a link that is dead without a word holds markers up for seconds only", async () => {
+test("a connection that dies silently delays markers only for seconds", async () => {
   const time = new SimTime();
   const own = worldOf(time);
   let connections = 0;
@@ -93,7 +93,7 @@ test("a link that is dead without a word holds markers up for seconds only", asy
   expect([told.length, connections]).toEqual([2, 2]);
 });
 
-test("a coordinator that takes this broker for nobody is asked over a new link, and no producer hears of it", async () => {
+test("if a coordinator does not recognize this broker, the request is retried on a new connection without a producer error", async () => {
   const time = new SimTime();
   const renewed: number[] = [];
   const answer = { errorCode: errorCode("CLUSTER_AUTHORIZATION_FAILED"), resultsByTransaction: [] };
@@ -115,7 +115,7 @@ test("a coordinator that takes this broker for nobody is asked over a new link, 
   expect(renewed).toEqual([OTHER]);
 });
 
-test("a broker that has another one's address now does not speak for its transactions, and is not asked again", async () => {
+test("a broker that has taken over another broker's address is not trusted for its transactions, and is not asked again", async () => {
   const world = new SimTime().world();
   const coordination = { checkSessionToken: () => false };
   const peers = new PeerLinks(world, { nodeId: SELF, listener: "", coordination } as unknown as PeerParts);

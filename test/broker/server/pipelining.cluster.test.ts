@@ -118,7 +118,7 @@ test.each([
   ["gzip", 300_000, 1],
   ["gzip", 1_000, 0],
   ["none", 300_000, 0],
-] as const)("what is dear to check leaves the thread: %s, %i bytes", async (codec, bytes, jobsRun) => {
+] as const)("expensive validation runs off the main thread: %s, %i bytes", async (codec, bytes, jobsRun) => {
   const name = `leaves-${codec}-${bytes}`;
   await createTopics(port, [{ name, configs: [] }]);
   const job = vi.spyOn(jobs, VALIDATE_JOB);

@@ -11,7 +11,7 @@ const idsOf = (...blocks: Block[]) =>
       Promise.resolve(blocks.shift() ?? { ok: false, error: "UNKNOWN_SERVER_ERROR", message: "" }),
   } as Partial<Coordination> as Coordination);
 
-test("every id is given out once, block after block", async () => {
+test("every producer id is allocated once, across blocks", async () => {
   const ids = idsOf({ ok: true, first: 5n, count: 2 }, { ok: true, first: 90n, count: 1 });
   expect(await Promise.all([ids.next(), ids.next(), ids.next()])).toEqual(
     [5n, 6n, 90n].map((id) => ({ ok: true, id })),
@@ -19,7 +19,7 @@ test("every id is given out once, block after block", async () => {
 });
 
 test.each(["REQUEST_TIMED_OUT", "NOT_CONTROLLER", "BROKER_ID_NOT_REGISTERED"] as const)(
-  "while the controller answers with %s clients are to wait, and then go on",
+  "while the controller returns %s, clients get a retriable error, and succeed afterwards",
   async (error) => {
     const ids = idsOf({ ok: false, error, message: "" }, { ok: true, first: 1n, count: 1 });
     expect(await ids.next()).toEqual({ ok: false, error: "COORDINATOR_LOAD_IN_PROGRESS" });

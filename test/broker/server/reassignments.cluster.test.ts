@@ -20,7 +20,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-test("each partition is answered in its place, and asked for once", async () => {
+test("each partition of a reassignment request gets its own result, and is submitted once", async () => {
   await withClient(cluster, async (client) => {
     await createTopic(client, "t", { partitions: 2, replicas: 1, configs: [] });
     const ask = (...partitions: readonly number[]) => ({

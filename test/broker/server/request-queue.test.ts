@@ -12,7 +12,7 @@ function begin(q: RequestQueue<string, string>): { readonly frame: string; reado
   return taken;
 }
 
-describe("beginning", () => {
+describe("starting requests", () => {
   test("the next request waits until the one before is admitted", () => {
     const q = queue();
     q.push("a");
@@ -23,7 +23,7 @@ describe("beginning", () => {
     expect(begin(q).frame).toBe("b");
   });
 
-  test("an answer is an admission, too", () => {
+  test("a response also counts as admission", () => {
     const q = queue();
     q.push("a");
     q.push("b");
@@ -31,7 +31,7 @@ describe("beginning", () => {
     expect(begin(q).frame).toBe("b");
   });
 
-  test("no more requests are under way than there are slots", () => {
+  test("no more requests are in flight than there are slots", () => {
     const q = queue({ slots: 2, waitingBytes: 100 });
     for (const frame of ["a", "b", "c"]) q.push(frame);
     for (let i = 0; i < 2; i++) q.admit(begin(q).slot);
@@ -39,8 +39,8 @@ describe("beginning", () => {
   });
 });
 
-describe("answering", () => {
-  test("a later answer waits for the earlier one", () => {
+describe("sending responses", () => {
+  test("a later response waits for the earlier one", () => {
     const q = queue();
     q.push("a");
     q.push("b");
@@ -54,7 +54,7 @@ describe("answering", () => {
     expect(q.idle).toBe(true);
   });
 
-  test("a request is answered once", () => {
+  test("a request gets one response", () => {
     const q = queue();
     q.push("a");
     const a = begin(q);
@@ -62,7 +62,7 @@ describe("answering", () => {
     expect(() => q.answer(a.slot, "A")).toThrow("one response");
   });
 
-  test("an end gives back the answers that never left, and nothing begins any more", () => {
+  test("closing releases unsent responses, and starts no further request", () => {
     const q = queue();
     for (const frame of ["a", "b", "c"]) q.push(frame);
     const a = begin(q);
@@ -74,7 +74,7 @@ describe("answering", () => {
   });
 });
 
-test("it is full by number and by bytes of what waits, not of what has begun", () => {
+test("the queue's count and byte limits apply to waiting requests, not to started requests", () => {
   const few = queue({ slots: 2, waitingBytes: 1_000 });
   few.push("a");
   few.push("b");
@@ -88,7 +88,7 @@ test("it is full by number and by bytes of what waits, not of what has begun", (
   expect(big.full).toBe(false);
 });
 
-test("whatever the order of admissions and answers, each request is answered once and in order", () => {
+test("each request gets one response, in order, for any order of admissions and completions", () => {
   fc.assert(
     fc.property(fc.array(fc.nat({ max: 2 }), { maxLength: 200 }), fc.infiniteStream(fc.nat()), (steps, picks) => {
       const q = queue({ slots: 3, waitingBytes: 50 });

@@ -12,7 +12,7 @@ const throttled =
     return { body };
   };
 
-test("the answer leaves at once and says how long; what was sent behind it begins when that is over", async () => {
+test("a throttled response is sent immediately with the throttle time, and later requests wait until it has passed", async () => {
   const { told } = await answersOf([0, 300, 500, 0].map((ms) => throttled(ms)));
   const [first, second, third, fourth] = told;
   expect([first, second, third, fourth].map((one) => [one?.id, one?.throttleMs])).toEqual([
@@ -26,7 +26,7 @@ test("the answer leaves at once and says how long; what was sent behind it begin
   expect((fourth?.afterMs ?? 0) - (third?.afterMs ?? 0)).toBe(500);
 });
 
-test("a request that has no answer holds its client back all the same", async () => {
+test("a request without a response still throttles its client", async () => {
   const { told } = await answersOf([throttled(400, null), throttled(0)]);
   const [only, none] = told;
   expect([only?.id, none]).toEqual([1, undefined]);

@@ -33,7 +33,7 @@ function told<Api extends TransactionApi>(api: Api, version: number): readonly s
   return REFUSALS[api].map((error) => errorName(codeOf(api, error as Refusal<Api>, version)));
 }
 
-test.each(TOLD)("%s, versions %j, is refused with errors of Kafka's alone", (api, [first, last], errors) => {
+test.each(TOLD)("%s, versions %j, is rejected only with error codes that Kafka uses", (api, [first, last], errors) => {
   for (let version = first; version <= last; version++)
     expect([...told(api, version)].sort(), `version ${version}`).toEqual(errors.split(" ").sort());
 });

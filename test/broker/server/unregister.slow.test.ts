@@ -29,7 +29,7 @@ async function listed(client: KafkaClient) {
   return [described.brokers.map((one) => one.brokerId), brokers.map((one) => one.nodeId)];
 }
 
-test("nobody lists it, its partitions name it still, and a restart registers it again", async () => {
+test("an unregistered broker is not listed, stays in its partitions' replica lists, and registers again on restart", async () => {
   for (const node of [1, 2]) {
     await cluster.withClient(node, async (client) => {
       if (node === 1) await createTopic(client, "t", { partitions: 3, replicas: 3, configs: [] });

@@ -71,7 +71,7 @@ const add = async (client: KafkaClient, { id, directoryId, listeners }: Voter) =
   );
 const ids = (voters: readonly Voter[]) => voters.map((one) => one.id).sort();
 
-test("the leader itself is removed, stays out through a restart of all, and votes again when it is asked to", async () => {
+test("the quorum leader can be removed, stays removed across a full restart, and can be added again", async () => {
   const gone = await cluster.withClient(1, async (client) => {
     const before = await look(client);
     const leader = before.voters.find((one) => one.id === before.leader);

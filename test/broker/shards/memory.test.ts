@@ -31,24 +31,27 @@ function broker(brokers: number, leads: (partition: number) => boolean, loadedBy
   return { pool, share, shards, fill, first: shards[0] as ShardMemory };
 }
 
-test.each([3, 5, 12])("each of %i brokers can hold all that the leaders of its replicas accepted", (count) => {
-  const brokers = PARTITIONS.slice(0, count).map((id) => broker(count, (partition) => partition % count === id));
-  for (const { fill } of brokers) for (const demand of ["new", "growth", "upkeep"] as const) fill(demand);
-  const shards = brokers.flatMap((one) => one.shards);
-  const held = brokers.map((_, id) =>
-    shards.reduce((sum, one) => sum + (replicasOf(one.partition, count).includes(id) ? one.usedBytes : 0), 0),
-  );
-  expect(Math.max(...held)).toBeLessThanOrEqual(LIMIT);
-  expect(Math.max(...held)).toBeGreaterThan(0.95 * LIMIT);
-});
+test.each([3, 5, 12])(
+  "each of %i brokers can hold all coordinator state that the leaders of its replicas accepted",
+  (count) => {
+    const brokers = PARTITIONS.slice(0, count).map((id) => broker(count, (partition) => partition % count === id));
+    for (const { fill } of brokers) for (const demand of ["new", "growth", "upkeep"] as const) fill(demand);
+    const shards = brokers.flatMap((one) => one.shards);
+    const held = brokers.map((_, id) =>
+      shards.reduce((sum, one) => sum + (replicasOf(one.partition, count).includes(id) ? one.usedBytes : 0), 0),
+    );
+    expect(Math.max(...held)).toBeLessThanOrEqual(LIMIT);
+    expect(Math.max(...held)).toBeGreaterThan(0.95 * LIMIT);
+  },
+);
 
-test("one shard may take what its leader accepts in total", () => {
+test("one shard may use its leader's whole memory budget", () => {
   const { fill, first } = broker(3, (partition) => partition % 3 === 0);
   fill("new", [first]);
   expect(first.usedBytes / LIMIT).toBeCloseTo(0.9 / 3, 2);
 });
 
-test("the last survivor accepts at most a third of the limit for one shard", () => {
+test("the last surviving broker accepts at most a third of the limit for one shard", () => {
   const { fill, first } = broker(3, () => true);
   fill("growth", [first]);
   expect(first.usedBytes).toBeLessThan(LIMIT / 3);
@@ -76,7 +79,7 @@ test("a broker does not give away the memory that the shards of a failed one nee
   expect(share.pressure().fill).toBeCloseTo(0.9, 2);
 });
 
-test("closed shards hold nothing", () => {
+test("closed shards hold no memory", () => {
   const { fill, first, share, shards } = broker(3, (partition) => partition % 3 === 0);
   fill("new");
   for (const shard of shards) shard.close();

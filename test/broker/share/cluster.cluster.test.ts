@@ -70,7 +70,7 @@ async function started(nodes: number) {
   return { kafka, send, topicId, a };
 }
 
-test("a process that ends while its fetch waits gives its records back at once, and gets no others", async () => {
+test("a consumer that exits during a waiting fetch releases its records immediately, and acquires no more", async () => {
   const { kafka, send, topicId, a } = await started(1);
   const b = await member(kafka, "b", topicId);
   const waiting = a.fetch(LONG_MS, 0n);
@@ -86,7 +86,7 @@ test("a request does not wait behind a fetch of its connection", async () => {
   expect(await Promise.all([a.fetch(anHourMs), a.fetch(0, 0n)])).toEqual(["", ""]);
 });
 
-test("locks outlast a killed share coordinator, and counts and acknowledgements a killed leader", async () => {
+test("locks survive a killed share coordinator, and delivery counts and acknowledgements survive a killed leader", async () => {
   const { kafka, topicId, a: first } = await started(3);
   const coordinator = await coordinatorOf(kafka, 2, `${GROUP}:${topicId}:0`);
   first.wire.close();

@@ -20,7 +20,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-test("both APIs count one epoch, and only ShareFetch opens a session", async () => {
+test("ShareFetch and ShareAcknowledge share one session epoch, and only ShareFetch opens a session", async () => {
   const { a } = await start();
   expect(await a.fetch({ shareSessionEpoch: 1 })).toBe("SHARE_SESSION_NOT_FOUND");
   expect(await a.fetch({ shareSessionEpoch: -1 })).toBe("SHARE_SESSION_NOT_FOUND");
@@ -41,7 +41,7 @@ test.each(["ShareFetch", "ShareAcknowledge"])("a final %s acknowledges, and rele
   expect([await b.fetch(), await a.fetch()]).toEqual(["1-1×2", "SHARE_SESSION_NOT_FOUND"]);
 });
 
-test("a lost connection releases what its member held, unless the member has a new session by then", async () => {
+test("a lost connection releases its member's records, unless the member has a new session by then", async () => {
   const { cluster, a, b } = await start();
   await a.fetch();
   const onOldConnection = a.fetch({ maxWaitMs: 20_000 });
@@ -54,7 +54,7 @@ test("a lost connection releases what its member held, unless the member has a n
   expect(await waiting).toBe("0-1×2");
 });
 
-test("a response lists what is new, and nothing of a forgotten partition", async () => {
+test("a response lists only changed partitions, and no forgotten partition", async () => {
   const { cluster, a } = await start({ partitions: 2 });
   const listed = () => a.response?.responses.flatMap(({ partitions }) => partitions.map((one) => one.partitionIndex));
   await a.fetch();
@@ -101,7 +101,7 @@ test("all sessions together have a limit of partitions", async () => {
   expect(await cluster.member("b").fetch()).toBe("0-1×1");
 });
 
-test("invalid requests are refused", async () => {
+test("invalid requests are rejected", async () => {
   const { cluster, a } = await start();
   for (const wrong of [
     { groupId: null },
@@ -119,7 +119,7 @@ test("invalid requests are refused", async () => {
   expect(await a.acknowledge([[0, 0, "renew"]])).toBe("INVALID_RECORD_STATE");
 });
 
-test("types for each offset become runs; wrong batches are named", () => {
+test("per-offset acknowledgement types are merged into ranges, and invalid batches are reported", () => {
   const runs = (...batches: readonly (readonly [bigint, bigint, ...number[]])[]) =>
     toRuns(
       batches.map(([firstOffset, lastOffset, ...acknowledgeTypes]) => ({
@@ -148,7 +148,7 @@ test("types for each offset become runs; wrong batches are named", () => {
     expect(wrong).toBeTypeOf("string");
 });
 
-test("the group and each topic need READ, also after the session has opened", async () => {
+test("the group and each topic need READ, even after the session has opened", async () => {
   const { cluster, a } = await start();
   const deny = (denied: string) =>
     (cluster.authorizer = { ...ALLOW_ALL, allows: (_who, _operation, type) => type !== denied });
@@ -181,7 +181,7 @@ test("beyond its quota a member is throttled: its acknowledgements count, and it
   expect(await a.fetch()).toBe("2-2×1");
 });
 
-test("below their feature level share groups are refused", async () => {
+test("below their feature level share groups are rejected", async () => {
   const { a } = await start({ level: 3 });
   expect(await a.fetch()).toBe("UNSUPPORTED_VERSION");
 });

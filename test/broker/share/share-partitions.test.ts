@@ -38,7 +38,7 @@ test("a fetch with little response memory gets one batch", async () => {
 describe("memory", () => {
   const memory = () => cluster.hand.broker(1).world.memoryBudget.shares["share-sessions"];
 
-  test("a full share rejects new sessions, serves existing ones, and is empty after they have left", async () => {
+  test("a full memory budget rejects new sessions, serves existing ones, and is empty after they have left", async () => {
     const [a, b] = await start([2]);
     expect(await a.fetch()).toBe("0-1×1");
     memory().add(memory().limitBytes);
@@ -72,7 +72,7 @@ describe("locks", () => {
     expect([await a.fetch({ acks: [[1, 1, "release"]] }), a.batches]).toEqual(["1-1×2 8-8×2", [0, 6]]);
   });
 
-  test("an expired lock wakes a waiting member at once; a renewed one lasts", async () => {
+  test("an expired lock wakes a waiting member immediately; a renewed one lasts", async () => {
     const [a, b] = await start([2]);
     await a.fetch();
     const beganMs = nowMs();
@@ -86,7 +86,7 @@ describe("locks", () => {
     expect(nowMs() - beganMs).toBeCloseTo(20_000 + LOCK_MS, -1);
   });
 
-  test("DescribeHeld shows who holds what, since when, and what has failed", async () => {
+  test("DescribeHeld shows each member's acquired records, their age, and failed deliveries", async () => {
     const [a] = await start([4, 6]);
     await a.fetch({ maxRecords: 1 });
     await sleep(5_000);
@@ -117,7 +117,7 @@ describe("waiting", () => {
     expect(order).toEqual(["0-0×1 a", "1-1×1 b", "2-2×1 c", "3-3×1 a", "4-4×1 b", "5-5×1 c"]);
   });
 
-  test("room that a member frees goes to the one that has waited for it", async () => {
+  test("in-flight capacity that a member frees goes to the waiting member", async () => {
     const [a, b] = await start([100, 100]);
     cluster.configure({ "share.partition.max.record.locks": "100" });
     expect(await a.fetch()).toBe("0-99×1");
@@ -137,7 +137,7 @@ describe("waiting", () => {
     expect(await a.fetch({ maxRecords: 5, shareAcquireMode: 1 })).toBe("1:2-5×1 4-4×1");
   });
 
-  test("MinBytes holds the response until there is enough, or the time is over", async () => {
+  test("MinBytes delays the response until enough data is available or the wait times out", async () => {
     const [a] = await start([1]);
     const waiting = a.fetch({ minBytes: 2_000, ...LONG });
     expect(await isPending(waiting)).toBe(true);
@@ -215,7 +215,7 @@ describe("the log", () => {
     expect(await a.fetch({ acks: [[0, 0, "accept"]] })).toBe("1000000000-1000000001×1");
   });
 
-  test("when the log's start passes held records, the group moves with it", async () => {
+  test("the share-partition start offset follows the log start offset past acquired records", async () => {
     const [a] = await start([5, 5]);
     await a.fetch({ maxRecords: 1 });
     await cluster.hand.broker(1).manager.replica(cluster.topicId, 0)?.log.raiseStart(offset(7));
@@ -225,7 +225,7 @@ describe("the log", () => {
 });
 
 describe("the stored state", () => {
-  test("records leave, and acknowledgements are answered, after one write for both; the lock runs from then on", async () => {
+  test("one state write precedes both delivery and the acknowledgement response, and the lock starts after it", async () => {
     const [a] = await start([2, 2]);
     await a.fetch({ maxRecords: 1 });
     const go = cluster.coordinator.hold();
@@ -258,7 +258,7 @@ describe("the stored state", () => {
   });
 
   test.each(["lost", "unanswered"] as const)(
-    "after a write that is %s nothing leaves, and it is repeated",
+    "after a write that is %s no record is delivered, and the write is retried",
     async (fault) => {
       const [a] = await start([2, 2]);
       await a.fetch({ maxRecords: 1 });
@@ -270,7 +270,7 @@ describe("the stored state", () => {
     },
   );
 
-  test("a partition whose state cannot be written does not hold up the others, and is served as soon as it can", async () => {
+  test("a partition whose state cannot be written does not block the others, and is served as soon as it can", async () => {
     const [a] = await start([2], { partitions: 2 });
     cluster.coordinator.fault = "lost";
     expect(await a.fetch()).toBe("");
@@ -282,7 +282,7 @@ describe("the stored state", () => {
     expect([await isPending(waiting, 150), await waiting]).toEqual([false, "0-1×1"]);
   });
 
-  test("records for a member that is gone before they leave are no delivery", async () => {
+  test("the delivery count does not rise if the member leaves before the records are sent", async () => {
     const [a, b] = await start([2]);
     const go = cluster.coordinator.hold();
     const fetching = a.fetch();
@@ -294,7 +294,7 @@ describe("the stored state", () => {
     expect(await b.fetch()).toBe("0-1×1");
   });
 
-  test("altered offsets are seen by a new session at once, and by an old one within seconds", async () => {
+  test("altered offsets are seen by a new session immediately, and by an old one within seconds", async () => {
     const [a, b] = await start([2]);
     await a.fetch();
     await a.acknowledge([[0, 1, "accept"]]);
@@ -337,7 +337,7 @@ describe("the stored state", () => {
 });
 
 describe("leaders", () => {
-  test("a waiting member learns the new leader at once, which knows the counts", async () => {
+  test("a waiting member immediately learns the new leader, which knows the delivery counts", async () => {
     const [a] = await start([3], { brokers: [1, 2] });
     await a.fetch();
     await a.acknowledge([[1, 1, "accept"]]);

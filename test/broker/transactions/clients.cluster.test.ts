@@ -33,7 +33,7 @@ async function read(topic: string, count: number): Promise<readonly string[]> {
 }
 
 describe("kafkajs", () => {
-  test("commits some transactions and aborts others; readers see what was committed", async () => {
+  test("commits some transactions and aborts others; consumers see the committed records", async () => {
     const topic = "accounts";
     const admin = kafka.admin();
     await admin.createTopics({ topics: [{ topic, numPartitions: 6, replicationFactor: 3 }] });

@@ -35,7 +35,5 @@ describe.each(["classic", "rising"] as const)("a %s transaction", (protocol) => 
     ["coordinator", "abort"],
     ["leader", "commit"],
     ["leader", "abort"],
-  ] as const)("whose %s is killed after each step is seen whole after a %s", (victim, end) =>
-    play(protocol, victim, end),
-  );
+  ] as const)("whose %s is killed after each step is atomic after a %s", (victim, end) => play(protocol, victim, end));
 });

@@ -11,7 +11,7 @@ import {
 import { resolve, type KnownTransaction } from "../../../src/broker/transactions/hanging-transactions.js";
 import { SimProducer, TOPIC, TransactionSim } from "./sim-cluster.js";
 
-describe("how a transaction stands that is open in a partition", () => {
+describe("resolving an open transaction in a partition", () => {
   const open = {
     topic: "t",
     partition: 0,
@@ -29,22 +29,22 @@ describe("how a transaction stands that is open in a partition", () => {
     partitions: partition === null ? [] : [{ topic: "t", partition }],
   });
   test.each([
-    ["of which nobody knows", [], "abort"],
+    ["that no coordinator knows", [], "abort"],
     ["of another producer", [{ ...known("Ongoing", 5, 0), producerId: 2n }], "abort"],
-    ["which goes on", [known("Ongoing", 5, 0)], "goes-on"],
-    ["which went on without this partition", [known("Ongoing", 5, 1)], "abort"],
+    ["that is ongoing", [known("Ongoing", 5, 0)], "goes-on"],
+    ["that is ongoing without this partition", [known("Ongoing", 5, 1)], "abort"],
     ["after which another has begun", [known("Ongoing", 6, 0)], "abort"],
-    ["whose marker is on its way", [known("PrepareCommit", 6, 0)], "goes-on"],
+    ["whose marker is in flight", [known("PrepareCommit", 6, 0)], "goes-on"],
     ["whose producer was fenced a moment ago", [known("PrepareAbort", 7, 0)], "goes-on"],
     ["committed, by a classic producer", [known("CompleteCommit", 5)], "commit"],
     ["before a later one of the same epoch was committed", [{ ...known("CompleteCommit", 5), startedMs: 51 }], "abort"],
-    ["committed, and the epoch has risen", [known("CompleteCommit", 6)], "commit"],
+    ["committed, with an epoch bump", [known("CompleteCommit", 6)], "commit"],
     ["before a later one was committed", [known("CompleteCommit", 7)], "abort"],
     ["aborted", [known("CompleteAbort", 6)], "abort"],
-    ["before its producer began anew", [known("Empty", 6)], "abort"],
+    ["from before its producer was reinitialized", [known("Empty", 6)], "abort"],
   ] as const)("%s", (_, all, fate) => expect(resolve(open, all)).toBe(fate));
 
-  test("a classic one may have been written after the end, where leaders do not ask", () => {
+  test("without verification, a classic transaction is aborted, since it may have been written after the commit", () => {
     expect(resolve(open, [known("CompleteCommit", 5)], false)).toBe("abort");
   });
 });
@@ -61,7 +61,7 @@ async function hang(cluster: TransactionSim): Promise<void> {
   expect(await producer.write(1, 2)).toBe("NONE");
 }
 
-test("a leader ends it when no coordinator knows that it goes on", async () => {
+test("a leader ends a hanging transaction that no coordinator reports as ongoing", async () => {
   const cluster = await TransactionSim.withTopic({ ...UNASKED, "transaction.max.timeout.ms": "60000" });
   await hang(cluster);
   await cluster.sim.sleep(30_000);
@@ -73,7 +73,7 @@ test("a leader ends it when no coordinator knows that it goes on", async () => {
 });
 
 test.each(["classic", "rising"] as const)(
-  "the commit of a %s producer is written once more after an unclean election has taken it away",
+  "the commit marker of a %s producer is rewritten after an unclean election has lost it",
   async (protocol) => {
     const configs = { "unclean.leader.election.enable": "true", "min.insync.replicas": "1" };
     const cluster = await TransactionSim.withTopic({}, { replicationFactor: 2, configs });
@@ -104,7 +104,7 @@ test.each(["classic", "rising"] as const)(
   },
 );
 
-test("people end it as Kafka's tool does: by what its leader says of the producer", async () => {
+test("an operator can abort a hanging transaction as with Kafka's tool, using DescribeProducers", async () => {
   const cluster = await TransactionSim.withTopic(UNASKED);
   await hang(cluster);
   expect(await cluster.isStable(1)).toBe(false);

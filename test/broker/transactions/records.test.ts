@@ -45,8 +45,8 @@ function transactionOf({ name, value }: AsWritten): Transaction {
   };
 }
 
-describe("records as Kafka's coordinator makes them", () => {
-  test("are there", () => expect(written.length).toBeGreaterThan(8));
+describe("records match those of Kafka's coordinator", () => {
+  test("the test vectors exist", () => expect(written.length).toBeGreaterThan(8));
 
   test.each(written)("$name", (line) => {
     const transaction = transactionOf(line);
@@ -59,7 +59,7 @@ describe("records as Kafka's coordinator makes them", () => {
   });
 });
 
-test("a tombstone is an id that nobody knows", () => {
+test("a tombstone removes the transactional id", () => {
   const { key, value } = transactionRecord("x", null);
   expect(value).toBe(null);
   expect(decodeTransactionRecord(storedRecord(key, value))).toEqual({ transactionalId: "x", transaction: null });

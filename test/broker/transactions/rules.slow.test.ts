@@ -256,9 +256,9 @@ class Model {
 
 test.each([
   ["classic", [false, false, false]],
-  ["whose epochs rise", [true, true, true]],
+  ["with epoch bumps", [true, true, true]],
   ["of both kinds", [true, false, true]],
-] as const)("producers %s: every transaction has one end, and producers are told which", (_, rising) => {
+] as const)("producers %s: every transaction has one outcome, which is reported to its producer", (_, rising) => {
   let told = 0;
   fc.assert(
     fc.property(fc.array(command, { minLength: 20, maxLength: 120, size: "max" }), fc.boolean(), (commands, old) => {
@@ -295,7 +295,7 @@ test("a producer that a classic one has replaced is not given its successor's ep
 });
 
 test.each(["classic", "second"] as const)(
-  "a producer whose time is over aborts once more, is told the next epoch by the second protocol, and goes on: %s",
+  "a timed-out producer aborts again, gets the next epoch under transaction protocol v2, and continues: %s",
   (protocol) => {
     const epochRises = protocol === "second";
     const model = new Model([epochRises]);
@@ -315,7 +315,7 @@ test.each(["classic", "second"] as const)(
   },
 );
 
-test("the epoch after the last is nobody's, whoever shows it", () => {
+test("a producer epoch above the maximum is always fenced", () => {
   const model = new Model([false]);
   model.run({ do: "begin", who: 0, lost: false });
   const { transaction } = model;

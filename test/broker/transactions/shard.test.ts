@@ -59,7 +59,7 @@ afterEach(() => {
   expect(time.simulation.halts).toEqual([]);
 });
 
-test("partitions are told when the decision is committed, and then the transaction is over", async () => {
+test("markers are sent once the decision is committed, and then the transaction completes", async () => {
   partition.auto = false;
   const asked = finish(true);
   let answered = false;
@@ -76,7 +76,7 @@ test("partitions are told when the decision is committed, and then the transacti
   expect(status()).toBe("CompleteCommit");
 });
 
-test("a new coordinator goes on where the old one was, and one that is deposed says nothing", async () => {
+test("a new coordinator resumes its predecessor's work, and a deposed coordinator sends nothing", async () => {
   await now(finish(false));
   const before = telling;
   await lead();
@@ -90,7 +90,7 @@ test("a new coordinator goes on where the old one was, and one that is deposed s
   expect(status()).toBe("CompleteAbort");
 });
 
-test("a log that takes nothing is asked again until it has the end", async () => {
+test("a rejected write of a transaction's end is retried until it succeeds", async () => {
   await now(finish(true));
   partition.refuse = "NOT_ENOUGH_REPLICAS";
   telling[0]?.done();
@@ -101,7 +101,7 @@ test("a log that takes nothing is asked again until it has the end", async () =>
   expect([status(), telling.length]).toEqual(["CompleteCommit", 1]);
 });
 
-test("an end that is committed late does not end the next transaction, whose partitions know nothing yet", async () => {
+test("a completion that is committed late does not end the next transaction, whose partitions have no markers yet", async () => {
   await now(finish(true));
   partition.auto = false;
   telling[0]?.done();

@@ -39,7 +39,7 @@ const transaction: fc.Arbitrary<Transaction> = fc
     partitions: isOpen({ ...one, partitions: NO_PARTITIONS }) ? new Map([["t", new Set([1])]]) : NO_PARTITIONS,
   }));
 
-test("every id is as it was put there last", () => {
+test("the table returns the latest state of every transactional id", () => {
   const steps = fc.array(fc.tuple(fc.constantFrom("a", "b", "job-1", "é"), fc.option(transaction)), { maxLength: 20 });
   fc.assert(
     fc.property(steps, (all) => {
@@ -62,7 +62,7 @@ test("every id is as it was put there last", () => {
   );
 });
 
-test("a walk comes to each id once that stays, whatever begins, ends and expires meanwhile", () => {
+test("a scan visits each remaining id once, while transactions begin, end and expire", () => {
   const sample = fc.sample(transaction, 2) as [Transaction, Transaction];
   const table = new TransactionTable();
   const ids = Array.from({ length: 3_000 }, (_, i) => `job-${i}`);

@@ -68,7 +68,7 @@ describe.each<[string, Assignor]>([
   ["uniform", uniform],
   ["range", range],
 ])("%s", (_, assignor) => {
-  test("gives each partition to one member that wants it, whatever was before", () => {
+  test("assigns each partition to one subscriber, for any previous assignment", () => {
     fc.assert(
       fc.property(anyWants, anyWants, (first, second) => {
         const before = assignor(input(first));
@@ -79,7 +79,7 @@ describe.each<[string, Assignor]>([
     );
   });
 
-  test("leaves all where it is while nothing changes", () => {
+  test("keeps the assignment if nothing changes", () => {
     fc.assert(
       fc.property(anyWants, (herd) => {
         const before = assignor(input(herd));
@@ -92,7 +92,7 @@ describe.each<[string, Assignor]>([
 });
 
 describe("uniform", () => {
-  test("differs by one partition at most, and moves only what it has to", () => {
+  test("balances members to within one partition, with minimal movement", () => {
     fc.assert(
       fc.property(sameWants, sameWants, (first, second) => {
         const before = uniform(input(first));
@@ -117,7 +117,7 @@ describe("uniform", () => {
     );
   });
 
-  test("where members want different topics, no partition could be handed on to make it more even", () => {
+  test("with different subscriptions, no partition could move to improve the balance", () => {
     fc.assert(
       fc.property(anyWants, anyWants, (first, second) => {
         const targets = uniform(input(second, uniform(input(first))));
@@ -135,7 +135,7 @@ describe("uniform", () => {
     );
   });
 
-  test("spreads each topic, not only their sum", () => {
+  test("balances each topic, not only the total", () => {
     const herd = { topics: { a: 6, b: 6 }, members: { m: "ab", n: "ab", o: "ab" } };
     const fresh = uniform(input(herd));
     for (const id of ["m", "n", "o"]) expect(fresh.get(id)?.get("a" as Uuid)).toHaveLength(2);
@@ -146,13 +146,13 @@ describe("uniform", () => {
 });
 
 describe("range", () => {
-  test("cuts topics alike, so that they can be joined", () => {
+  test("co-partitions topics, so that they can be joined", () => {
     const targets = range(input({ topics: { a: 7, b: 7 }, members: { m: "ab", n: "ab", o: "ab" } }));
     for (const target of targets.values()) expect(target.get("a" as Uuid)).toEqual(target.get("b" as Uuid));
     expect(names(targets, "m")).toEqual(["a0", "a1", "a2", "b0", "b1", "b2"]);
   });
 
-  test("members stay in their order when others come and go", () => {
+  test("members keep their order when others join and leave", () => {
     const members = { m: "ab", n: "ab", o: "ab" };
     const before = range(input({ topics: { a: 6, b: 6 }, members }));
     const after = range(input({ topics: { a: 6, b: 6 }, members: { k: "ab", ...members } }, before));

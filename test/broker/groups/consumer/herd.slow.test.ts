@@ -170,7 +170,7 @@ test("no partition has two owners, and each has one in the end", () => {
   expect(owned, "they did own something while all that happened").toBeGreaterThan(3_000);
 });
 
-test("a late heartbeat takes no new assignment with it", () => {
+test("a delayed heartbeat does not cause a new assignment to be lost", () => {
   const herd = new Herd(0);
   const play = (steps: readonly Step["do"][], who: number) => {
     for (const one of steps) herd.play({ do: one, who } as Step);
@@ -181,7 +181,7 @@ test("a late heartbeat takes no new assignment with it", () => {
   herd.heal();
 });
 
-test("partitions that came while the log refused a record find an owner", () => {
+test("partitions that were added while the log rejected a write are assigned", () => {
   const herd = new Herd(0);
   const asks = (who: number) => {
     herd.play({ do: "ask", who });

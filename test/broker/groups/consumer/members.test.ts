@@ -101,7 +101,7 @@ async function started(settings: { readonly [name: string]: number } = {}) {
   return { sim, one: new Member(sim, "one"), two: new Member(sim, "two") };
 }
 
-test("a second member gets its part once the first has given it back", async () => {
+test("a second member gets its partitions once the first has revoked them", async () => {
   const { sim, one, two } = await started();
   expect(await one.beat()).toBe("NONE");
   expect([one.epoch, one.owned]).toEqual([2, ["t0", "t1", "t2"]]);
@@ -129,7 +129,7 @@ test("a second member gets its part once the first has given it back", async () 
   });
 });
 
-test("the next coordinator knows the group, and no answer left before its record was committed", async () => {
+test("the group survives a coordinator failover, and no response is sent before its record is committed", async () => {
   const { sim, one, two } = await started();
   await one.beat();
   await one.settle([two]);
@@ -149,7 +149,7 @@ test("the next coordinator knows the group, and no answer left before its record
   expect(await three.beat()).toBe("NONE");
 });
 
-test("a log that refuses leaves the group as it was", async () => {
+test("a rejected write leaves the group unchanged", async () => {
   const { sim, one, two } = await started();
   await one.beat();
   sim.partition.refuse = "NOT_ENOUGH_REPLICAS";
@@ -161,7 +161,7 @@ test("a log that refuses leaves the group as it was", async () => {
   expect(one.owned.length + two.owned.length).toBe(3);
 });
 
-test("a member whose records the log has taken in part times out like any other", async () => {
+test("a member whose records were only partly written times out like any other", async () => {
   const { sim, one, two } = await started();
   await one.beat();
   let appends = 0;
@@ -177,7 +177,7 @@ test("a member whose records the log has taken in part times out like any other"
   expect((await described(sim))?.members).toHaveLength(1);
 });
 
-test("members whose session ends, or who do not give back in time, are taken out", async () => {
+test("a member is removed if its session expires or it does not revoke in time", async () => {
   const { sim, one, two } = await started();
   await one.beat();
   await two.beat();
@@ -194,7 +194,7 @@ test("members whose session ends, or who do not give back in time, are taken out
   expect((await described(sim))?.groupState).toBe("Empty");
 });
 
-test("a member is never at epoch 0, and the one before that of the first who read topics does not join either", async () => {
+test("member epochs start at 1, and the first subscriber starts at 2 and is fenced with epoch 1", async () => {
   const { sim, one, two } = await started();
   expect(await one.beat({ topics: [] })).toBe("NONE");
   expect(one.epoch, "it wants nothing").toBe(1);
@@ -206,7 +206,7 @@ test("a member is never at epoch 0, and the one before that of the first who rea
   expect(await first.beat({ epoch: first.epoch - 1 })).toBe("FENCED_MEMBER_EPOCH");
 });
 
-test("epochs: a lost answer is made good, anything else is fenced", async () => {
+test("a stale member epoch is accepted after a lost response, and fenced otherwise", async () => {
   const { one, two } = await started();
   await one.beat();
   await two.beat();
@@ -221,7 +221,7 @@ test("epochs: a lost answer is made good, anything else is fenced", async () => 
   expect([one.epoch, one.owned]).toEqual([3, ["t0", "t1"]]);
 });
 
-test("what an older connection brings is late: it gives nothing back, and nobody leaves by it", async () => {
+test("a heartbeat on an older connection neither revokes partitions nor removes the member", async () => {
   const { one, two } = await started();
   await one.beat({ connection: 2 });
   await two.beat({ connection: 3 });
@@ -233,7 +233,7 @@ test("what an older connection brings is late: it gives nothing back, and nobody
   expect(await one.beat({ connection: 2, owned: ["t0", "t1"] })).toBe("NONE");
 });
 
-test("a static member's partitions wait for it, and for nobody else under its name", async () => {
+test("a static member's partitions are reserved for its return, and its instance id cannot be used twice", async () => {
   const { sim, one, two } = await started();
   await one.beat({ instanceId: "i" });
   const again = new Member(sim, "again");
@@ -247,7 +247,7 @@ test("a static member's partitions wait for it, and for nobody else under its na
   expect(await one.beat({ epoch: 1 })).toBe("UNKNOWN_MEMBER_ID");
 });
 
-test("a member that joins anew with another instance id gets its partitions, and its old id is free", async () => {
+test("a member that rejoins with another instance id gets its partitions, and its old id is free", async () => {
   const { one, two } = await started();
   await one.beat();
   for (const instanceId of ["i", "j"]) {
@@ -258,7 +258,7 @@ test("a member that joins anew with another instance id gets its partitions, and
   expect(await two.beat({ epoch: 0, instanceId: "i" })).toBe("NONE");
 });
 
-test("patterns find topics at once, and new ones later; what cannot be read is refused", async () => {
+test("regex subscriptions match existing topics immediately and new topics later; an invalid regex is rejected", async () => {
   const { sim, one } = await started();
   expect(await one.beat({ pattern: "[tu]" })).toBe("NONE");
   expect(one.owned).toEqual(["t0", "t1", "t2", "u0", "u1"]);
@@ -275,7 +275,7 @@ test("patterns find topics at once, and new ones later; what cannot be read is r
   expect(await one.beat({ epoch: one.epoch })).toBe("NONE");
 });
 
-test("assignments are made at most once in an interval, and the last member's leaving empties the group", async () => {
+test("assignments are computed at most once per interval, and the group is empty after its last member leaves", async () => {
   const { sim, one, two } = await started({ "group.consumer.assignment.interval.ms": 10_000 });
   await one.beat();
   await two.beat();
@@ -292,7 +292,7 @@ test("assignments are made at most once in an interval, and the last member's le
 });
 
 describe("commits", () => {
-  test("count from the member's epoch, and from older ones for what it has had since", async () => {
+  test("are accepted with the member's epoch, or with an older epoch for partitions that it has owned since", async () => {
     const { one, two } = await started();
     await one.beat();
     await one.settle([two]);
@@ -306,7 +306,7 @@ describe("commits", () => {
   });
 });
 
-test("a member reads offsets in its own epoch, and whoever is no member reads them too", async () => {
+test("a member fetches offsets with its current epoch, and a non-member can fetch them too", async () => {
   const { sim, one } = await started();
   await one.beat();
   await one.commit(0);
@@ -324,24 +324,24 @@ test("a member reads offsets in its own epoch, and whoever is no member reads th
   expect(await fetch("x", 1)).toEqual(["UNKNOWN_MEMBER_ID", undefined]);
 });
 
-describe("what a request has to say", () => {
+describe("heartbeat validation", () => {
   test.each<[string, Said, ErrorName]>([
     ["no topics", { topics: null, pattern: null }, "INVALID_REQUEST"],
-    ["partitions at the start", { owned: ["t0"] }, "INVALID_REQUEST"],
-    ["an epoch that there is not", { epoch: -3 }, "INVALID_REQUEST"],
-    ["a leave for a while without an instance", { epoch: -2 }, "INVALID_REQUEST"],
-    ["an assignor that there is not", { assignor: "best" }, "UNSUPPORTED_ASSIGNOR"],
-    ["an epoch of a group that there is not", { epoch: 4 }, "UNKNOWN_MEMBER_ID"],
-    ["an assignor comes before the group", { epoch: 4, assignor: "best" }, "UNSUPPORTED_ASSIGNOR"],
-    ["a pattern comes after it", { epoch: 4, pattern: "(" }, "UNKNOWN_MEMBER_ID"],
-    ["a pattern that cannot be read", { pattern: "(" }, "INVALID_REGULAR_EXPRESSION"],
-    ["no names and an empty pattern", { pattern: "" }, "NONE"],
+    ["owned partitions in a join", { owned: ["t0"] }, "INVALID_REQUEST"],
+    ["an invalid member epoch", { epoch: -3 }, "INVALID_REQUEST"],
+    ["a static leave without an instance id", { epoch: -2 }, "INVALID_REQUEST"],
+    ["an unknown assignor", { assignor: "best" }, "UNSUPPORTED_ASSIGNOR"],
+    ["a member epoch for an unknown group", { epoch: 4 }, "UNKNOWN_MEMBER_ID"],
+    ["the assignor is checked before the group", { epoch: 4, assignor: "best" }, "UNSUPPORTED_ASSIGNOR"],
+    ["the regex is checked after the group", { epoch: 4, pattern: "(" }, "UNKNOWN_MEMBER_ID"],
+    ["an invalid regex", { pattern: "(" }, "INVALID_REGULAR_EXPRESSION"],
+    ["no topic names and an empty regex", { pattern: "" }, "NONE"],
   ])("%s", async (_, said, error) => {
     const { one } = await started();
     expect(await one.beat(said)).toBe(error);
   });
 
-  test("nothing is heard before all nodes know of such groups", async () => {
+  test("requests get UNSUPPORTED_VERSION below the feature level of consumer groups", async () => {
     const { sim, one } = await started();
     sim.featureLevel = 1;
     expect(await one.beat()).toBe("UNSUPPORTED_VERSION");
@@ -375,8 +375,8 @@ async function joinClassic(sim: GroupSim, member: Consumer): Promise<void> {
   await now(sim.api.syncGroup(synced, context(5)));
 }
 
-describe("a group changes its kind while its members stay", () => {
-  test("there and back, with its offsets", async () => {
+describe("a group migrates online between the classic and consumer protocols", () => {
+  test("in both directions, and keeps its offsets", async () => {
     const { sim, one } = await started({ "group.initial.rebalance.delay.ms": 0 });
     const old = new Consumer(sim);
     const now = in20Ms(sim);
@@ -418,10 +418,10 @@ describe("a group changes its kind while its members stay", () => {
   });
 });
 
-describe("how soon a member is heard of again", () => {
+describe("the delay until a member gets its partitions", () => {
   const INTERVAL = { "group.consumer.assignment.interval.ms": 1_000 };
 
-  test("who comes back to an empty group has its partitions at once, however short ago they were assigned", async () => {
+  test("a member that rejoins an empty group does not wait for the assignment interval", async () => {
     const sim = await GroupSim.started(INTERVAL);
     const [before, after] = [new Member(sim, "a"), new Member(sim, "b")];
     await before.beat({ pattern: "t.*" });
@@ -432,7 +432,7 @@ describe("how soon a member is heard of again", () => {
     expect(after.heartbeatIntervalMs).toBe(5_000);
   });
 
-  test("a member that waits for partitions comes sooner than its interval says", async () => {
+  test("a member that waits for partitions gets a shorter heartbeat interval", async () => {
     const sim = await GroupSim.started(INTERVAL);
     const [one, two] = [new Member(sim, "a"), new Member(sim, "b")];
     await one.beat();
@@ -449,8 +449,8 @@ describe("how soon a member is heard of again", () => {
   });
 });
 
-describe("what a group has set for itself", () => {
-  test("counts from the next heartbeat on, as far as the broker allows", async () => {
+describe("group-level settings", () => {
+  test("apply from the next heartbeat, within the broker's bounds", async () => {
     const sim = await GroupSim.started();
     const [one, other] = [new Member(sim, "a"), new Member(sim, "b", "h")];
     const set = (interval: string, session: string) =>

@@ -43,9 +43,9 @@ describe("a pattern matches whole names", () => {
 test.each([
   "*a", "a**", "a+*", "a{2}{3}", "(", ")", "(a", "a)", "[a", "[b-a]", "[a-\\d]", "[[:nope:]]", "\\", "\\1", "(a)\\1", "\\y", "\\C", "\\Z", "\\x{110000}", "\\xg1",
   "(?=a)", "(?!a)", "(?<=a)", "(?P<a>x)(?P<a>y)", "(?P<a", "(?i-)", "a{1001}", "a{2,1}", "{2}", "(?i)*", "{+", "\\x4", "\\p{Cn}", "\\p{Nope}", "\\p{", "(|*)",
-])("is refused: %s", (pattern) => expect(() => parsePattern(pattern)).toThrow(PatternError)); // prettier-ignore
+])("is rejected: %s", (pattern) => expect(() => parsePattern(pattern)).toThrow(PatternError)); // prettier-ignore
 
-test("what RE2/J 1.8 reads is read, and what it refuses is refused, as by Kafka's brokers", () => {
+test("patterns are accepted and rejected as by RE2/J 1.8, which Kafka's brokers use", () => {
   const { taken, refused } = JSON.parse(readFileSync("test/fixtures/re2-patterns.json", "utf8")) as Record<
     "taken" | "refused",
     readonly string[]
@@ -63,16 +63,16 @@ test("what RE2/J 1.8 reads is read, and what it refuses is refused, as by Kafka'
   expect(Math.min(taken.length, refused.length)).toBeGreaterThan(200);
 });
 
-describe("size has limits, and is refused quickly beyond", () => {
+describe("a pattern above the size limits is rejected quickly", () => {
   test.each([
     ["length", "a".repeat(20_001)],
     ["steps", "(abcdefghijk){1000}"],
     ["depth", `${"(".repeat(1_001)}a${")".repeat(1_001)}`],
-    ["steps of nothing", "(((){1000}){1000}){1000}"],
-    ["repetitions of repetitions", `${"(".repeat(200)}a${"+)".repeat(200)}{900}`],
+    ["repetitions of an empty group", "(((){1000}){1000}){1000}"],
+    ["nested repetitions", `${"(".repeat(200)}a${"+)".repeat(200)}{900}`],
   ])("%s", (_, pattern) => expect(() => new Matcher(pattern)).toThrow(PatternError));
 
-  test("below them a long list of names works", () => {
+  test("a long list of names within the limits is accepted", () => {
     const names = Array.from({ length: 300 }, (_, i) => `a-topic-with-a-long-name-${1000 + i}`);
     const matcher = new Matcher(names.join("|"));
     expect(names.every((name) => matcher.matches(name))).toBe(true);
@@ -80,7 +80,7 @@ describe("size has limits, and is refused quickly beyond", () => {
   });
 });
 
-test("agrees with JavaScript, which tries one way after the other", () => {
+test("matching agrees with JavaScript's backtracking engine", () => {
   const atom = fc.constantFrom("a", "b", ".", "[ab]", "[^a]", "\\w", "(?:ab)", "(?:a|b.)", "(?:a|)", "\\b", "$");
   const part = fc.tuple(atom, fc.constantFrom("", "", "*", "+", "?", "{2}", "{1,2}", "*?"));
   const pattern = fc
@@ -101,7 +101,7 @@ test("agrees with JavaScript, which tries one way after the other", () => {
   );
 });
 
-test("any text is read or refused", () => {
+test("any text is either parsed or rejected as a pattern", () => {
   const piece = fc.constantFrom(..."()[]{}|*+?^$.\\-:,123abPQEpx<>=!i ");
   fc.assert(
     fc.property(fc.array(piece, { maxLength: 12 }), (pieces) => {
@@ -115,7 +115,7 @@ test("any text is read or refused", () => {
   );
 });
 
-test("patterns are looked up among the topics that the member may know of", async () => {
+test("patterns match only topics that the member may describe", async () => {
   const time = new SimTime();
   const image = { topics: () => ["a-1", "a-2", "b-1", "a-secret"].map((name) => ({ name }) as TopicImage) };
   const found = resolvePatterns(["a-.*", ".*1", "("], image, (name) => !name.includes("secret"), time.world());

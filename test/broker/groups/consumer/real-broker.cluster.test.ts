@@ -59,7 +59,7 @@ async function until(client: KafkaClient, members: readonly Member[], holds: () 
   }
 }
 
-test("members share topics that grow and appear, and keep what they have when the node starts again", async () => {
+test("members share new topics and partitions, and keep their assignments across a node restart", async () => {
   const data = await makeTemporaryFolder("consumer-group-");
   const settings = { "offsets.topic.num.partitions": 1, "group.consumer.assignment.interval.ms": 0 };
   const one = new Member("one", { subscribedTopicNames: ["orders"] });

@@ -33,7 +33,7 @@ function expectBalanced(lists: readonly (readonly string[])[], partitions: reado
 const counts = fc.array(fc.integer({ min: 1, max: 7 }), { minLength: 1, maxLength: 3 });
 const RUNS = { seed: 32, numRuns: 150 };
 
-test("whatever they had, members with the same topics all get equally much, and partitions equally many members", () => {
+test("with equal subscriptions, partitions per member and members per partition are balanced from any prior assignment", () => {
   const step = fc.record({ ids: fc.subarray(idsOf(24), { minLength: 1 }), counts });
   const property = fc.property(fc.array(step, { minLength: 1, maxLength: 4 }), (steps) => {
     let targets: Targets = new Map();
@@ -47,7 +47,7 @@ test("whatever they had, members with the same topics all get equally much, and 
   fc.assert(property, RUNS);
 });
 
-test("when one joins or leaves, and no partition is shared, only that member's partitions move", () => {
+test("when a member joins or leaves, and no partition is shared, only that member's partitions move", () => {
   const property = fc.property(counts, fc.integer({ min: 1, max: 20 }), fc.nat(), (some, size, pick) => {
     const topics = topicsOf(some);
     const ids = idsOf(Math.min(size, listOf(topics).length - 1) + 1);
@@ -74,7 +74,7 @@ test("while members keep joining, each of the others keeps one of its partitions
   }
 });
 
-test("with different subscriptions each topic is spread over its subscribers, and nobody gets another", () => {
+test("with different subscriptions, each topic is spread over its subscribers only", () => {
   const subscriptions = fc.array(fc.subarray([0, 1, 2]), { minLength: 1, maxLength: 10 });
   const property = fc.property(counts, subscriptions, (some, wanted) => {
     const topics = topicsOf(some);

@@ -5,7 +5,7 @@ import { Consumer, stable } from "../consumer.js";
 import { context, named, TOPIC_IDS } from "../sim.js";
 import { alter, deleteOffsets, describeGroup, keyOf, Member, now, settle, started } from "./member.js";
 
-test("a first member is asked back soon, and gets the partitions once their state is initialized", async () => {
+test("a first member gets a short heartbeat interval, and gets the partitions once their state is initialized", async () => {
   const sim = await started({ "group.share.assignment.interval.ms": 1_000 });
   sim.persister.held = [];
   const a = new Member(sim, "a");
@@ -38,7 +38,7 @@ test("a first member is asked back soon, and gets the partitions once their stat
   });
 });
 
-test("changes within the assignment interval are combined, but a topic that is given up goes at once", async () => {
+test("changes within the assignment interval are combined, but an unsubscribed topic is revoked immediately", async () => {
   const sim = await started({ "group.share.assignment.interval.ms": 1_000 });
   const [a, b] = [new Member(sim, "a", ["t", "u"]), new Member(sim, "b", ["u"])];
   await settle(a);
@@ -112,7 +112,7 @@ test("a silent member is removed after the group's own session timeout, also by 
   expect(await b.beat()).toBe("UNKNOWN_MEMBER_ID");
 });
 
-test("nothing is initialized or answered before it is committed, and a refused join leaves no group", async () => {
+test("no initialization or response precedes the commit, and a rejected join leaves no group", async () => {
   const sim = await started();
   const a = new Member(sim, "a");
   sim.partition.refuse = "NOT_ENOUGH_REPLICAS";
@@ -156,7 +156,7 @@ test("an initialization that fails, or is interrupted by a failover, is repeated
   expect(sim.persister.states).toEqual(states);
 });
 
-test("topics come, grow and go: added partitions are read from their beginning", async () => {
+test("assignments follow topic creation, growth and deletion, and added partitions are read from the beginning", async () => {
   const sim = await started();
   const a = new Member(sim, "a", ["u", "v"]);
   await settle(a);
@@ -189,37 +189,40 @@ test("only a request that creates a group raises the feature level, and nothing 
   expect(sim.partition.end).toBe(0);
 });
 
-test.each(["Stable", "Empty"])("the APIs of other kinds leave a share group alone that is %s", async (groupState) => {
-  const sim = await started({ "offsets.retention.minutes": 0, "offsets.retention.check.interval.ms": 1_000 });
-  const a = new Member(sim, "a");
-  await settle(a);
-  if (groupState === "Empty") await a.leave();
-  const { end } = sim.partition;
-  const { api } = sim;
-  const other = new Consumer(sim);
-  expect(named(await now(sim, other.joinOnce()))).toBe("INCONSISTENT_GROUP_PROTOCOL");
-  expect(named(await now(sim, other.sync()))).toBe("UNKNOWN_MEMBER_ID");
-  expect(await other.heartbeat()).toBe("UNKNOWN_MEMBER_ID");
-  for (const version of [8, 9]) expect(await other.committed(1, { version })).toBe("GROUP_ID_NOT_FOUND");
-  expect(await other.fetch()).toBe(-1);
-  const join = { memberId: "b", rebalanceTimeoutMs: 1, subscribedTopicNames: ["t"], topicPartitions: [] };
-  const answers = [
-    await now(sim, api.offsetDelete({ groupId: "g", topics: [] }, context(0))),
-    await now(sim, api.consumerGroupHeartbeat({ groupId: "g", memberEpoch: 0, ...join }, context(1))),
-    await now(sim, api.consumerGroupHeartbeat({ groupId: "g", memberEpoch: 2, ...join }, context(1))),
-    (await now(sim, api.consumerGroupDescribe({ groupIds: ["g"] }, context(1)))).groups?.[0] ?? {},
-    (await now(sim, api.describeGroups({ groups: ["g"] }, context(6)))).groups?.[0] ?? {},
-  ];
-  expect(new Set(answers.map(named))).toEqual(new Set(["GROUP_ID_NOT_FOUND"]));
+test.each(["Stable", "Empty"])(
+  "the APIs of other group types do not affect a share group that is %s",
+  async (groupState) => {
+    const sim = await started({ "offsets.retention.minutes": 0, "offsets.retention.check.interval.ms": 1_000 });
+    const a = new Member(sim, "a");
+    await settle(a);
+    if (groupState === "Empty") await a.leave();
+    const { end } = sim.partition;
+    const { api } = sim;
+    const other = new Consumer(sim);
+    expect(named(await now(sim, other.joinOnce()))).toBe("INCONSISTENT_GROUP_PROTOCOL");
+    expect(named(await now(sim, other.sync()))).toBe("UNKNOWN_MEMBER_ID");
+    expect(await other.heartbeat()).toBe("UNKNOWN_MEMBER_ID");
+    for (const version of [8, 9]) expect(await other.committed(1, { version })).toBe("GROUP_ID_NOT_FOUND");
+    expect(await other.fetch()).toBe(-1);
+    const join = { memberId: "b", rebalanceTimeoutMs: 1, subscribedTopicNames: ["t"], topicPartitions: [] };
+    const answers = [
+      await now(sim, api.offsetDelete({ groupId: "g", topics: [] }, context(0))),
+      await now(sim, api.consumerGroupHeartbeat({ groupId: "g", memberEpoch: 0, ...join }, context(1))),
+      await now(sim, api.consumerGroupHeartbeat({ groupId: "g", memberEpoch: 2, ...join }, context(1))),
+      (await now(sim, api.consumerGroupDescribe({ groupIds: ["g"] }, context(1)))).groups?.[0] ?? {},
+      (await now(sim, api.describeGroups({ groups: ["g"] }, context(6)))).groups?.[0] ?? {},
+    ];
+    expect(new Set(answers.map(named))).toEqual(new Set(["GROUP_ID_NOT_FOUND"]));
 
-  await sim.clock.advance(3_000); // it does not expire
-  expect(sim.partition.end).toBe(end);
-  const list = async (typesFilter: string[]) => (await now(sim, api.listGroups({ typesFilter }, context(5)))).groups;
-  expect(await list(["Share"])).toEqual([{ groupId: "g", protocolType: "share", groupType: "share", groupState }]);
-  expect(await list(["consumer", "classic"])).toEqual([]);
-});
+    await sim.clock.advance(3_000); // it does not expire
+    expect(sim.partition.end).toBe(end);
+    const list = async (typesFilter: string[]) => (await now(sim, api.listGroups({ typesFilter }, context(5)))).groups;
+    expect(await list(["Share"])).toEqual([{ groupId: "g", protocolType: "share", groupType: "share", groupState }]);
+    expect(await list(["consumer", "classic"])).toEqual([]);
+  },
+);
 
-test("a group of another kind is no share group, even without members", async () => {
+test("a group of another type is not treated as a share group, even if it is empty", async () => {
   const sim = await started();
   const other = new Consumer(sim);
   await stable(sim, [other]);

@@ -38,7 +38,7 @@ async function used(): Promise<GroupSim> {
   return sim;
 }
 
-test("the lag is what lies between start offset and end, less what is done; -1 where one of them is unknown", async () => {
+test("lag is the end offset minus the start offset and the completed records, or -1 if any of them is unknown", async () => {
   const sim = await used();
   const state = { stateEpoch: 1, leaderEpoch: 0, startOffset: 10, deliveryCompleteCount: 3 };
   for (const partition of [0, 1, 2]) sim.persister.states.set(keyOf("t", partition), state);
@@ -69,7 +69,7 @@ test("a group or partition that a request repeats is read once", async () => {
   expect((await now(sim, sim.api.shareGroupDescribe({ groupIds: ["g", "g"] }, context(1)))).groups).toHaveLength(1);
 });
 
-test("offsets are altered one by one, each time anew, and in a group that does not exist yet", async () => {
+test("offsets are altered per partition, repeatedly, and even in a group that does not exist yet", async () => {
   const sim = await started();
   expect(await altered(sim, ["none", 0, 0])).toEqual(["UNKNOWN_TOPIC_OR_PARTITION"]);
   expect(named(await describeGroup(sim))).toBe("GROUP_ID_NOT_FOUND");
@@ -87,7 +87,7 @@ test("offsets are altered one by one, each time anew, and in a group that does n
   expect(await offsets(sim)).toContain("t1 2 lag -1");
 });
 
-test("state with a higher epoch than the log gives is altered and deleted all the same", async () => {
+test("state can be altered and deleted even if its epoch is higher than the epoch from the log", async () => {
   const sim = await used();
   sim.persister.states.set(keyOf("t", 0), {
     stateEpoch: 1e9,

@@ -40,7 +40,7 @@ async function coordinatorOf(any: On): Promise<On> {
   return at((await find()).coordinators[0]?.port ?? 0);
 }
 
-test("leaders begin anew after offsets are altered or deleted, and after the group is deleted", async () => {
+test("partition leaders reset their state after offsets are altered or deleted, and after the group is deleted", async () => {
   const settings = { "offsets.topic.num.partitions": 1, "share.coordinator.state.topic.num.partitions": 3 };
   const cluster = await startCluster({ nodes: 3, settings });
   try {

@@ -17,7 +17,7 @@ const written = splitBatches(log)
   });
 const hex = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes).toString("hex");
 
-test("every record is written again as it was", () => {
+test("every share group record round-trips unchanged", () => {
   expect(written).toHaveLength(15);
   for (const { key, value, group, change } of written) {
     const again = SHARE_KIND.recordOf(group, change);

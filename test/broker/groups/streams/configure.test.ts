@@ -34,12 +34,12 @@ const [x, y] = [internal("x"), internal("y")];
 
 // prettier-ignore
 test.each<[string, Partial<Subtopology>[], string]>([
-  ["the largest input decides", [{ sourceTopics: ["2", "5"], repartitionSinkTopics: ["x"] }, reads(x)], "x 5, store 5"],
-  ["counts pass along a chain, in any order", [reads(y), { repartitionSourceTopics: [x], repartitionSinkTopics: ["y"] }, writes("3", "x")], "y 3, store 3, x 3"],
-  ["a fixed count stays", [writes("3", "x"), reads(internal("x", 7))], "x 7, store 7"],
-  ["a joined source topic decides", [writes("5", "x"), { ...reads(x), sourceTopics: ["2"], ...joined([0], [0]) }], "x 2, store 2"],
-  ["joined repartition topics get the largest count", [writes("2", "x"), writes("5", "y"), { ...reads(x, y), ...joined([], [0, 1]) }], "x 5, y 5, store 5"],
-  ["or the fixed one", [writes("2", "x"), writes("5", "y"), { ...reads(internal("x", 3), y), ...joined([], [0, 1]) }], "x 3, y 3, store 3"],
+  ["the largest input topic determines the partition count", [{ sourceTopics: ["2", "5"], repartitionSinkTopics: ["x"] }, reads(x)], "x 5, store 5"],
+  ["partition counts propagate along a chain, in any order", [reads(y), { repartitionSourceTopics: [x], repartitionSinkTopics: ["y"] }, writes("3", "x")], "y 3, store 3, x 3"],
+  ["a fixed partition count is kept", [writes("3", "x"), reads(internal("x", 7))], "x 7, store 7"],
+  ["a co-partitioned source topic determines the partition count", [writes("5", "x"), { ...reads(x), sourceTopics: ["2"], ...joined([0], [0]) }], "x 2, store 2"],
+  ["co-partitioned repartition topics get the largest partition count", [writes("2", "x"), writes("5", "y"), { ...reads(x, y), ...joined([], [0, 1]) }], "x 5, y 5, store 5"],
+  ["co-partitioned repartition topics get the fixed partition count", [writes("2", "x"), writes("5", "y"), { ...reads(internal("x", 3), y), ...joined([], [0, 1]) }], "x 3, y 3, store 3"],
 ])("%s", (_, parts, wanted) => {
   const { missing } = configure(topology(...parts), TOPICS);
   expect(missing.map(({ name, partitions }) => `${name} ${partitions}`).join(", ")).toBe(wanted);
@@ -51,7 +51,7 @@ test.each<[Partial<Subtopology>[], string]>([
   [[writes("3", "x"), { ...reads(internal("x", 7)), sourceTopics: ["2"], ...joined([0], [0]) }], "but 2 has 2, x has 7"],
   [[{ sourceTopics: ["3"], stateChangelogTopics: [internal("2")] }], "has 2 partitions, but the topology requires 3"],
   [[{ sourceTopics: [String(TASKS_MAX)] }, { sourceTopics: ["1"] }], "100001 tasks"],
-])("topics that do not fit are named, and none is created: %#", (parts, detail) => {
+])("mismatched topics are reported, and none is created: %#", (parts, detail) => {
   const { problem, missing } = configure(topology(...parts), TOPICS);
   expect([problem?.code, missing]).toEqual(["INCORRECTLY_PARTITIONED_TOPICS", []]);
   expect(problem?.detail).toContain(detail);
@@ -75,7 +75,7 @@ test.each<[Partial<Subtopology>[], string]>([
   expect(configure(topology(...parts), TOPICS).taskCounts.size).toBe(0);
 });
 
-test("a topology at all limits runs", () => {
+test("a topology at every size limit is accepted", () => {
   const count = String(TASKS_MAX / SUBTOPOLOGIES_MAX);
   const parts = Array.from({ length: SUBTOPOLOGIES_MAX }, (_, i) => ({
     sourceTopics: Array<string>(TOPICS_MAX / SUBTOPOLOGIES_MAX).fill("0".repeat(i % 100) + count),

@@ -31,7 +31,7 @@ const denying = (...rights: string[]): Authorizer => ({
 });
 
 describe("tasks", () => {
-  test("a task moves once its member has revoked it, and whoever waits asks again soon", async () => {
+  test("a task moves once its member has revoked it, and the waiting member heartbeats sooner", async () => {
     const { sim, a, b } = await started();
     await a.beat();
     await b.beat();
@@ -70,7 +70,7 @@ describe("tasks", () => {
     expect([a.standby, b.standby]).toEqual([b.active, a.active]);
   });
 
-  test("a member whose response was lost is told again; one that is further behind is fenced", async () => {
+  test("a lost response is repeated, and a member with an even older epoch is fenced", async () => {
     const { sim, a, b } = await started();
     await settle(a, b);
     await b.beat(LEAVE);
@@ -91,7 +91,7 @@ describe("tasks", () => {
     expect([a.active.length, b.active]).toEqual([3, []]);
   });
 
-  test("a silent member loses its tasks after its session, which a new coordinator begins anew", async () => {
+  test("a silent member loses its tasks after the session timeout, which restarts on a new coordinator", async () => {
     const { sim, a, b } = await started();
     await settle(a, b);
     await sim.clock.advance(30_000);
@@ -104,7 +104,7 @@ describe("tasks", () => {
     expect([a.active.length, await b.beat()]).toEqual([3, "UNKNOWN_MEMBER_ID"]);
   });
 
-  test("a member that does not revoke in time is removed, even if the log refuses that at first", async () => {
+  test("a member that does not revoke in time is removed, even if the log rejects that at first", async () => {
     const { sim, a, b } = await started();
     await a.beat();
     const all = a.tasks;
@@ -120,7 +120,7 @@ describe("tasks", () => {
     expect([b.active.length, await a.beat()]).toEqual([3, "UNKNOWN_MEMBER_ID"]);
   });
 
-  test("no member hears of a task before that is committed", async () => {
+  test("no member receives a task before the assignment is committed", async () => {
     const { sim, a } = await started();
     sim.partition.auto = false;
     const joining = sim.heartbeat(a.request, a.connection);
@@ -129,7 +129,7 @@ describe("tasks", () => {
     expect((await sim.answered(joining)).activeTasks).toHaveLength(1);
   });
 
-  test("a full group takes back a member, but no new one", async () => {
+  test("a full group lets a member rejoin, but rejects a new member", async () => {
     const { a, b } = await started({ "group.streams.max.size": 1 });
     await a.beat();
     a.reset();
@@ -161,7 +161,7 @@ describe("topics", () => {
     expect(await a.beat({ activeTasks: [{ subtopologyId: "0", partitions: [9] }] })).toBe("INVALID_REQUEST");
   });
 
-  test("internal topics are created if the client may, and the status says why they are not", async () => {
+  test("internal topics are created if the client is authorized, and otherwise the status gives the reason", async () => {
     const { sim, a } = await started();
     const detail = async () => (await a.beat(), a.last?.status?.[0]?.statusDetail);
     sim.deleteTopic("store");
@@ -179,14 +179,14 @@ describe("topics", () => {
     expect([await detail(), a.active.length]).toEqual([undefined, 3]);
   });
 
-  test("who may not describe a topic of the topology neither joins nor describes the group", async () => {
+  test("joining or describing the group needs DESCRIBE on every topic of the topology", async () => {
     const { sim, a, b } = await started();
     await a.beat();
     sim.api.authorizer = denying("describe topic store");
     expect([await b.beat(), named(await sim.describe())]).toEqual(Array(2).fill("TOPIC_AUTHORIZATION_FAILED"));
   });
 
-  test("another topology is refused, and an older one is stale", async () => {
+  test("another topology is rejected, and an older one is stale", async () => {
     const { a, b } = await started({}, { topology: { ...COUNTING, epoch: 2 } });
     const subtopologies = [{ subtopologyId: "0", sourceTopics: ["u"] }];
     await a.beat();
@@ -264,7 +264,7 @@ describe("offsets", () => {
     expect(await both("gone", a.epoch, 0)).toEqual(["UNKNOWN_MEMBER_ID", "UNKNOWN_MEMBER_ID"]);
   });
 
-  test("they stay while there are members, and expire with the group after it has been empty for long", async () => {
+  test("are kept while there are members, and expire with the group after it has been empty for long", async () => {
     const { sim, a } = await started({ "offsets.retention.minutes": 1, "offsets.retention.check.interval.ms": 5_000 });
     await a.beat();
     await commit(sim, "a0", a.epoch, 0);
@@ -277,7 +277,7 @@ describe("offsets", () => {
     expect([await committed(sim), named(await sim.describe())]).toEqual([-1n, "GROUP_ID_NOT_FOUND"]);
   });
 
-  test("they stay when an empty group becomes classic and comes back with another topology", async () => {
+  test("are kept when an empty group becomes classic and comes back with another topology", async () => {
     const { sim, a } = await started({ "group.initial.rebalance.delay.ms": 0 });
     const member = {
       groupId: "g",

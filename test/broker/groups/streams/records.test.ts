@@ -18,12 +18,12 @@ function read(line: string) {
   return found;
 }
 
-test("Kafka's records are written again byte for byte", () => {
+test("Kafka's records round-trip byte for byte", () => {
   const written = lines.map(read).map(({ group, change }) => recordOf(group, change));
   expect(written.map(({ key, value }) => `${hex(key)} ${hex(value)}`)).toEqual(lines);
 });
 
-test("replayed, they make a group that becomes stable, then empty, and is gone", () => {
+test("replaying Kafka's records yields a group that becomes stable, then empty, and is deleted", () => {
   const group = newStreamsGroup("g");
   const seen = lines.map((line) => {
     replay(group, read(line).change);

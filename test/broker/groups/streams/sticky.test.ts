@@ -53,7 +53,7 @@ function always(check: (now: Application, targets: Targets, before: Targets) => 
   fc.assert(property, { seed: 1071, numRuns: 200 });
 }
 
-describe("whatever came before", () => {
+describe("for any previous assignment", () => {
   test("every task is active once, and the counts of two members differ by one at most", () =>
     always((now, targets) => {
       const each = now.members.map((id) => tasksOf(targets, id, "active"));
@@ -62,7 +62,7 @@ describe("whatever came before", () => {
       expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1);
     }));
 
-  test("no even assignment keeps more active tasks in their members", () =>
+  test("no balanced assignment moves fewer active tasks", () =>
     always((now, targets, before) => {
       const all = allTasks(now);
       const had = now.members.map((id) => tasksOf(before, id, "active").filter((task) => all.includes(task)).length);

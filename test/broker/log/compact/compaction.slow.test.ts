@@ -64,7 +64,7 @@ function checkContents(log: PartitionLog, history: History, to: number): void {
 }
 
 describe.each([1, 2, 3, 4, 5, 6])("a log that was compacted, seed %i", (seed) => {
-  test("has the last values, and says the same after a start from its files and from its batches alone", async () => {
+  test("keeps the latest values, and is the same after a restart with or without its derived files", async () => {
     const history = historyOf(seed);
     const disk = new MemoryDisk();
     const life = new Incarnation(disk);
@@ -111,7 +111,7 @@ describe.each([1, 2, 3, 4, 5, 6])("a log that was compacted, seed %i", (seed) =>
     expect([...life.failures, ...again.failures, ...third.failures]).toEqual([]);
   });
 
-  test("is whole wherever a crash or a loss of power strikes", async () => {
+  test("is intact after a crash or power loss at any point", async () => {
     const history = historyOf(seed, 120);
     const draw = drawsFrom(seed);
     for (let crashAt = 1, done = false; !done; crashAt += 1 + draw(12)) {
@@ -149,7 +149,7 @@ describe.each([1, 2, 3, 4, 5, 6])("a log that was compacted, seed %i", (seed) =>
   });
 });
 
-test("whoever reads an old segment goes on with it until its files go", async () => {
+test("a reader can continue in a replaced segment until its files are deleted", async () => {
   const history = historyOf(7);
   const disk = new MemoryDisk();
   const life = new Incarnation(disk);
@@ -169,7 +169,7 @@ test("whoever reads an old segment goes on with it until its files go", async ()
   expect(life.failures).toEqual([]);
 });
 
-test("a cut below what was compacted empties the log, one above it does not", async () => {
+test("truncation below the compacted offset empties the log, and truncation above it does not", async () => {
   const history = historyOf(8);
   const disk = new MemoryDisk();
   const life = new Incarnation(disk);
@@ -188,7 +188,7 @@ test("a cut below what was compacted empties the log, one above it does not", as
   expect(life.failures).toEqual([]);
 });
 
-test("a cut during a pass ends it, and nothing is replaced that the cut has made wrong", async () => {
+test("truncation aborts a compaction pass, and no stale output replaces a segment", async () => {
   const history = historyOf(9);
   for (let after = 5; after < 120; after += 23) {
     const life = new Incarnation(new MemoryDisk());
@@ -209,7 +209,7 @@ test("a cut during a pass ends it, and nothing is replaced that the cut has made
   }
 });
 
-test("a damaged batch ends the pass, with its place, and stays", async () => {
+test("a corrupt batch aborts the pass, is reported with its location, and is kept", async () => {
   const history = historyOf(10);
   const disk = new MemoryDisk();
   const life = new Incarnation(disk);
@@ -228,7 +228,7 @@ test("a damaged batch ends the pass, with its place, and stays", async () => {
   expect(life.failures).toEqual([]);
 });
 
-test("a full disk ends the pass, and the log goes on", async () => {
+test("a full disk ends the pass, and the log continues", async () => {
   const history = historyOf(11);
   const disk = new MemoryDisk();
   const life = new Incarnation(disk);
@@ -245,7 +245,7 @@ test("a full disk ends the pass, and the log goes on", async () => {
   expect([life.failures, life.halted]).toEqual([[], null]);
 });
 
-test("the newest segment, what is young, and what is not stable yet are not touched", async () => {
+test("the active segment, recent records and unstable records are not compacted", async () => {
   const history = historyOf(12);
   const life = new Incarnation(new MemoryDisk());
   const log = await openLog(await life.open(), SMALL);

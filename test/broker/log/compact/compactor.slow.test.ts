@@ -76,7 +76,7 @@ describe.each(Array.from({ length: 25 }, (_, seed) => seed))("a compacted log, s
     expect(records).toEqual([...history.last().values()].sort((a, b) => a.offset - b.offset));
   });
 
-  test("lets tombstones go when their time is over, and markers once their data is gone", () => {
+  test("removes expired tombstones, and markers once their data is gone", () => {
     const first = pass(history.batches);
     const known = stateOf(history.batches);
     const again = (batches: readonly Uint8Array[], nowMs: number, forgetBelow = history.end) =>
@@ -95,7 +95,7 @@ describe.each(Array.from({ length: 25 }, (_, seed) => seed))("a compacted log, s
       if (header.control && header.recordCount > 0) expect(withData.has(header.producerId)).toBe(true);
   });
 
-  test("tells the same of offsets, leader epochs and producers", () => {
+  test("preserves offsets, leader epochs and producer state", () => {
     const known = stateOf(history.batches);
     let { left } = pass(history.batches);
     for (let day = 1; day < 5; day++)
@@ -118,7 +118,7 @@ describe.each(Array.from({ length: 25 }, (_, seed) => seed))("a compacted log, s
     }
   });
 
-  test("has no batch without records once every replica has it, but those with a producer's last sequence number", () => {
+  test("drops fully replicated empty batches, unless they hold a producer's last sequence number", () => {
     const known = stateOf(history.batches);
     let { left } = pass(history.batches, { known, logEnd: history.end, isEverywhere: true });
     for (let day = 1; day < 5; day++) {
@@ -133,7 +133,7 @@ describe.each(Array.from({ length: 25 }, (_, seed) => seed))("a compacted log, s
     expect(headers.at(-1)?.recordCount).toBeGreaterThan(0);
   });
 
-  test("is right with a map too small for all keys, pass by pass", () => {
+  test("is correct over several passes if the key map cannot hold all keys", () => {
     const many = historyOf(seed, 60, 4000);
     let batches: readonly Uint8Array[] = many.batches;
     let dirtyFrom = 0;
@@ -153,7 +153,7 @@ describe.each(Array.from({ length: 25 }, (_, seed) => seed))("a compacted log, s
   });
 });
 
-test("what changes nothing is copied byte for byte", () => {
+test("unchanged batches are copied byte for byte", () => {
   const history = historyOf(3);
   const known = stateOf(history.batches);
   const { left } = pass(pass(history.batches).left, { known }); // markers without data have their time by now
@@ -162,7 +162,7 @@ test("what changes nothing is copied byte for byte", () => {
   expect(Buffer.concat(again.left).equals(Buffer.concat(left))).toBe(true);
 });
 
-test("records without a key go, and are counted", () => {
+test("records without a key are removed, and are counted", () => {
   const batch = buildBatch([
     { key: null, value: Buffer.from("old"), timestamp: NOW },
     { key: Buffer.from("k"), value: Buffer.from("new"), timestamp: NOW },
@@ -173,7 +173,7 @@ test("records without a key go, and are counted", () => {
 });
 
 test.each([
-  ["a deletion", { key: Buffer.from("k"), value: null }],
+  ["a tombstone", { key: Buffer.from("k"), value: null }],
   ["a record without a key", { key: null, value: Buffer.from("v") }],
 ])("%s stays at the log's end until something follows", (_, last) => {
   const first = buildBatch([{ key: Buffer.from("k"), value: Buffer.from("v"), timestamp: NOW }]);
@@ -191,7 +191,7 @@ test.each([
   expect(contentsOf(Buffer.concat(later)).records.map((one) => one.offset)).not.toContain(1);
 });
 
-test("a key that looks like that of a marker has its own life (KAFKA-14055)", () => {
+test("a record key that equals a marker's key is compacted independently (KAFKA-14055)", () => {
   const history = new History(drawsFrom(1), 3);
   for (let i = 0; i < 40; i++) history.step();
   history.settle();
@@ -207,8 +207,8 @@ test("a key that looks like that of a marker has its own life (KAFKA-14055)", ()
 test.each([
   ["a flipped bit in a record", (log: Buffer, at: number) => void (log[at + 70] = (log[at + 70] ?? 0) ^ 1)],
   ["a flipped bit in an offset", (log: Buffer, at: number) => void (log[at + 7] = (log[at + 7] ?? 0) ^ 64)],
-  ["a length that cannot be", (log: Buffer, at: number) => void log.writeInt32BE(7, at + 8)],
-])("%s is told, with its place", (_, damage) => {
+  ["an invalid length", (log: Buffer, at: number) => void log.writeInt32BE(7, at + 8)],
+])("%s is reported with its location", (_, damage) => {
   const { batches } = historyOf(5, 40);
   const log = Buffer.concat(batches);
   const place = batches.slice(0, 20).reduce((sum, one) => sum + one.length, 0);

@@ -27,7 +27,7 @@ function lastOf(log: PartitionLog, history: History): Map<string, Written> {
 }
 
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(
-  "a follower that copies while its leader compacts, and loses power now and then, ends with the same, seed %i",
+  "a follower converges with a compacting leader despite repeated power losses, seed %i",
   async (seed) => {
     const draw = drawsFrom(seed);
     const history = new History(draw, 12);
@@ -73,7 +73,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
   },
 );
 
-test("a follower that has copied a compacted log, and is cut below what that had looked at, copies all of it again", async () => {
+test("a follower that is truncated below the compacted offset fetches the whole log again", async () => {
   const history = new History(drawsFrom(3), 12);
   for (let i = 0; i < 200; i++) history.step();
   history.settle();
@@ -99,7 +99,7 @@ test("a follower that has copied a compacted log, and is cut below what that had
 });
 
 test.each([1, 2, 3, 4])(
-  "a damaged follower shows no key again whose deletion the others have forgotten, seed %i",
+  "a corrupt follower does not resurrect a key whose tombstone the other replicas have removed, seed %i",
   async (seed) => {
     const history = new History(drawsFrom(seed), 40);
     for (let i = 0; i < 200; i++) history.step();

@@ -25,7 +25,7 @@ const isClosed = (log: PartitionLog): boolean => {
 };
 
 test.each(Array.from({ length: 12 }, (_, seed) => seed))(
-  "the log is whole after a crash at any call, seed %i",
+  "the log is intact after a crash at any disk call, seed %i",
   async (seed) => {
     const draw = drawsFrom(seed + 100);
     const history = new History(draw, 8);

@@ -69,7 +69,7 @@ test("neither a stale high watermark nor an interrupted pass discards the deadli
 test.each([
   ["an upgrade", "0\n1\nt 0 2\n"],
   ["a rollback that compacted further", `0\n2\nt 0 2\n~due@1:t 0 ${Number.MAX_SAFE_INTEGER}\n`],
-])("after %s, a pass is stored for delete.retention.ms later", async (_, checkpoint) => {
+])("after %s, a compaction pass is scheduled for delete.retention.ms later", async (_, checkpoint) => {
   const disk = await compactedOnce();
   disk.damage(`data/${CLEANED}`, () => Buffer.from(checkpoint));
   const { life, directory } = await open(disk);

@@ -10,7 +10,7 @@ const hexOf = ({ a, b, c, d }: KeyHash): string => {
   return bytes.toString("hex");
 };
 
-test("a key's hash is MD5 under its known start value, and another one under any other", () => {
+test("a key's hash equals MD5 with the standard initial state, and differs with any other", () => {
   const known = new KeyHash(MD5_START);
   const other = new KeyHash([1, 2, 3, 4]);
   const draw = drawsFrom(1);
@@ -49,7 +49,7 @@ describe("the map of keys", () => {
     for (let n = 0; n < 21_000; n++) if (map.get(key(n)) !== (model.get(n) ?? -1)) expect.fail(`key ${n}`);
   });
 
-  test("takes no more than its bytes, and then only keys that it knows", () => {
+  test("stays within its size, and accepts only known keys once it is full", () => {
     const maxBytes = 1 << 20;
     const map = new KeyMap(maxBytes);
     let n = 0;

@@ -116,42 +116,39 @@ describe("a log that moves from disk to disk", () => {
     await sim.close();
   });
 
-  test.each(seeds(2))(
-    "is in one folder, with all that was synced, after a crash at any call, seed %i",
-    async (seed) => {
-      const draw = drawsFrom(seed);
-      const history = historyOf(seed, 60);
-      const homes = new Set<string>();
-      for (let crashAt = 1, isOver = false; !isOver; crashAt += 1 + draw(14)) {
-        const { sim, machine, node } = await filled(seed * 10_000 + crashAt, history, 6);
-        await node.log.raiseStart(offset(headersOf(history.batches[1] as Uint8Array)[0]?.base ?? 0));
-        const how = () => (draw(4) === 0 ? "kill" : "power");
-        machine.crashAfter(crashAt, node.world, how());
-        node.world.own(node.moveTo(B), "moving");
-        node.world.own(feed(node, history.batches.slice(6), 8), "writing");
-        await sim.until("moved, or crashed", () => node.world.halted || foldersOn(machine).join() === `${B}/t-0`);
-        isOver = !node.world.halted;
-        if (isOver) machine.powerLoss();
+  test.each(seeds(2))("is in one directory, with all synced data, after a crash at any call, seed %i", async (seed) => {
+    const draw = drawsFrom(seed);
+    const history = historyOf(seed, 60);
+    const homes = new Set<string>();
+    for (let crashAt = 1, isOver = false; !isOver; crashAt += 1 + draw(14)) {
+      const { sim, machine, node } = await filled(seed * 10_000 + crashAt, history, 6);
+      await node.log.raiseStart(offset(headersOf(history.batches[1] as Uint8Array)[0]?.base ?? 0));
+      const how = () => (draw(4) === 0 ? "kill" : "power");
+      machine.crashAfter(crashAt, node.world, how());
+      node.world.own(node.moveTo(B), "moving");
+      node.world.own(feed(node, history.batches.slice(6), 8), "writing");
+      await sim.until("moved, or crashed", () => node.world.halted || foldersOn(machine).join() === `${B}/t-0`);
+      isOver = !node.world.halted;
+      if (isOver) machine.powerLoss();
 
-        const interrupted = boot(machine);
-        machine.crashAfter(60 + draw(120), interrupted, how());
-        interrupted.own(start(interrupted), "starting");
-        await sim.sleep(draw(60));
-        machine.crash();
+      const interrupted = boot(machine);
+      machine.crashAfter(60 + draw(120), interrupted, how());
+      interrupted.own(start(interrupted), "starting");
+      await sim.sleep(draw(60));
+      machine.crash();
 
-        const again = await start(boot(machine));
-        expect(again.found).toHaveLength(1);
-        homes.add(again.found.join());
-        expect(again.log.recovery.lostBelowDurable).toBe(false);
-        expect(again.log.start).toBe(node.log.start);
-        expect(again.log.end).toBeGreaterThanOrEqual(node.log.durableEnd);
-        expectPrefix(again.log, history);
-        await sim.until("one folder is left", () => foldersOn(machine).length === 1);
-        await sim.close();
-      }
-      expect([...homes].sort()).toEqual([A, B]);
-    },
-  );
+      const again = await start(boot(machine));
+      expect(again.found).toHaveLength(1);
+      homes.add(again.found.join());
+      expect(again.log.recovery.lostBelowDurable).toBe(false);
+      expect(again.log.start).toBe(node.log.start);
+      expect(again.log.end).toBeGreaterThanOrEqual(node.log.durableEnd);
+      expectPrefix(again.log, history);
+      await sim.until("one folder is left", () => foldersOn(machine).length === 1);
+      await sim.close();
+    }
+    expect([...homes].sort()).toEqual([A, B]);
+  });
 
   test.each(seeds(1))("loses nothing when either disk fails at any time, and comes back, seed %i", async (seed) => {
     const draw = drawsFrom(seed);
@@ -201,7 +198,7 @@ describe("a move", () => {
     return { sim, machine, node, only, restart: () => start(boot(machine), settings, topic) };
   }
 
-  test("keeps to the rate, and shows how far it is", async () => {
+  test("obeys the throttle, and reports its progress", async () => {
     const { sim, node, only } = await slow();
     const sinceMs = sim.nowMs;
     expect(await node.moveTo(B)).toEqual({ error: "NONE", message: null });
@@ -213,7 +210,7 @@ describe("a move", () => {
     await sim.close();
   });
 
-  test("stands still at a rate of 0, and goes on at once when that is raised", async () => {
+  test("pauses at a rate of 0, and resumes immediately when the rate is raised", async () => {
     const { sim, node, only } = await slow();
     node.given.rate = 0;
     await node.moveTo(B);
@@ -226,7 +223,7 @@ describe("a move", () => {
     await sim.close();
   });
 
-  test.each([3, 0])("copies again what a truncation to %i has replaced by as many other bytes", async (to) => {
+  test.each([3, 0])("recopies data that was truncated to %i and replaced by data of the same size", async (to) => {
     const { sim, node, only } = await slow();
     await node.moveTo(B);
     await sim.sleep(1_500);
@@ -238,7 +235,7 @@ describe("a move", () => {
     await sim.close();
   });
 
-  test("is redirected, and cancelled by naming the replica's own folder, even if that is cordoned", async () => {
+  test("is redirected, and cancelled by naming the replica's own directory, even if that is cordoned", async () => {
     const { sim, machine, node } = await slow();
     await node.moveTo(B);
     await sim.sleep(1_000);
@@ -251,7 +248,7 @@ describe("a move", () => {
     await sim.close();
   });
 
-  test("is resumed after a restart, also with the longest name of a topic", async () => {
+  test("is resumed after a restart, even with the longest name of a topic", async () => {
     const { sim, machine, node, only, restart } = await slow("t".repeat(249));
     await node.moveTo(B);
     await sim.sleep(1_000);
@@ -278,7 +275,7 @@ describe("a move", () => {
   test.each([
     ["before it begins", 0, 19 << 20],
     ["meanwhile", 1_000, 0],
-  ])("fails, and frees what it took, if the target is short of room %s", async (_, afterMs, freeBytes) => {
+  ])("fails, and deletes its copy, if the target lacks disk space %s", async (_, afterMs, freeBytes) => {
     const { sim, machine, node, only } = await slow();
     const fill = () => machine.disk.volume("/b").leaveFree(freeBytes);
     if (afterMs === 0) fill();
@@ -300,7 +297,7 @@ describe("a move", () => {
     await sim.close();
   });
 
-  test("leaves what it has copied as a stray when the log's own disk fails", async () => {
+  test("leaves its partial copy as a stray when the log's own disk fails", async () => {
     const { sim, machine, node } = await slow();
     await node.moveTo(B);
     await sim.sleep(1_000);
@@ -310,7 +307,7 @@ describe("a move", () => {
   });
 });
 
-test("of a log's folders, one is deleted only beside a newer or an equal one, and one that may be old is not trusted", () => {
+test("a log's directory is deleted only if a newer or equal copy exists, and a possibly stale copy is not trusted", () => {
   expect(fatesOf([null], false)).toEqual(["keep"]);
   expect(fatesOf([null, "moving-in"], false)).toEqual(["keep", "delete"]);
   expect(fatesOf(["moving-out", "moving-in"], true)).toEqual(["keep", "delete"]);

@@ -12,14 +12,14 @@ const dirt = (some: Partial<CompactionBacklog>): CompactionBacklog => ({
   ...some,
 });
 
-describe("the next log", () => {
+describe("the next log to compact", () => {
   const named = (name: string, some: Partial<CompactionBacklog>, leastRatio = 0.5) => ({
     name,
     dirt: dirt(some),
     leastRatio,
   });
 
-  test("is the dirtiest of those that are dirty enough", () => {
+  test("is the dirtiest log above the minimum dirty ratio", () => {
     const logs = [
       named("clean", { cleanBytes: 100 }),
       named("half", { cleanBytes: 50, dirtyBytes: 50 }),
@@ -32,7 +32,7 @@ describe("the next log", () => {
     expect(chooseLog([])).toBeNull();
   });
 
-  test("is one that has waited beyond max.compaction.lag.ms, whatever its share", () => {
+  test("is a log that has exceeded max.compaction.lag.ms, regardless of its dirty ratio", () => {
     const late = named("late", { cleanBytes: 1000, dirtyBytes: 1, overdueMs: 5 });
     const later = named("later", { cleanBytes: 1000, dirtyBytes: 1, overdueMs: 50 });
     expect(chooseLog([named("dirty", { dirtyBytes: 9 }), late, later])?.name).toBe("later");
@@ -40,7 +40,7 @@ describe("the next log", () => {
   });
 });
 
-test("reads and writes keep to the rate, over any time", () => {
+test("compaction I/O obeys the throttle over any interval", () => {
   const rate = new IoRate();
   let nowMs = 1000;
   for (let i = 0; i < 500; i++) nowMs += rate.waitMs(1000, 100_000, nowMs) + (i % 7);
@@ -96,7 +96,7 @@ describe("brokers", () => {
     expect([...compaction.states()]).toMatchObject([{ topic: "t", partition: 0, heldBy: "active", failed: null }]);
   });
 
-  test("forget a deleted key once its time is over, and never while a replica is away", async () => {
+  test("remove an expired tombstone, but never while a replica is offline", async () => {
     cluster.write([{ kind: "feature-level", level: 2 }]);
     const topicId = compactedTopic({ "delete.retention.ms": "200" });
     await cluster.until(() => cluster.state(1).role === "leader", "leads");
@@ -128,7 +128,7 @@ describe("brokers", () => {
     expect((held(2)?.log.end ?? -1) === held(1)?.log.end).toBe(true);
   });
 
-  test("forget deleted keys of a log that nobody writes to any more", async () => {
+  test("remove the tombstones of an idle log", async () => {
     cluster.write([{ kind: "feature-level", level: 2 }]);
     const topicId = compactedTopic({ "delete.retention.ms": "5000" });
     await cluster.until(() => cluster.state(1).role === "leader", "leads");
@@ -160,7 +160,7 @@ describe("brokers", () => {
     expect(held(2)?.log.segments[0]?.lastAppendMs).toBeLessThanOrEqual(writtenMs);
   });
 
-  test("tell of a damaged batch that a follower finds, and copy the log anew once nobody counts on that one", async () => {
+  test("report a corrupt batch on a follower, and refetch the log once that replica is not needed", async () => {
     cluster.write([{ kind: "feature-level", level: 2 }]);
     cluster.settings.set("log.cleaner.enable", 0);
     const topicId = compactedTopic();
@@ -189,7 +189,7 @@ describe("brokers", () => {
     expect((await cluster.consume(2, topicId)).slice(-3).map((one) => one.trim())).toEqual(["57", "58", "59"]);
   });
 
-  test("end a pass at once when they stop", async () => {
+  test("abort a compaction pass immediately on shutdown", async () => {
     cluster.write([{ kind: "feature-level", level: 2 }]);
     cluster.settings.set("log.cleaner.io.max.bytes.per.second", 10);
     const topicId = compactedTopic();

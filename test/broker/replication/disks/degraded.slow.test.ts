@@ -43,7 +43,7 @@ async function startWithSlowReplica(minIsr: number, syncMs = 500): Promise<void>
   expect(outside(2)).toEqual([0]);
 }
 
-test("only the replicas on the slow one of two disks leave, status names it, and they return without any load", async () => {
+test("only replicas on the slower of two disks leave the ISR, status names the disk, and they rejoin without load", async () => {
   await start();
   stage.volume(2, "/b").syncDelayMs = 1_000;
   await writeFor(35_000);
@@ -129,7 +129,7 @@ test.each([1, 2])(
   },
 );
 
-test("a hiccup of 15 s changes nothing", async () => {
+test("a disk stall of 15 s changes nothing", async () => {
   await start(1);
   const before = stage.partitions();
   const { disk } = stage.cluster.node(2).machine;

@@ -28,7 +28,7 @@ class Disk {
   }
 }
 
-test("a disk is slow after five slow windows in a row, and a shorter hiccup is forgotten", () => {
+test("a disk is slow after five slow windows in a row, and a shorter stall is ignored", () => {
   const disk = new Disk();
   expect([disk.run(4, 2_000), disk.run(1, 2), disk.run(4, 2_000)]).toEqual(["normal", "normal", "normal"]);
   expect(disk.run(1, 2_000)).toBe("slow");

@@ -25,7 +25,7 @@ async function failed(): Promise<readonly number[]> {
   return lost;
 }
 
-test("its replicas leave the ISR, and the broker goes on with those of its other disk", async () => {
+test("a failed disk's replicas leave the ISR, and the broker keeps serving its other disk", async () => {
   const lost = await failed();
   for (const p of stage.partitions()) expect(p.isr.includes(nodeId(2)), `t-${p.index}`).toBe(!lost.includes(p.index));
   const preferring = stage.partitions().filter((p) => p.replicas[0] === 2);
@@ -40,7 +40,7 @@ test("its replicas leave the ISR, and the broker goes on with those of its other
   ]);
 });
 
-test("an empty disk in its place is filled again; the old one is refused", async () => {
+test("an empty replacement disk is refilled, and the old disk is rejected", async () => {
   const lost = await failed();
   expect(await stage.replicas(2).replaceDirectory("/b")).toMatchObject({ error: "KAFKA_STORAGE_ERROR" });
   expect(await stage.replicas(2).replaceDirectory("/a")).toMatchObject({ error: "INVALID_REQUEST" });
@@ -60,7 +60,7 @@ test("an empty disk in its place is filled again; the old one is refused", async
   await stage.expectAllRecords();
 });
 
-test("a node starts without it, does not move its replicas to the other disk, and takes it back when it is repaired", async () => {
+test("a node starts without a failed disk, does not move its replicas, and uses it again after repair", async () => {
   const lost = await failed();
   await stage.restart(2);
   await stage.write();
@@ -75,7 +75,7 @@ test("a node starts without it, does not move its replicas to the other disk, an
   await stage.expectAllRecords();
 });
 
-test("a partition's only copy has no leader until its disk is back; a replacement is refused", async () => {
+test("a partition's only copy has no leader until its disk is back; a replacement is rejected", async () => {
   stage = await DiskCluster.make(1);
   await stage.create("t", 2, 1);
   await stage.create("u", 2, 1);
@@ -104,7 +104,7 @@ test("a partition's only copy has no leader until its disk is back; a replacemen
   expect(leaders()).toEqual([1, null]);
 });
 
-test("the other disk keeps a note of the failure, so that the next start writes again what is only in the page cache", async () => {
+test("the failure is recorded on the other disk, so that the next start rewrites data that is only in the page cache", async () => {
   await failed();
   const notes = async () =>
     (await stage.replicas(2).world.disk.list("/a")).filter(({ name }) => name.startsWith("sync-failed."));
@@ -116,7 +116,7 @@ test("the other disk keeps a note of the failure, so that the next start writes 
   expect(await notes()).toEqual([]);
 });
 
-test("a disk that is not mounted at a start is offline, and its partitions do not begin anew", async () => {
+test("a disk that is not mounted at a start is offline, and its partitions are not recreated", async () => {
   stage = await DiskCluster.make(1);
   await stage.create("t", 4, 1);
   await stage.write();
@@ -132,7 +132,7 @@ test("a disk that is not mounted at a start is offline, and its partitions do no
   await stage.expectAllRecords();
 });
 
-test("a disk that was replaced is not taken for its successor", async () => {
+test("a disk that was replaced is not mistaken for its successor", async () => {
   const lost = await failed();
   const old = stage.volume(2, "/b");
   const mountOld = stage.unmount(2, "/b");
@@ -163,7 +163,7 @@ test("the logs of a disk that was not in log.dirs at the last start count as los
   await stage.expectAllRecords();
 });
 
-test("starts without one disk and then without the other give up no partition", async () => {
+test("starts without one disk and then without the other discard no partition", async () => {
   stage = await DiskCluster.make(1);
   await stage.create("t", 4, 1);
   await stage.write();
@@ -175,7 +175,7 @@ test("starts without one disk and then without the other give up no partition", 
   await stage.expectAllRecords();
 });
 
-test("damage that cannot be marked, since its disk has failed, does not end the broker", async () => {
+test("corruption that cannot be marked, since its disk has failed, does not halt the broker", async () => {
   stage = await DiskCluster.make(3);
   await stage.create("t", 6, 3);
   await stage.write();
@@ -186,7 +186,7 @@ test("damage that cannot be marked, since its disk has failed, does not end the 
   await stage.until("they are offline", () => stage.withCondition(2, "offline").length === 3);
 });
 
-test("a disk that fails while compaction replaces a segment does not end the broker", async () => {
+test("a disk that fails while compaction replaces a segment does not halt the broker", async () => {
   stage = await DiskCluster.make(3, { "log.cleaner.backoff.ms": "100" });
   const configs = Object.entries({ "cleanup.policy": "compact", "internal.segment.bytes": "1024" });
   await stage.withClient(1, (client) => createTopic(client, "t", { partitions: 2, replicas: 3, configs }));
@@ -196,7 +196,7 @@ test("a disk that fails while compaction replaces a segment does not end the bro
   await stage.until("it is offline", () => stage.withCondition(2, "offline").length > 0);
 });
 
-test("a folder without a topic id goes once its replica is opened on another disk, or is set aside if it has records", async () => {
+test("a directory without a topic id is deleted once its replica is opened on another disk, or is set aside if it has records", async () => {
   stage = await DiskCluster.make(1);
   await stage.create("t", 4, 1);
   await stage.write();
@@ -216,7 +216,7 @@ test("a folder without a topic id goes once its replica is opened on another dis
   expect(names.filter((name) => name.startsWith(`${halfMade}`) || name === damaged)).toEqual([]);
 });
 
-test("the last disk that fails ends the node", async () => {
+test("the node halts when its last disk fails", async () => {
   stage = await DiskCluster.make(1);
   stage.cluster.node(1).wanted = false;
   for (const path of ["/a", "/b"]) stage.volume(1, path).failed = true;

@@ -7,7 +7,7 @@ import { noteFailure } from "../../../../src/broker/replication/disks/failure-no
 import { openLogDirectories } from "../../../../src/broker/replication/log-directories.js";
 import { hostMaking } from "../../../platform/host/making.js";
 
-test("at the next start a note on another disk marks the logs of the failed one, and no others", async () => {
+test("at the next start, a failure record on another disk marks only the logs of the failed disk", async () => {
   const making = await hostMaking();
   onTestFinished(() => making.end());
   const world = await making.world({ disk: "d" });
@@ -23,7 +23,7 @@ test("at the next start a note on another disk marks the logs of the failed one,
   await after.each((one) => one.close(-1n));
 });
 
-test("a directory that is cut off, for whatever file, is marked itself: the other disk may fail as well", async () => {
+test("a directory that goes offline because of any file is marked itself, since the other disk may fail too", async () => {
   const making = await hostMaking();
   onTestFinished(() => making.end());
   const world = await making.world({ disk: "d" });

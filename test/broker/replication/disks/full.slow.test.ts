@@ -30,7 +30,7 @@ async function refusal() {
   return (await stage.replicas(stage.leaderOf("t", 0) ?? -1).produce([item], options).done)[0];
 }
 
-test("a broker without room hands over and leaves the ISR; it takes no records until it has room, and then comes back", async () => {
+test("a broker with a full disk hands over leadership, leaves the ISR, and accepts no records until it has space again", async () => {
   await start();
   await leave(LITTLE, 2);
   await stage.until("it has left", () => stage.partitions().every((p) => p.leader !== 2 && !p.isr.includes(nodeId(2))));
@@ -48,7 +48,7 @@ test("a broker without room hands over and leaves the ISR; it takes no records u
   await stage.expectAllRecords();
 });
 
-test("a follower without room still deletes what its leader deletes", async () => {
+test("a follower with a full disk still follows its leader's deletions", async () => {
   await start();
   await leave(LITTLE, 2);
   await stage.until("it has left", () => stage.withCondition(2, "full").length === 6);
@@ -59,7 +59,7 @@ test("a follower without room still deletes what its leader deletes", async () =
   expect([...stage.replicas(2).held].find(({ partition }) => partition === 0)?.log.bytes).toBe(0);
 });
 
-test("when all are full, leaders stay where they are, records can be read, and producers are told why they wait", async () => {
+test("when all disks are full, leaders do not move, records can be read, and producers get the reason", async () => {
   await start();
   await leave(LITTLE, 1, 2, 3);
   await stage.until("all are full", () => [1, 2, 3].every((id) => stage.withCondition(id, "full").length === 6));
@@ -81,7 +81,7 @@ test("when all are full, leaders stay where they are, records can be read, and p
   await stage.expectAllRecords();
 });
 
-test("full replicas come back into the ISR after a crash of all, so that everything can be read", async () => {
+test("full replicas come back into the ISR after a crash of all brokers, so that everything can be read", async () => {
   await start();
   await leave(LITTLE, 1, 2, 3);
   await stage.sim.sleep(1_000);
@@ -91,7 +91,7 @@ test("full replicas come back into the ISR after a crash of all, so that everyth
   await stage.expectAllRecords();
 });
 
-test("a leader with room refuses records while a follower that it needs has none", async () => {
+test("a leader with disk space rejects records while a follower that it needs has none", async () => {
   await start();
   const leader = stage.leaderOf("t", 0);
   const followers = [1, 2, 3].filter((id) => id !== leader);
@@ -107,7 +107,7 @@ test("a leader with room refuses records while a follower that it needs has none
   expect(await refusal()).toMatchObject({ error: "INVALID_RECORD" });
 });
 
-test("too few replicas are explained by the failed disks of the others", async () => {
+test("the error for too few replicas names the failed disks of the other brokers", async () => {
   await start();
   const leader = stage.leaderOf("t", 0);
   for (const id of [1, 2, 3].filter((one) => one !== leader)) {

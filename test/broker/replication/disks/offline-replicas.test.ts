@@ -10,7 +10,7 @@ const OFFLINE = { topicId: NO_UUID, partition: 0, paths: ["/b"], replacement: nu
 const alone = (lastKnownElr: readonly number[]) =>
   ({ replicas: [SELF], leader: null, isr: [], elr: [], lastKnownElr }) as unknown as PartitionImage;
 
-test("an only copy begins anew after a give-up, and not because a registration took its disk for lost", () => {
+test("a sole replica is recreated after its loss is accepted, and not because a registration reported its disk lost", () => {
   const [givenUp, lost] = [alone([]), alone([1])];
   expect([nextStep(OFFLINE, givenUp, SELF, 5n), isLastCopy(givenUp, SELF)]).toEqual(["report-lost", false]);
   expect([nextStep(OFFLINE, lost, SELF, 5n), isLastCopy(lost, SELF)]).toEqual(["wait", true]);

@@ -13,7 +13,7 @@ function spread(count: number, ...disks: readonly Partial<Candidate>[]): readonl
   return candidates.map(({ logs }) => logs);
 }
 
-test("logs are spread in proportion to free room", () => {
+test("logs are spread in proportion to free disk space", () => {
   expect(spread(12, {}, { freeBytes: 200 }, { freeBytes: 300 })).toEqual([2, 4, 6]);
 });
 

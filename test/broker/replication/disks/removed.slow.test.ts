@@ -44,7 +44,7 @@ describe.each(["raft", "zookeeper"])("with %s", (coordination) => {
     ["removed from log.dirs", ["/a"], {}],
     ["replaced by a mistyped path", ["/a", "/data/typo"], {}],
     ["removed, with unclean elections enabled,", ["/a"], { "unclean.leader.election.enable": "true" }],
-  ])("only replicas in a directory that was %s stay offline until it is back", async (_, paths, settings) => {
+  ])("sole replicas in a directory that was %s stay offline until it is back", async (_, paths, settings) => {
     await start(1, 1, settings);
     const onB = stage.held(1, "/b");
     for (let i = 0; i < 2; i++) {
@@ -57,7 +57,7 @@ describe.each(["raft", "zookeeper"])("with %s", (coordination) => {
     await stage.expectAllRecords();
   });
 
-  test("only replicas stay offline while none of the broker's disks is mounted", async () => {
+  test("sole replicas stay offline while none of the broker's disks is mounted", async () => {
     await start(1, 1);
     let mounts: (() => void)[] = [];
     await stage.restart(1, () => (mounts = ["/a", "/b"].map((path) => stage.unmount(1, path))));
@@ -91,7 +91,7 @@ describe.each(["raft", "zookeeper"])("with %s", (coordination) => {
     expect(jumped.sort()).toEqual(lost);
   });
 
-  test("a directory that is removed from all brokers at once loses no record", async () => {
+  test("a directory that is removed from all brokers at the same time loses no record", async () => {
     await start(3, 3, { "min.insync.replicas": "2", "cordoned.log.dirs": "/a" });
     const restartAll = async (paths: readonly string[]) => {
       for (const id of [1, 2, 3]) stage.down(id);

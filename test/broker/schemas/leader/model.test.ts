@@ -58,61 +58,58 @@ class Model {
   }
 }
 
-test.each(Array.from({ length: 20 }, (_, seed) => seed))(
-  "the registry does what its model does, seed %i",
-  async (seed) => {
-    const random = SeededRandom.from(seed);
-    const [stage, model] = [new RegistryStage(), new Model()];
+test.each(Array.from({ length: 20 }, (_, seed) => seed))("the registry matches its model, seed %i", async (seed) => {
+  const random = SeededRandom.from(seed);
+  const [stage, model] = [new RegistryStage(), new Model()];
 
-    for (let step = 0; step < 120; step++) {
-      const [subject, schema] = [
-        SUBJECTS[random.below(SUBJECTS.length)] ?? "",
-        SCHEMAS[random.below(SCHEMAS.length)] ?? "",
+  for (let step = 0; step < 120; step++) {
+    const [subject, schema] = [
+      SUBJECTS[random.below(SUBJECTS.length)] ?? "",
+      SCHEMAS[random.below(SCHEMAS.length)] ?? "",
+    ];
+    const [path, version, permanent, kind] = [
+      `/subjects/${subject}`,
+      1 + random.below(4),
+      random.below(2) === 0,
+      random.below(10),
+    ];
+    let [answer, expected]: unknown[] = [];
+    if (kind < 3)
+      [answer, expected] = [
+        await stage.ask(`POST ${path}/versions`, " ".repeat(random.below(2)) + schema),
+        model.register(subject, schema),
       ];
-      const [path, version, permanent, kind] = [
-        `/subjects/${subject}`,
-        1 + random.below(4),
-        random.below(2) === 0,
-        random.below(10),
+    else if (kind < 5)
+      [answer, expected] = [
+        await stage.ask(`DELETE ${path}/versions/${version}?permanent=${permanent}`),
+        model.delete(subject, version, permanent),
       ];
-      let [answer, expected]: unknown[] = [];
-      if (kind < 3)
-        [answer, expected] = [
-          await stage.ask(`POST ${path}/versions`, " ".repeat(random.below(2)) + schema),
-          model.register(subject, schema),
-        ];
-      else if (kind < 5)
-        [answer, expected] = [
-          await stage.ask(`DELETE ${path}/versions/${version}?permanent=${permanent}`),
-          model.delete(subject, version, permanent),
-        ];
-      else if (kind < 8)
-        [answer, expected] = [
-          await stage.ask(`DELETE ${path}?permanent=${permanent}`),
-          model.delete(subject, null, permanent),
-        ];
-      else if (kind < 9) {
-        const id = Math.max(1, model.highestId - 3 + random.below(7));
-        await stage.ask("PUT /mode?force=true", { mode: "IMPORT" });
-        [answer, expected] = [
-          await stage.ask(`POST ${path}/versions`, { schema: `a i${id}?`, id, version }),
-          model.import(subject, version, id),
-        ];
-        await stage.ask("DELETE /mode");
-      } else {
-        if (permanent) stage.compact();
-        stage.reload();
-      }
-      expect({ step, answer }).toMatchObject({ answer: expected });
-
-      const rows = (await stage.ask("GET /schemas?deleted=true")) as Row[];
-      const seen = rows.map(({ subject, version, id, schema, deleted }) => ({ subject, version, id, schema, deleted }));
-      expect(seen).toEqual(SUBJECTS.flatMap((name) => model.of(name)));
-      const id = 1 + random.below(model.highestId + 1);
-      expect(await stage.ask(`GET /schemas/ids/${id}/schema`)).toBe(
-        model.rows.find((row) => row.id === id)?.schema ?? 40403,
-      );
+    else if (kind < 8)
+      [answer, expected] = [
+        await stage.ask(`DELETE ${path}?permanent=${permanent}`),
+        model.delete(subject, null, permanent),
+      ];
+    else if (kind < 9) {
+      const id = Math.max(1, model.highestId - 3 + random.below(7));
+      await stage.ask("PUT /mode?force=true", { mode: "IMPORT" });
+      [answer, expected] = [
+        await stage.ask(`POST ${path}/versions`, { schema: `a i${id}?`, id, version }),
+        model.import(subject, version, id),
+      ];
+      await stage.ask("DELETE /mode");
+    } else {
+      if (permanent) stage.compact();
+      stage.reload();
     }
-    expect(stage.warnings).toEqual([]);
-  },
-);
+    expect({ step, answer }).toMatchObject({ answer: expected });
+
+    const rows = (await stage.ask("GET /schemas?deleted=true")) as Row[];
+    const seen = rows.map(({ subject, version, id, schema, deleted }) => ({ subject, version, id, schema, deleted }));
+    expect(seen).toEqual(SUBJECTS.flatMap((name) => model.of(name)));
+    const id = 1 + random.below(model.highestId + 1);
+    expect(await stage.ask(`GET /schemas/ids/${id}/schema`)).toBe(
+      model.rows.find((row) => row.id === id)?.schema ?? 40403,
+    );
+  }
+  expect(stage.warnings).toEqual([]);
+});

@@ -39,7 +39,7 @@ describe("the records of _schemas", () => {
     ]);
   });
 
-  test("are replayed without a parser, and what has no meaning here is skipped", async () => {
+  test("are replayed without a parser, and unsupported records are skipped", async () => {
     const stage = new RegistryStage();
     stored(stage, "s", 1, 7, "( not a schema");
     for (const keytype of ["NOOP", "CONTEXT", "ASSOC", "LATER"]) stage.append({ keytype, magic: 0 }, {});
@@ -73,7 +73,7 @@ describe("the records of _schemas", () => {
     ]);
   });
 
-  test("keep the GUID that another registry gave, also when its version is gone", async () => {
+  test("keep the GUID that another registry gave, even when its version is gone", async () => {
     const [stage, guid] = [new RegistryStage(), "01010101-0101-0101-0101-010101010101"];
     stored(stage, "s", 1, 4, "a", { md5: Buffer.alloc(16, 1).toString("base64") });
     expect(await stage.ask("POST /subjects/t/versions", "a")).toMatchObject({ id: 4, guid });
@@ -82,7 +82,7 @@ describe("the records of _schemas", () => {
     expect(await compacted(stage).ask(`GET /schemas/guids/${guid}`)).toMatchObject({ guid, schema: "a" });
   });
 
-  test("a schema in another printed form is found, and is printed again only once", async () => {
+  test("a schema with different formatting is found, and is reformatted only once", async () => {
     const stage = new RegistryStage();
     stored(stage, "s", 1, 1, "a\n  B");
     stored(stage, "s", 2, 2, "(");
@@ -92,7 +92,7 @@ describe("the records of _schemas", () => {
     expect(stage.threads.jobs).toBe(jobs);
   });
 
-  test("a version that cannot be parsed is a reason, until the level is NONE", async () => {
+  test("an unparsable version fails the compatibility check, unless the level is NONE", async () => {
     const stage = new RegistryStage();
     stored(stage, "s", 1, 1, "(");
     expect(JSON.stringify(await stage.call("POST /subjects/s/versions", "a"))).toMatch(
@@ -117,7 +117,7 @@ describe("the records of _schemas", () => {
     expect(await compacted(stage).ask("GET /subjects?deleted=true")).toEqual([]);
   });
 
-  test("compaction does not bring back what another registry has cleared", async () => {
+  test("compaction does not bring back entries that another registry has cleared", async () => {
     const stage = new RegistryStage();
     for (const version of [1, 2]) stored(stage, "s", version, version, `a${version}`);
     stored(stage, "t", 1, 3, "b");

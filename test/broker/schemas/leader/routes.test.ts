@@ -376,7 +376,7 @@ describe("the registry's routes", () => {
       ]);
   });
 
-  test("a schema of 4 MiB is the largest, and a list of more than 16 MiB is read in parts", async () => {
+  test("a schema is limited to 4 MiB, and a list of more than 16 MiB is read in pages", async () => {
     const [stage, most] = [new RegistryStage(), "a".repeat(4 * 1024 * 1024)];
     for (const subject of "stuvw")
       expect((await stage.call(`POST /subjects/${subject}/versions`, most)).status).toBe(200);
@@ -386,7 +386,7 @@ describe("the registry's routes", () => {
     expect(await stage.ask("GET /schemas?offset=4&limit=3")).toHaveLength(1);
   });
 
-  test("text beyond ASCII passes the parser's thread unchanged, also beside what it refers to", async () => {
+  test("non-ASCII text passes through the parser's thread unchanged, even with references", async () => {
     const named = (name: string, type: string) =>
       JSON.stringify({ type: "record", name, doc: "ü 🛶\n", fields: [{ name: "a", type }] });
     const references = [{ name: "Inner", subject: "inner", version: 1 }];
@@ -421,7 +421,7 @@ describe("the registry's routes", () => {
     await play(steps, stage);
   });
 
-  test("Avro is stored as it is printed, and a refusal names the field", async () => {
+  test("Avro is stored in its formatted form, and an error names the field", async () => {
     const record = (...names: string[]) =>
       JSON.stringify({ type: "record", name: "R", fields: names.map((name) => ({ name, type: "int" })) }, null, 2);
     const stage = await play(
@@ -454,7 +454,7 @@ describe("schemas from another registry", () => {
     return stage;
   }
 
-  test("an id of a context is neither answered with another schema nor assigned again", async () => {
+  test("an id of a context is neither resolved to another schema nor assigned again", async () => {
     const stage = migrated(
       { subject: "pay", id: 1, schema: '"long"' },
       { subject: ":.eu:pay", id: 1, schema: '"int"' },
@@ -584,7 +584,7 @@ describe("schemas from another registry", () => {
 });
 
 describe("the broker's memory", () => {
-  test("a full registry takes no new version until one is deleted for good, also after loading", async () => {
+  test("a full registry takes no new version until one is deleted permanently, even after loading", async () => {
     const stage = new RegistryStage();
     stage.bytesMax = 10_000;
     await play([["POST /subjects/s/versions", "a".repeat(10_000), { id: 1 }]], stage);
@@ -604,7 +604,7 @@ describe("the broker's memory", () => {
   test.each([
     ["a", 9],
     ["\u20ac", 4],
-  ])("a share of 1 MiB holds large schemas with %s %i times", async (sign, count) => {
+  ])("a memory budget of 1 MiB holds large schemas with %s %i times", async (sign, count) => {
     const stage = new RegistryStage();
     const share = stage.memoryBudget.shares.schemas;
     share.limitBytes = 2 ** 20;
@@ -627,7 +627,7 @@ describe("the broker's memory", () => {
     expect(share.peakBytes).toBeLessThan(share.limitBytes);
   });
 
-  test("a body of very many JSON values is refused unparsed; what stands in its strings does not count", async () => {
+  test("a body of very many JSON values is rejected unparsed; the content of its strings does not count", async () => {
     const many = (count: number) => Array.from({ length: count }, () => 0);
     await play([
       ["POST /subjects/s/versions", { schema: "a", other: many(REGISTRY_LIMITS.bodyValues) }, 413],
@@ -638,7 +638,7 @@ describe("the broker's memory", () => {
   });
 });
 
-describe("rights", () => {
+describe("permissions", () => {
   const allBut =
     (action: RegistryAction, subject: string | null): Rights =>
     (a, s) =>
@@ -684,7 +684,7 @@ describe("rights", () => {
     expect(await stage.ask(line, body)).not.toBe(40301);
   });
 
-  test("lists leave out what may not be read", async () => {
+  test("lists omit entries that the client may not read", async () => {
     const stage = await play([
       ...TWO_SUBJECTS,
       [
@@ -704,7 +704,7 @@ describe("rights", () => {
     await play(steps, stage, allBut("read", "s"));
   });
 
-  test("a producer may confirm the level in force, which does not pin it", async () => {
+  test("a producer may set the compatibility level that is already in effect, which stores no override", async () => {
     const steps: readonly Step[] = [
       ["PUT /config/s", { compatibility: "BACKWARD" }, { compatibility: "BACKWARD" }],
       ["PUT /config/s", { compatibility: "BACKWARD", normalize: true }, 40301],

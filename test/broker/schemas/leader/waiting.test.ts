@@ -19,13 +19,13 @@ const saying = (code: number, words: string) => ({
 });
 
 describe("the registry's writes", () => {
-  test("at the same time give one id for each schema, and are checked against each other", async () => {
+  test("that are concurrent assign one id per schema, and are checked against each other", async () => {
     const stage = new RegistryStage();
     const answers = await Promise.all(["a", " a", "b", "a c?"].map((schema) => stage.ask(REGISTER, schema)));
     expect(answers).toMatchObject([{ id: 1, version: 1 }, { id: 1, version: 1 }, 409, { id: 2, version: 2 }]);
   });
 
-  test("hold up neither reads nor known schemas, and are not seen before they are committed", async () => {
+  test("block neither reads nor known schemas, and are not seen before they are committed", async () => {
     const stage = new RegistryStage();
     await stage.ask(REGISTER, "a");
     const release = holdWrites(stage);
@@ -38,7 +38,7 @@ describe("the registry's writes", () => {
     expect(await pending).toMatchObject({ id: 2 });
   });
 
-  test("are answered in time, and one that has timed out in the queue is never written", async () => {
+  test("get a response in time, and a write that timed out in the queue is never applied", async () => {
     const stage = new RegistryStage();
     const release = holdWrites(stage);
     const [first, second] = [stage.call(REGISTER, "a"), stage.call(REGISTER, "a b?")];
@@ -52,7 +52,7 @@ describe("the registry's writes", () => {
     expect(await third).toMatchObject({ id: 2, version: 2 });
   });
 
-  test("are refused when too many wait", async () => {
+  test("are rejected when too many wait", async () => {
     const stage = new RegistryStage();
     const release = holdWrites(stage);
     const put = () => stage.call("PUT /config", { compatibility: "FULL" });
@@ -63,7 +63,7 @@ describe("the registry's writes", () => {
     expect(await put()).toMatchObject({ status: 200 });
   });
 
-  test("are decided again after another writer's record, but not for ever", async () => {
+  test("are retried after another writer's record, a limited number of times", async () => {
     const stage = new RegistryStage();
     stage.beforeWrite = () => {
       if (stage.records.length === 0)
@@ -83,7 +83,7 @@ describe("the registry's writes", () => {
     );
   });
 
-  test("that wait are answered at the end of the epoch, and the one in the log by the log", async () => {
+  test("fail at the end of the leader epoch if they are queued, while an appended write completes", async () => {
     const stage = new RegistryStage();
     const release = holdWrites(stage);
     const [first, second] = [stage.ask(REGISTER, "a"), stage.ask(REGISTER, "a b?")];
@@ -98,7 +98,7 @@ describe("the registry's writes", () => {
 });
 
 describe("the parser's thread", () => {
-  test("ends when it is idle, and a known schema does not start it again", async () => {
+  test("exits when it is idle, and a known schema does not start it again", async () => {
     const stage = new RegistryStage();
     await stage.ask(REGISTER, " a ");
     await stage.advance(60_000);
@@ -107,7 +107,7 @@ describe("the parser's thread", () => {
     expect([stage.threads, stage.timers]).toEqual([{ started: 1, ended: 1, jobs: 1 }, 0]);
   });
 
-  test("is ended by the time limit, and the next schema gets another", async () => {
+  test("is terminated on timeout, and the next schema gets a new thread", async () => {
     const stage = new RegistryStage();
     stage.beforeJob = () => (stage.threads.jobs === 1 ? never() : undefined);
     const [slow, next] = [stage.call(REGISTER, "a"), stage.ask(REGISTER, "b")];
@@ -121,7 +121,7 @@ describe("the parser's thread", () => {
     ["fault", null, "failed: a fault of the parser"],
     ["deep", null, "nested too deeply"],
     ["a", "ERR_WORKER_OUT_OF_MEMORY", "requires more than 512 MB"],
-  ])("fails with %s %s, and the registry goes on", async (schema, code, words) => {
+  ])("fails with %s %s, and the registry continues", async (schema, code, words) => {
     const stage = new RegistryStage();
     if (code !== null) stage.beforeJob = () => Promise.reject(Object.assign(new Error("ended"), { code }));
     expect(await stage.call(REGISTER, schema)).toMatchObject(saying(42201, words));

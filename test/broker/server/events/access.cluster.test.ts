@@ -44,7 +44,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-test("a super user sees all, from every node that runs", async () => {
+test("a super user sees all events of every running node", async () => {
   const view = await read("root");
   expect(view?.sources.map(({ node, role, reach }) => `${role} ${node} ${reach}`)).toEqual([
     ...["broker 1 answered", "broker 2 answered", "broker 3 refused"],
@@ -54,7 +54,7 @@ test("a super user sees all, from every node that runs", async () => {
   expect(JSON.stringify(view)).toContain("salaries");
 });
 
-test("the right to one topic shows its events, and no other name or node", async () => {
+test("permission on one topic shows its events, and no other name or node", async () => {
   const view = await read("reader");
   expect(view?.events).toContainEqual(expect.objectContaining({ kind: "isr-shrank", replica: 3 }));
   expect(view?.events.filter((one) => !("topics" in one))).toEqual([]);
@@ -64,13 +64,13 @@ test("the right to one topic shows its events, and no other name or node", async
   await expect(read("reader", { only: "nodes" })).rejects.toThrow("Cluster authorization failed");
 });
 
-test("the right to the cluster shows nodes, and no topic", async () => {
+test("permission on the cluster shows node events, and no topic", async () => {
   const view = await read("operator");
   expect(view?.events).toContainEqual(expect.objectContaining({ kind: "broker-fenced", node: 3 }));
   expect(JSON.stringify(view)).not.toMatch(/orders|salaries/);
 });
 
-test("a user without rights is refused, and so is a filter that makes no sense", async () => {
+test("a user without permissions is rejected, and so is an invalid filter", async () => {
   await expect(read("stranger")).rejects.toThrow("Cluster authorization failed");
   await expect(read("root", { limit: 2_001 })).rejects.toThrow("the limit must be from 1 to 2000");
   await expect(read("root", { partition: 1 })).rejects.toThrow("a partition filter requires a topic");

@@ -35,7 +35,7 @@ function node() {
   return { world, served, load: async () => (await sleep(0), { longestMs, share: busyMs / nowMs }) };
 }
 
-test("a controller reads its ring once in a turn, for less than half of its time", async () => {
+test("a controller reads its event buffer once per tick, for less than half of its time", async () => {
   const { world, served, load } = node();
   serveEvents(world, 1, () => ({ clusterId: "", awaits: null }));
   const ask = () =>
@@ -52,7 +52,7 @@ test("a controller reads its ring once in a turn, for less than half of its time
   expect(await ask()).toBe(true);
 });
 
-test("so does a broker, which refuses those who would wait too long", async () => {
+test("a broker limits its event reads, and rejects requests that would wait too long", async () => {
   const { world, load } = node();
   const coordination = { onSession: () => undefined, image: { brokers: () => [] }, awaits: null };
   const events = new ClusterEvents(world, { nodeId: 1, coordination } as unknown as ClusterEventsParts);

@@ -30,7 +30,7 @@ function storm(ring: EventRing, first: number): void {
 const eventsOf = (ring: EventRing, query: Partial<EventQuery>) =>
   select(ring, 3, { ...ALL, ...query }).noted.map(({ event }) => event);
 
-test("a storm takes an entry for each block, and leaves its cause and other kinds in place", () => {
+test("an event storm uses one entry per block, and evicts neither its cause nor other event kinds", () => {
   const ring = new EventRing({ wallMs: () => 1 });
   ring.note({ kind: "broker-fenced", cause: "refused" }, 1);
   ring.notePartition({ topic: "t0", partition: 7 }, { kind: "damage-found", offset: 5, hasOtherCopy: true });
@@ -53,7 +53,7 @@ test("a storm takes an entry for each block, and leaves its cause and other kind
   );
 });
 
-test("events with figures of their own are bounded too, and the same one later is another event", () => {
+test("events with distinct values are bounded too, and a later repetition is a separate event", () => {
   let nowMs = 0;
   const ring = new EventRing({ wallMs: () => nowMs });
   const note = (partition: number, to: number) =>
@@ -68,7 +68,7 @@ test("events with figures of their own are bounded too, and the same one later i
   expect(eventsOf(ring, { sinceMs: 1_000 }).map(partitionsText)).toEqual(["t-1, t-2", "t-3"]);
 });
 
-test("a sync that a pause has made long is no slow disk", () => {
+test("a sync that a process pause prolonged is not reported as a slow disk", () => {
   const kinds = (tookMs: number) => {
     const events: ClusterEvent[] = [
       { kind: "node-paused", forMs: 3_000, atMs: 10_000, by: 1, node: 1 },

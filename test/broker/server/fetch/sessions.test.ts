@@ -61,7 +61,7 @@ function cache(
   };
 }
 
-test("consumers beyond the memory share fetch without a session, and followers always get one", () => {
+test("consumers beyond the memory budget fetch without a session, and followers always get one", () => {
   const share = new MemoryShare("fetch-sessions", 2_500);
   const { resolve } = cache(10, share);
   expect(resolve(ask(0, 0, [0, 1, 2])).sessionId).not.toBe(0);
@@ -75,14 +75,14 @@ test("consumers beyond the memory share fetch without a session, and followers a
   expect(share.peakBytes).toBeLessThanOrEqual(share.limitBytes);
 });
 
-describe("the table of KIP-227", () => {
+describe("session id and epoch (KIP-227)", () => {
   test("0, -1: a full fetch without a session", () => {
     const { resolve, sessions } = cache();
     expect(resolve(ask(0, -1, [0, 1]))).toMatchObject({ error: "NONE", sessionId: 0, incremental: false });
     expect(sessions.count).toBe(0);
   });
 
-  test("0, 0: a full fetch that begins one; then only what changed is listed, and all of it is known", () => {
+  test("0, 0: a full fetch creates a session, which keeps all partitions while later requests list only changes", () => {
     const { resolve } = cache();
     const begun = resolve(ask(0, 0, [0, 1, 2]));
     expect(begun.sessionId).toBeGreaterThan(0);
@@ -102,7 +102,7 @@ describe("the table of KIP-227", () => {
     expect(resolve(ask(begun.sessionId, 1)).partitions.map((one) => one.partition)).toEqual([1, 2, 0]);
   });
 
-  test("id, 0: ends that one and begins another", () => {
+  test("id, 0: closes the session and creates another", () => {
     const { resolve, sessions } = cache();
     const first = resolve(ask(0, 0, [0]));
     const second = resolve(ask(first.sessionId, 0, [0]));
@@ -111,7 +111,7 @@ describe("the table of KIP-227", () => {
     expect(resolve(ask(first.sessionId, 1)).error).toBe("FETCH_SESSION_ID_NOT_FOUND");
   });
 
-  test("id, -1: ends it", () => {
+  test("id, -1: closes the session", () => {
     const { resolve, sessions } = cache();
     const begun = resolve(ask(0, 0, [0]));
     expect(resolve(ask(begun.sessionId, -1, [0])).sessionId).toBe(0);
@@ -119,22 +119,27 @@ describe("the table of KIP-227", () => {
   });
 
   test.each([
-    ["an id that nobody has", (id: number) => ask(id + 1, 1), 12, "FETCH_SESSION_ID_NOT_FOUND"],
-    ["no id with an epoch", () => ask(0, 3), 12, "FETCH_SESSION_ID_NOT_FOUND"],
-    ["an epoch too early", (id: number) => ask(id, 2), 12, "INVALID_FETCH_SESSION_EPOCH"],
-    ["ids in a session of names", (id: number) => ask(id, 1, [0], { byId: true }), 13, "FETCH_SESSION_TOPIC_ID_ERROR"],
-  ] as const)("%s is refused", (_, request, version, error) => {
+    ["an unknown session id", (id: number) => ask(id + 1, 1), 12, "FETCH_SESSION_ID_NOT_FOUND"],
+    ["an epoch without a session id", () => ask(0, 3), 12, "FETCH_SESSION_ID_NOT_FOUND"],
+    ["an unexpected epoch", (id: number) => ask(id, 2), 12, "INVALID_FETCH_SESSION_EPOCH"],
+    [
+      "a topic id in a session that uses topic names",
+      (id: number) => ask(id, 1, [0], { byId: true }),
+      13,
+      "FETCH_SESSION_TOPIC_ID_ERROR",
+    ],
+  ] as const)("%s is rejected", (_, request, version, error) => {
     const { resolve } = cache();
     const begun = resolve(ask(0, 0, [0]));
     expect(resolve(request(begun.sessionId), { version })).toMatchObject({ error, sessionId: 0, partitions: [] });
   });
 
-  test("before version 7 there are none", () =>
+  test("there are no sessions before version 7", () =>
     expect(cache().resolve(ask(0, 0, [0]), { version: 6 }).sessionId).toBe(0));
 });
 
-describe("room", () => {
-  test("none is refused one while others are used; after two idle minutes the oldest makes room", () => {
+describe("a full session cache", () => {
+  test("serves new fetches without a session, and evicts the oldest session after two idle minutes", () => {
     const { resolve, sessions } = cache(2);
     const first = resolve(ask(0, 0, [0]), { nowMs: 0 });
     resolve(ask(0, 0, [0]), { nowMs: 1 });
@@ -144,7 +149,7 @@ describe("room", () => {
     expect(sessions.count).toBe(2);
   });
 
-  test("a follower takes a client's, and has one at a time", () => {
+  test("evicts a consumer's session for a follower, which has one session at a time", () => {
     const { resolve, sessions } = cache(1);
     resolve(ask(0, 0, [0]));
     const first = resolve(ask(0, 0, [0]), { replica: 2 });

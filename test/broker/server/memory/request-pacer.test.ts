@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { RequestPacer } from "../../../../src/broker/server/memory/request-pacer.js";
 import { Simulation } from "../../../../src/testing/sim-host/simulation.js";
 
-test("a burst of expensive requests is spread over turns, in order of arrival", async () => {
+test("a burst of expensive requests is spread over event loop iterations, in order of arrival", async () => {
   const sim = new Simulation({ seed: 1, guarded: false });
   onTestFinished(() => sim.end());
   const pacer = new RequestPacer(sim.machine("broker").start().world({ role: "broker" }));

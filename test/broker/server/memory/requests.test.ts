@@ -40,7 +40,7 @@ test("requests that wait for a dead follower do not block other partitions", asy
   expect(await Promise.all(waiting)).not.toContain(null);
 });
 
-test("uploads hold about what they have sent, so those that announce more than the limit delay nobody", async () => {
+test("partly received requests hold memory only for received bytes, so large announced sizes delay no client", async () => {
   const begun = produceFrame("a", LIMIT / 8).subarray(0, 30_000);
   for (const { connection } of await broker.connectMany(40)) connection.write([begun]);
   await broker.sim.sleep(500);
@@ -82,7 +82,7 @@ test("slow uploads complete under pressure", async () => {
   expect(await Promise.all(slow.map((one) => one.produce("a", 3 * BATCH)))).toEqual([0, 0]);
 });
 
-test("parked fetches and the requests behind them yield their memory", async () => {
+test("delayed fetches and the requests queued behind them release their memory", async () => {
   const parked = { maxWaitMs: 2 ** 30, minBytes: 2 ** 30, repeats: 500 };
   for (const one of await broker.connectMany(40)) void Promise.all([one.fetch("a", parked), one.produce("b", BATCH)]);
   await broker.sim.sleep(2_000);
@@ -100,7 +100,7 @@ test("a request with too many elements or bytes closes its connection", async ()
   expect(broker.shares.requests.rejections).toBe(1);
 });
 
-test("connections beyond the share get Metadata but no records, until another one closes", async () => {
+test("connections beyond the memory budget get Metadata but no records, until another one closes", async () => {
   broker.shares.connections.limitBytes = CONNECTION_BYTES.plain.open;
   await broker.connectMany(2 * SPARE_SLOTS);
   await broker.sim.sleep(100);
@@ -124,7 +124,7 @@ test("a host that leaks connections is rejected, and other hosts still get recor
   expect(await client.produce("a", 1)).toBe(0);
 });
 
-test("many parked fetches do not make a producer wait for a slow upload", async () => {
+test("many delayed fetches do not make a producer wait for a slow upload", async () => {
   const parked = { maxWaitMs: 30_000, minBytes: 2 ** 30, repeats: 40 };
   for (const one of await broker.connectMany(150))
     void (async () => {

@@ -122,7 +122,7 @@ test("a consumer that half-closes its connection gets its whole response", async
   expect((await response)?.bytes).toBeGreaterThan(5 * BATCH);
 });
 
-test("a batch larger than the request and response shares is written and read", async () => {
+test("a batch larger than the request and response memory budgets is written and read", async () => {
   expect(await client.produce("b", LIMIT + MB)).toBe(0);
   expect((await client.fetch("b"))?.bytes).toBeGreaterThan(LIMIT + MB);
 });
@@ -170,7 +170,7 @@ test("large Metadata responses wait for memory", async () => {
   expect(broker.shares.responses.waits).toBeGreaterThan(0);
 });
 
-test("clients that do not read their Metadata responses are closed for one that waits, but frozen consumers are not", async () => {
+test("clients that do not read their Metadata responses are closed for a waiting client, but frozen consumers are not", async () => {
   broker.shares.responses.limitBytes = MB;
   const thaw = await freeze(3, (one) => one.fetch("a"));
   const names = range(10).map((i) => String(i).repeat(15_000));

@@ -44,7 +44,7 @@ async function join(client: Client, metadata: Buffer) {
   return frame && decodeResponse(JoinGroupResponse, 3, frame).body;
 }
 
-test("members whose JoinGroup requests together exceed the request share join one generation", async () => {
+test("members whose JoinGroup requests together exceed the request memory budget join one generation", async () => {
   const groups = await startCoordinator();
   const subscriptions = range(50).map((i) => Buffer.alloc(LIMIT / 40, i));
   const joined = await Promise.all(subscriptions.map(async (one) => join(await broker.connect(), one)));

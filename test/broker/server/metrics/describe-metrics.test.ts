@@ -19,13 +19,13 @@ async function described(metrics: readonly Metric[], rights: (right: string) => 
   return (await metricsFor(services, { nodeId: -1, seriesMax }, { may, could: may })).body;
 }
 
-test("it needs the right to describe the cluster's settings", async () => {
+test("DescribeMetrics needs DESCRIBE_CONFIGS on the cluster", async () => {
   const body = await described([metric("up", [{}, 1])], (right) => right !== "describe-configs cluster");
   expect(body?.errorCode).toBe(errorCode("CLUSTER_AUTHORIZATION_FAILED"));
   expect(body?.metrics).toBeUndefined();
 });
 
-test("it names no topic or group that the client may not describe, and nothing that clients have pushed", async () => {
+test("DescribeMetrics names no topic or group that the client may not describe, and nothing that clients have pushed", async () => {
   const odd = 'a "b"\\\n,topic="open';
   const rights = ["describe-configs cluster", "describe topic open", `describe group ${odd}`];
   const metrics = [
@@ -47,7 +47,7 @@ test("it names no topic or group that the client may not describe, and nothing t
   ]);
 });
 
-test("of 20,000 series it has the largest, and their number", async () => {
+test("DescribeMetrics returns the largest of 20,000 series, and the total count", async () => {
   const rows = Array.from({ length: 20_000 }, (_, i) => [{ topic: `t${i}` }, (i * 7_919) % 20_000] as const);
   const [found] = (await described([{ name: "size", ...samples(rows) }], () => true, 3))?.metrics ?? [];
   expect([found?.count, found?.series?.map(({ value }) => value)]).toEqual([20_000, [19_999, 19_998, 19_997]]);

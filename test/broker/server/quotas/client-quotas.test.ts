@@ -28,14 +28,14 @@ function produce(
 
 const total = (waits: readonly number[]) => waits.reduce((sum, one) => sum + one, 0);
 
-test("a producer is as fast as its quota says, after a window's worth that comes at once", () => {
+test("a producer is limited to its quota after an initial burst of one window", () => {
   const waits = produce([{ user: "alice", producer_byte_rate: 10_000 }], { requests: 200 });
   expect(waits.slice(0, 10)).toEqual(Array.from({ length: 10 }, () => 0));
   expect(total(waits)).toBeGreaterThanOrEqual((200 - 11) * SECOND);
   expect(total(waits)).toBeLessThanOrEqual(200 * SECOND);
 });
 
-test("who has no quota does not wait, whatever others have", () => {
+test("a client without a quota is not throttled, regardless of other quotas", () => {
   expect(total(produce([{ user: "bob", producer_byte_rate: 1 }], {}))).toBe(0);
   expect(total(produce([{ user: "alice", consumer_byte_rate: 1 }], {}))).toBe(0);
   expect(total(produce([{ ip: "127.0.0.1", connection_creation_rate: 1 }], {}))).toBe(0);
@@ -50,7 +50,7 @@ test("nodes of this cluster have no quota", () => {
   expect(total(produce(everybody, { user: "cluster" }))).toBeGreaterThan(0);
 });
 
-test("the nearest quota counts, in Kafka's order", () => {
+test("the most specific quota applies, in Kafka's order of precedence", () => {
   const order: readonly SetQuota[] = [
     { user: "alice", client: "c", producer_byte_rate: 1 },
     { user: "alice", client: null, producer_byte_rate: 2 },
@@ -77,7 +77,7 @@ test("the nearest quota counts, in Kafka's order", () => {
   ]);
 });
 
-test("names that look like others' are nobody else's", () => {
+test("names such as a/b, <default> and __proto__ do not collide with other quota entities", () => {
   const quotas = quotasWith(new TestClock(), [
     { user: "a/b", producer_byte_rate: 1 },
     { user: "a", client: "b", producer_byte_rate: 2 },
@@ -100,7 +100,7 @@ test("names that look like others' are nobody else's", () => {
   ]);
 });
 
-test("clients of a user share the user's quota, and not their own", () => {
+test("a user's clients share a user quota, but not a per-client quota", () => {
   const clock = new TestClock();
   const quotas = quotasWith(clock, [
     { user: "alice", producer_byte_rate: 100 },
@@ -115,7 +115,7 @@ test("clients of a user share the user's quota, and not their own", () => {
   expect([waits("bob", "one"), waits("bob", "two")]).toEqual([false, false]);
 });
 
-test("a quota that is changed or taken away counts at once, and what was used stays known", () => {
+test("changing or removing a quota applies immediately, and keeps the recorded usage", () => {
   const clock = new TestClock();
   const quotas = quotasWith(clock, [{ user: "alice", producer_byte_rate: 1_000 }]);
   const waitMs = () => {
@@ -130,7 +130,7 @@ test("a quota that is changed or taken away counts at once, and what was used st
   expect(quotas.inForce).toBe(false);
 });
 
-test("what changes is taken over alone, and the rest stays", () => {
+test("an update replaces only the changed quotas", () => {
   const quotas = quotasWith(new TestClock(), [
     { user: "alice", producer_byte_rate: 1, consumer_byte_rate: 2 },
     { client: "c", producer_byte_rate: 3 },
@@ -166,14 +166,14 @@ describe("a consumer", () => {
     return { ms: clock.now - began, empty };
   }
 
-  test("is sent as much as its quota says, and nothing instead of too much", () => {
+  test("is limited to its quota, and gets an empty response instead of exceeding it", () => {
     const { ms, empty } = consume(10_000, 10_000, 2_000_000);
     expect(ms).toBeGreaterThanOrEqual((200 - 11) * SECOND);
     expect(ms).toBeLessThanOrEqual(220 * SECOND);
     expect(empty).toBeGreaterThan(0);
   });
 
-  test("gets a batch that is larger than its whole window allows, and pays for it afterwards", () => {
+  test("gets a batch that is larger than its whole window allows, and is throttled afterwards", () => {
     const clock = new TestClock();
     const quotas = quotasWith(clock, [{ client: null, consumer_byte_rate: 10 }]);
     const first = requestOf("alice");
@@ -186,7 +186,7 @@ describe("a consumer", () => {
   });
 });
 
-test("the event loop's time is a quota too: a second's wait at most, and none for whoever is not answered", () => {
+test("request_percentage throttles for at most a second, and never a request without a response", () => {
   const quotas = quotasWith(new TestClock(), [{ user: "alice", request_percentage: 5 }]);
   const waitMs = (answered: boolean) => {
     const request = requestOf("alice");
@@ -197,7 +197,7 @@ test("the event loop's time is a quota too: a second's wait at most, and none fo
   expect([waitMs(true), waitMs(true)]).toEqual([0, SECOND]); // 800 ms of 10 s are 8 %
 });
 
-describe("changes to the cluster", () => {
+describe("controller mutations", () => {
   const topics = [{ partitions: 8 }, { partitions: 8 }, { partitions: 1 }];
   const pay = (rate: number, version: number, errors: readonly ("NONE" | "TOPIC_ALREADY_EXISTS")[]) => {
     const clock = new TestClock();
@@ -211,26 +211,26 @@ describe("changes to the cluster", () => {
     return { clock, ask };
   };
 
-  test("are refused once the last ones are not paid for, and the answer says when they are", () => {
+  test("are rejected while the quota is exceeded, with the throttle time in the response", () => {
     const { clock, ask } = pay(1, 6, ["NONE", "NONE", "NONE"]);
     expect(ask()).toEqual({ within: 2, beyond: 1, waitMs: 5 * SECOND }); // 11 there are, 16 were taken
     clock.now += 5 * SECOND;
     expect(ask()).toEqual({ within: 1, beyond: 2, waitMs: 8 * SECOND });
   });
 
-  test("are made for older clients, which wait afterwards", () => {
+  test("are accepted from older clients, which are throttled afterwards", () => {
     const { ask } = pay(1, 5, ["NONE", "NONE", "NONE"]);
     expect(ask()).toEqual({ within: 3, beyond: 0, waitMs: 6 * SECOND });
   });
 
-  test("cost nothing where the controller refuses them", () => {
+  test("use no quota if the controller rejects them", () => {
     const { ask } = pay(1, 5, ["TOPIC_ALREADY_EXISTS", "TOPIC_ALREADY_EXISTS", "NONE"]);
     for (let i = 0; i < 10; i++) expect(ask()).toEqual({ within: 3, beyond: 0, waitMs: 0 });
   });
 });
 
-describe("clients that are remembered", () => {
-  test("are bounded in number, however many ids somebody makes up", () => {
+describe("tracked clients", () => {
+  test("are bounded in number, however many client ids are used", () => {
     const clock = new TestClock();
     const quotas = quotasWith(clock, [{ client: null, producer_byte_rate: 1_000 }]);
     for (let i = 0; i < 30_000; i++) {
@@ -255,7 +255,7 @@ describe("clients that are remembered", () => {
     expect(quotas.accounts()).toHaveLength(1);
   });
 
-  test("have one account for all ids that begin with the same 255 letters", () => {
+  test("have one account for all ids that begin with the same 255 characters", () => {
     const quotas = quotasWith(new TestClock(), [{ client: null, producer_byte_rate: 1_000 }]);
     for (let i = 0; i < 10; i++)
       quotas.settle(requestOf("alice", "x".repeat(30_000) + String(i)), {

@@ -62,7 +62,7 @@ async function topicId(client: KafkaClient) {
   return topics[0]?.topicId ?? NO_UUID;
 }
 
-test("a producer and a consumer are as fast as their quotas say, and are told when to go on", async () => {
+test("a producer and a consumer are limited to their quotas, and receive throttle times", async () => {
   const [requests, bytes, rate] = [12, 50_000, 200_000];
   const leastMs = ((requests - 1) * bytes * 1_000) / rate - WINDOW_MS; // the last one's wait is not waited for
   await withClient(port, async (client) => {
@@ -107,7 +107,7 @@ test("a producer and a consumer are as fast as their quotas say, and are told wh
   });
 });
 
-test("one that is held back for hours leaves others alone", async () => {
+test("a client that is throttled for hours does not affect other clients", async () => {
   await setQuota(OURS, "producer_byte_rate", 1);
   const kafka = new Kafka({ brokers: [cluster.bootstrapServers], clientId: "quiet", logLevel: logLevel.NOTHING });
   const quiet = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
@@ -132,7 +132,7 @@ test("one that is held back for hours leaves others alone", async () => {
   await setQuota(OURS, "producer_byte_rate", null);
 });
 
-test("topics beyond a quota are refused with the error that clients try again", async () => {
+test("topics beyond a quota are rejected with a retriable error", async () => {
   await setQuota(OURS, "controller_mutation_rate", 0.001);
   await withClient(port, async (client) => {
     const create = async (...names: readonly string[]) => {

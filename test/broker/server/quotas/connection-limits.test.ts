@@ -57,7 +57,7 @@ class Door {
   }
 }
 
-test("max.connections counts those of all listeners, and one that leaves makes room", () => {
+test("max.connections counts all listeners, and a closed connection frees a slot", () => {
   const door = new Door({ "max.connections": "3" });
   const first = door.come("10.0.0.1");
   expect([door.letIn(1, "10.0.0.2", "A"), door.letIn(1, "10.0.0.3", "B")]).toEqual([1, 1]);
@@ -69,14 +69,14 @@ test("max.connections counts those of all listeners, and one that leaves makes r
   expect(door.letIn(2, "10.0.0.4")).toBe(1);
 });
 
-test("a listener may have a limit of its own, and changes count at once", () => {
+test("a listener may have a limit of its own, and changes apply immediately", () => {
   const door = new Door({ "max.connections": "5", "listener.name.client.max.connections": "2" });
   expect([door.letIn(5, "10.0.0.1", "CLIENT"), door.letIn(5, "10.0.0.1", "OTHER")]).toEqual([2, 3]);
   door.set({ "max.connections": "10", "listener.name.client.max.connections": "4" });
   expect(door.letIn(5, "10.0.0.1", "CLIENT")).toBe(2);
 });
 
-test("max.connections.per.ip has exceptions, by address", () => {
+test("max.connections.per.ip can be overridden per address", () => {
   const door = new Door({
     "max.connections.per.ip": "2",
     "max.connections.per.ip.overrides": "10.0.0.1:3, ::1:1,0:0:0:0:0:0:0:2:0",
@@ -95,13 +95,13 @@ test.each([
   ["10.0.0.1:3;10.0.0.2:4", false],
   ["client.example.com:3", false],
   [`${"1:".repeat(20_000)}x`, false],
-])("exceptions are checked where they are set: %s", (text, holds) => {
+])("overrides are validated when they are set: %s", (text, holds) => {
   const setting = brokerSetting("max.connections.per.ip.overrides");
   if (setting === null) throw new Error("there is that setting");
   expect(invalidReason(setting, text) === null).toBe(holds);
 });
 
-test("new connections come at the rate that is set, in all, on a listener and from an address", () => {
+test("the connection creation rate is limited per broker, listener and address", () => {
   const perMinute = (door: Door, host: string, listener = "CLIENT") => {
     let welcome = 0;
     for (let i = 0; i < 600; i++) {
@@ -126,13 +126,13 @@ test("new connections come at the rate that is set, in all, on a listener and fr
   expect(perMinute(new Door({ "max.connection.creation.rate": "0" }), "10.0.0.1")).toBe(0);
 });
 
-test("one address that knocks without end takes nothing from others", () => {
+test("a connection flood from one address does not use up the rate of other addresses", () => {
   const door = new Door({ "max.connection.creation.rate": "10" }, [{ ip: null, connection_creation_rate: 1 }]);
   door.letIn(10_000, "10.0.0.1");
   expect(door.letIn(1, "10.0.0.2")).toBe(1);
 });
 
-test("a node comes in where clients fill the broker, and the client that was silent for the longest makes room", () => {
+test("a node can connect at the connection limit, and the longest idle client is disconnected", () => {
   const door = new Door({ "max.connections": "3", "max.connection.creation.rate": "1" }, [], "NODES");
   for (const [name, busy] of [
     ["busy", true],

@@ -72,7 +72,7 @@ describe("kafkajs", () => {
     await expect(topicsOf(bearer(`${token()}x`))).rejects.toThrow();
   });
 
-  test("OAUTHBEARER: a client that goes on with a token that was refused gives up at once", async () => {
+  test("OAUTHBEARER: a client that continues with a rejected token fails immediately", async () => {
     const sasl: SASLOptions = {
       mechanism: "oauthbearer",
       oauthBearerProvider: () => Promise.resolve({ value: token({ exp: 1 }) }),

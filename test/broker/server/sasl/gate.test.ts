@@ -88,7 +88,7 @@ async function authenticate(at: Gate, text: string) {
 const served = (at: Gate) =>
   [PRODUCE, HANDSHAKE, API_VERSIONS, AUTHENTICATE].filter((key) => at.refusal(key ?? -1) === null);
 
-test("before authentication two APIs are served, then a token, afterwards all", async () => {
+test("only two APIs are served before the handshake, then only a SASL token, and all APIs after authentication", async () => {
   const at = gate();
   expect(served(at)).toEqual([HANDSHAKE, API_VERSIONS]);
   await at.handshake("PLAIN", 1);
@@ -101,7 +101,7 @@ test("before authentication two APIs are served, then a token, afterwards all", 
   expect(counts).toMatchObject({ succeeded: 1, failed: 0 });
 });
 
-test("a refusal comes after its delay, says nothing of who exists, and is the last", async () => {
+test("an authentication failure is delayed, does not reveal whether the user exists, and is the last response", async () => {
   const at = gate();
   expect(await authenticate(at, "wrong")).toMatchObject({
     error: "SASL_AUTHENTICATION_FAILED",
@@ -114,7 +114,7 @@ test("a refusal comes after its delay, says nothing of who exists, and is the la
   expect(counts).toMatchObject({ succeeded: 0, failed: 1 });
 });
 
-test("who proves nothing in time is dropped, however busy", async () => {
+test("a client that does not authenticate in time is disconnected, even if it is active", async () => {
   const at = gate();
   clock.pass(PROOF_MS - 1);
   await at.handshake("PLAIN", 1);
@@ -124,7 +124,7 @@ test("who proves nothing in time is dropped, however busy", async () => {
   expect(counts.failed).toBe(1);
 });
 
-test("whatever comes in place of a token ends the login, and the log tells why", async () => {
+test("anything other than a SASL token fails authentication, and the reason is logged", async () => {
   const at = gate();
   expect(at.isInterruptedBy(PRODUCE ?? 0)).toBe(false);
   await at.handshake("PLAIN", 1);
@@ -140,7 +140,7 @@ test("whatever comes in place of a token ends the login, and the log tells why",
   expect(events).toEqual(["PLAIN null: expected SaslAuthenticate, but received Metadata"]);
 });
 
-test("a client that was told of a bad token, and goes on as if nothing were wrong, is logged with what was wrong", async () => {
+test("if a client ignores a token error and continues, the original error is logged", async () => {
   const at = gate();
   await at.handshake("PLAIN", 1);
   expect(await at.authenticate(Buffer.from("lost"))).toMatchObject({ error: "NONE", isLast: false });
@@ -148,7 +148,7 @@ test("a client that was told of a bad token, and goes on as if nothing were wron
   expect(events).toEqual(["PLAIN null: the token has expired"]);
 });
 
-test("unknown mechanisms hear which there are", async () => {
+test("an unknown mechanism gets the list of enabled mechanisms", async () => {
   for (const name of ["OAUTHBEARER", "GSSAPI", "plain", "__proto__"])
     expect(await gate().handshake(name, 1)).toEqual({
       error: "UNSUPPORTED_SASL_MECHANISM",
@@ -158,14 +158,14 @@ test("unknown mechanisms hear which there are", async () => {
 });
 
 describe("a session", () => {
-  test("lasts as long as the settings and what was shown allow, whichever is less", async () => {
+  test("expires at the configured limit or with its credential, whichever is earlier", async () => {
     expect(await authenticate(gate({ maxReauthMs: 5_000 }), "alice")).toMatchObject({ lifetimeMs: 5_000 });
     expect(await authenticate(gate({ maxReauthMs: 5_000 }), "alice/3000")).toMatchObject({ lifetimeMs: 3_000 });
     expect(await authenticate(gate(), "alice/3000")).toMatchObject({ lifetimeMs: 3_000 });
     expect(await authenticate(gate({ maxReauthMs: 5_000 }), "alice/9000")).toMatchObject({ lifetimeMs: 5_000 });
   });
 
-  test("ends: then nothing is served but its renewal", async () => {
+  test("allows only re-authentication after it expires", async () => {
     const at = gate({ maxReauthMs: 5_000 });
     await authenticate(at, "alice");
     clock.pass(4_999);
@@ -194,7 +194,7 @@ describe("a session", () => {
     expect(counts).toMatchObject({ succeeded: 2, succeededAnew: 0, failedAnew: 2 });
   });
 
-  test("is not renewed twice within a second, nor where it has no end", async () => {
+  test("is not renewed twice within a second, nor if it never expires", async () => {
     const refused = { error: "ILLEGAL_SASL_STATE", mechanisms: [], isLast: false };
     const at = gate({ maxReauthMs: 5_000 });
     await authenticate(at, "alice");

@@ -51,18 +51,18 @@ function kafkaWith(at: SaslCluster, sasl: { mechanism: "plain"; username: string
   return new Kafka({ brokers: [at.sasl], sasl, logLevel: logLevel.NOTHING, retry: { retries: 0 } });
 }
 
-test("a user whom the JAAS text does not name stays out, and so does a password that only SCRAM knows", async () => {
+test("PLAIN rejects a user who is not in the JAAS configuration, and a SCRAM-only password", async () => {
   expect(await mayLogIn(strict, "plain", "alice", "of the text")).toBe(true);
   expect(await mayLogIn(strict, "plain", "alice", "stored")).toBe(false);
   expect(await mayLogIn(strict, "plain", "bob", "stored")).toBe(false);
   expect(await mayLogIn(strict, "scram-sha-512", "bob", "stored")).toBe(true);
 });
 
-test("the administrator of the settings is never locked out", async () => {
+test("the configured administrator is never locked out", async () => {
   expect(await mayLogIn(strict, "plain", ADMIN.username, ADMIN.password)).toBe(true);
 });
 
-test("a setting lets the users of the cluster in, as a cluster of an earlier build does without it", async () => {
+test("a setting enables PLAIN for SCRAM users, which is the default in a cluster created by an older build", async () => {
   expect(await mayLogIn(open, "plain", "alice", "of the text")).toBe(true);
   expect(await mayLogIn(open, "plain", "bob", "stored")).toBe(true);
 });

@@ -18,15 +18,15 @@ function cluster({ mark, users = [] }: { mark?: string; users?: readonly string[
 test.each([
   ["a new cluster", NAMED, null, { mark: "false" }, false],
   ["a cluster of an earlier build", NAMED, null, {}, true],
-  ["a cluster of an earlier build that was closed", NAMED, "false", {}, false],
-  ["a new cluster that was opened", NAMED, "true", { mark: "false" }, true],
-  ["a JAAS configuration that is missing or invalid any more", NOBODY, null, { mark: "false" }, false],
+  ["a cluster of an earlier build that has disabled it", NAMED, "false", {}, false],
+  ["a new cluster that has enabled it", NAMED, "true", { mark: "false" }, true],
+  ["a JAAS configuration that has become missing or invalid", NOBODY, null, { mark: "false" }, false],
   ["no JAAS configuration", NONE, null, { mark: "false" }, true],
-] as const)("users of the cluster and PLAIN: %s", (_, plainUsers, given, image, taken) => {
+] as const)("PLAIN for SCRAM users: %s", (_, plainUsers, given, image, taken) => {
   expect(takesStored(plainUsers, given, cluster(image))).toBe(taken);
 });
 
-test("whoever upgrades is told of users that get in by a way that Kafka does not have", () => {
+test("an upgraded cluster warns about users who can authenticate in a way that Kafka does not allow", () => {
   const serving = { plainUsers: NAMED, administrator: null, mechanisms: ["PLAIN"] as const };
   expect(notesOnUsers(serving, null, cluster({ users: ["bob"] }))).toEqual([
     expect.stringContaining(`${STORED}=false`),
@@ -36,7 +36,7 @@ test("whoever upgrades is told of users that get in by a way that Kafka does not
   expect(notesOnUsers(serving, null, cluster({ users: ["bob"], mark: "false" }))).toEqual([]);
 });
 
-test("a listener without any user is told, and one with some is not", () => {
+test("only a listener without any user causes a warning", () => {
   const serving = { plainUsers: NONE, administrator: null, mechanisms: ["PLAIN"] as const };
   expect(notesOnUsers(serving, null, cluster({}))).toEqual([
     expect.stringContaining("no client can authenticate, because no users exist"),

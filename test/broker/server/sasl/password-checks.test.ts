@@ -51,7 +51,7 @@ function makeChecks(): {
   };
 }
 
-test("addresses take turns", async () => {
+test("password checks are scheduled round-robin by address", async () => {
   const { checks, step } = makeChecks();
   const done: string[] = [];
   for (let i = 0; i < 100; i++)
@@ -62,7 +62,7 @@ test("addresses take turns", async () => {
   expect(done.length).toBe(3);
 });
 
-test("a right password is known again without work, until it changes", async () => {
+test("a correct password is cached until it changes", async () => {
   const { checks, step } = makeChecks();
   const first = checks.check("a", check("alice", "secret"));
   await step();
@@ -78,14 +78,14 @@ test("a right password is known again without work, until it changes", async () 
   await expect(old).resolves.toBe(false);
 });
 
-test("the thread rests after wrong passwords, and not after right ones", async () => {
+test("the hashing thread pauses only after wrong passwords", async () => {
   const { checks, step, rested } = makeChecks();
   for (const password of ["secret", "wrong", "worse"]) void checks.check("a", check("alice", password));
   for (let i = 0; i < 3; i++) await step();
   expect(rested).toEqual([10, 10]);
 });
 
-test("nobody is let in by a credential that was made up, even with its password", async () => {
+test("the dummy credential of an unknown user never authenticates, even with the matching password", async () => {
   const { checks, step } = makeChecks();
   for (let i = 0; i < 2; i++) {
     const answer = checks.check("a", { ...check("nobody", "secret"), credential: { ...credential, isReal: false } });
@@ -94,7 +94,7 @@ test("nobody is let in by a credential that was made up, even with its password"
   }
 });
 
-test("who has gone costs nothing, and an address has a limit of its own", async () => {
+test("checks for disconnected clients are skipped, and each address has its own limit", async () => {
   const { checks, step } = makeChecks();
   const answers = Array.from({ length: 1_001 }, (_, i) =>
     checks.check(

@@ -6,14 +6,14 @@ const GOOD: Verdict = { ok: true, user: "alice", untilMs: null };
 const FIRST = { image: {}, listener: "A", token: "t", atMs: 0 };
 
 test.each<[string, Verdict, Partial<typeof FIRST>, boolean]>([
-  ["a good one, soon", GOOD, { atMs: REMEMBER_MS - 1 }, false],
-  ["a good one, later", GOOD, { atMs: REMEMBER_MS }, true],
+  ["soon after a success", GOOD, { atMs: REMEMBER_MS - 1 }, false],
+  ["long after a success", GOOD, { atMs: REMEMBER_MS }, true],
   ["after a change of the metadata", GOOD, { image: {} }, true],
   ["at another listener", GOOD, { listener: "B" }, true],
   ["with other credentials", GOOD, { token: "u" }, true],
   ["an expired token", { ...GOOD, untilMs: 10 }, { atMs: 10 }, true],
-  ["a refused one", { ok: false, reason: "wrong" }, {}, true],
-])("a login is checked again, or not: %s", async (_, verdict, second, isChecked) => {
+  ["after a failure", { ok: false, reason: "wrong" }, {}, true],
+])("an authentication is cached or repeated: %s", async (_, verdict, second, isChecked) => {
   let [nowMs, checks] = [0, 0];
   const logins = new RecentLogins({ nowMs: () => nowMs, wallMs: () => nowMs });
   for (const { image, listener, token, atMs } of [FIRST, { ...FIRST, ...second }]) {

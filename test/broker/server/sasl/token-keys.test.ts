@@ -77,7 +77,7 @@ function token(by: Signer): string {
   return signedToken(by, { sub: "alice", iat: now - 1, exp: now + 60 });
 }
 
-test("they are fetched once, and once more for all tokens whose key is unknown", async () => {
+test("JWKS keys are fetched once, and once more for all tokens whose key is unknown", async () => {
   const keys = await keysBy(authority);
   for (let i = 0; i < 5; i++) expect(await keys.judge(token(first))).toMatchObject({ ok: true, user: "alice" });
   expect(asked).toBe(1);
@@ -89,7 +89,7 @@ test("they are fetched once, and once more for all tokens whose key is unknown",
   expect(asked).toBe(2);
 });
 
-test("an address in the clear is asked as any program asks that names itself", async () => {
+test("a plain HTTP endpoint is requested with Host and User-Agent headers", async () => {
   const requests: IncomingMessage[] = [];
   const plain = http.createServer((request, response) => {
     requests.push(request);
@@ -105,7 +105,7 @@ test("an address in the clear is asked as any program asks that names itself", a
   await new Promise((resolve) => plain.close(resolve));
 });
 
-test("an address that somebody else answers at gives none, and the log says so once", async () => {
+test("an endpoint with an untrusted certificate yields no keys, and the failure is logged once", async () => {
   const keys = await keysBy(Authority.create("Another"));
   expect(await keys.judge(token(first))).toMatchObject({ ok: false });
   expect(asked).toBe(0);
@@ -115,9 +115,9 @@ test("an address that somebody else answers at gives none, and the log says so o
 test.each<[string, (response: ServerResponse) => void, RegExp]>([
   ["an error", (response) => void response.writeHead(503).end("{}"), /status 503/],
   ["no keys", (response) => void response.end("{}"), /not JSON with a list of keys/],
-  ["too much", (response) => void response.end(Buffer.alloc(2 * 1024 * 1024)), /more than 1048576 bytes/],
+  ["an oversized response", (response) => void response.end(Buffer.alloc(2 * 1024 * 1024)), /more than 1048576 bytes/],
   [
-    "half of it",
+    "a truncated response",
     (response) => void response.writeHead(200, { "content-length": 100 }).write("{", () => response.destroy()),
     /incomplete/,
   ],

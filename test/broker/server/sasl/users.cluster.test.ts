@@ -67,7 +67,7 @@ async function mayLogIn(sasl: SASLOptions): Promise<boolean> {
   return connected;
 }
 
-test("a user comes, changes his password and goes", async () => {
+test("a user is created, gets a new password, and is deleted", async () => {
   const name = "__proto__,=ä"; // a name like any other
   const logIn = (password: string, mechanism: "plain" | "scram-sha-256" | "scram-sha-512" = "scram-sha-512") =>
     mayLogIn({ mechanism, username: name, password });
@@ -89,7 +89,7 @@ test("a user comes, changes his password and goes", async () => {
   expect(await describeUsers(null)).toEqual([]);
 });
 
-test("the administrator of the settings gives way to a user of that name", async () => {
+test("a stored user overrides the configured administrator of the same name", async () => {
   const { username: name } = ADMIN;
   expect(await mayLogIn({ mechanism: "scram-sha-256", ...ADMIN })).toBe(true);
   await alter({ deletions: [], upsertions: [credential(name, "of the cluster")] });
@@ -100,7 +100,7 @@ test("the administrator of the settings gives way to a user of that name", async
   expect(await mayLogIn({ mechanism: "plain", ...ADMIN })).toBe(true);
 });
 
-test("each user's errors are Kafka's, and spoil nothing for the others", async () => {
+test("each user gets Kafka's errors, without affecting the other users in the request", async () => {
   const good = credential("good", "x");
   const upsertions = [
     good,

@@ -69,13 +69,13 @@ class Wire {
 
 const RIGHT = `\0${ADMIN.username}\0${ADMIN.password}`;
 
-test("whoever asks for anything else first is cut off without an answer", async () => {
+test("a client that requests Metadata before authenticating is disconnected without a response", async () => {
   const wire = await Wire.open();
   expect(await wire.ask(ApiVersionsRequest, ApiVersionsResponse, 3, SOFTWARE)).toMatchObject({ errorCode: 0 });
   expect(await wire.metadata()).toBeNull();
 });
 
-test("tokens in SaslAuthenticate, then everything is served", async () => {
+test("all APIs are served after authentication with SaslAuthenticate", async () => {
   const wire = await Wire.open();
   expect(await wire.shake(1)).toEqual({ errorCode: 0, mechanisms: ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] });
   expect(await wire.authenticate(RIGHT)).toMatchObject({ errorCode: 0, sessionLifetimeMs: 0n });
@@ -83,7 +83,7 @@ test("tokens in SaslAuthenticate, then everything is served", async () => {
   wire.socket.destroy();
 });
 
-test("bare tokens after version 0 of SaslHandshake", async () => {
+test("raw SASL tokens follow SaslHandshake v0", async () => {
   const bare = (text: string) => {
     const token = Buffer.from(`....${text}`);
     token.writeInt32BE(token.length - 4);
@@ -101,7 +101,7 @@ test("bare tokens after version 0 of SaslHandshake", async () => {
   expect(await refused.frame()).toBeNull();
 });
 
-test("a refusal is heard, then the connection ends", async () => {
+test("an authentication error is sent before the connection closes", async () => {
   const wire = await Wire.open();
   await wire.shake(1);
   expect(await wire.authenticate(`${RIGHT}x`)).toMatchObject({
@@ -114,7 +114,7 @@ test("a refusal is heard, then the connection ends", async () => {
   expect(await other.frame()).toBeNull();
 });
 
-test("requests are small until then", async () => {
+test("a lower request size limit applies before authentication", async () => {
   const wire = await Wire.open();
   await wire.shake(1);
   expect(await wire.authenticate(`\0x\0${"x".repeat(1_000)}`)).toBeNull();

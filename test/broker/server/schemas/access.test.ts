@@ -9,11 +9,11 @@ test.each([
   ["configure", "shop.Order", "alter-configs topic shop.Order"],
   ["configure", null, "alter-configs cluster kafka-cluster"],
   ["read", null, ""],
-] as const)("to %s %s takes: %s", (action, subject, right) => {
+] as const)("to %s %s requires: %s", (action, subject, right) => {
   expect(Object.values(neededRight(action, subject) ?? {}).join(" ")).toBe(right);
 });
 
-test("a refusal is logged, and what a list leaves out is not", async () => {
+test("a denied request is logged, but entries filtered from a list are not", async () => {
   const noted: unknown[] = [];
   const audit = { note: (_api: number, request: unknown) => noted.push(request) } as unknown as AuditLog;
   const access = new RegistryAccess({ audit, allows: () => false, allowsAny: () => false });

@@ -10,11 +10,11 @@ test.each([
   ["GET", "/schemas/ids/1?format=serialized", "registrations"],
   ["GET", "/subjects/s/versions/1?deleted=true&form%61t=SERIALIZED", "registrations"],
   ["POST", "/subjects/s", "registrations"],
-])("%s %s takes the link for %s", (method, target, purpose) => {
+])("%s %s is forwarded on the connection for %s", (method, target, purpose) => {
   expect(purposeOf({ method, target })).toBe(purpose);
 });
 
-test("a body that the leader would refuse is not sent there", () => {
+test("a body that the leader would reject is not sent there", () => {
   expect(oversized(REGISTRY_LIMITS.bodyBytes)).toBeNull();
   expect(oversized(REGISTRY_LIMITS.bodyBytes + 1)).toMatchObject({ status: 413 });
 });

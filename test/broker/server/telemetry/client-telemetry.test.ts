@@ -89,7 +89,7 @@ class Broker {
 }
 
 describe("subscriptions", () => {
-  test("a client gets the metrics of all that match it, at the shortest of their intervals", () => {
+  test("a client gets the metrics of all subscriptions that match it, at the shortest of their intervals", () => {
     const broker = new Broker(null);
     expect(broker.client(1).subscribed).toMatchObject({ metrics: [], intervalMs: 300_000 });
     broker.subscribe("java", { metrics: "b.,a.", "interval.ms": "600000", match: "client_software_name=.*-java" });
@@ -116,7 +116,7 @@ describe("subscriptions", () => {
       expect(wrongMatch(wrong), wrong).toMatch(/^Illegal client matching pattern: /);
   });
 
-  test("a change sends those clients back whose subscription it changes, and takes their series away", async () => {
+  test("a change makes the affected clients fetch their subscription again, and removes their series", async () => {
     const broker = new Broker();
     const [shop, other] = [broker.client(1), broker.client(2, { client_id: "other" })];
     for (const client of [shop, other]) client.push(otlp([RATE]));
@@ -127,7 +127,7 @@ describe("subscriptions", () => {
     expect(shop.ask()?.intervalMs).toBe(100);
   });
 
-  test("another broker takes the push of a client that has never asked it", () => {
+  test("a broker accepts a push from a client that got its subscription from another broker", () => {
     const { id, subscribed } = new Broker().client();
     const request = { clientInstanceId: id, subscriptionId: subscribed.subscriptionId, terminating: false };
     const identity = {
@@ -144,7 +144,7 @@ describe("subscriptions", () => {
 });
 
 describe("pushes", () => {
-  test("gauges and sums are on the page, by client; what nobody has asked for is not", async () => {
+  test("gauges and sums are exported per client, and unsubscribed metrics are not", async () => {
     const broker = new Broker({ metrics: "org.apache.kafka.producer.,own." });
     const { id, push } = broker.client();
     const metrics: Written[] = [
@@ -193,7 +193,7 @@ describe("pushes", () => {
     expect(await broker.pushed()).toHaveLength(1);
   });
 
-  test("are refused as in Kafka: early, too large, of an unknown codec, after the last one", async () => {
+  test("are rejected as in Kafka: early, too large, of an unknown codec, after the terminating push", async () => {
     const broker = new Broker();
     const { push, ask } = broker.client();
     const later = (...given: Parameters<typeof push>) => ((broker.nowMs += 1_000), push(...given));
@@ -207,7 +207,7 @@ describe("pushes", () => {
     expect(await broker.own("refused_pushes_total")).toBe(5);
   });
 
-  test("one of more parts than any client has is refused before it is all read", () => {
+  test("a push with too many elements is rejected before it is fully parsed", () => {
     const empty = (count: number) => Buffer.alloc(2 * count, Buffer.of(0x0a, 0));
     const broker = new Broker();
     expect([broker.client(1).push(empty(100_000)), broker.client(2).push(empty(100_001))]).toEqual([
@@ -216,7 +216,7 @@ describe("pushes", () => {
     ]);
   });
 
-  test("a silent client leaves the page after three intervals, one that has said goodbye after a minute", async () => {
+  test("a silent client's series are removed after three intervals, and a terminated client's after a minute", async () => {
     const broker = new Broker({ metrics: "*", "interval.ms": "30000" });
     broker.client(1).push(otlp([RATE]));
     broker.client(2).push(otlp([RATE]), { terminating: true });
@@ -261,7 +261,7 @@ describe("pushes", () => {
 });
 
 describe("limits", () => {
-  test("one client cannot take the room of all; what is dropped is counted, and logged once", async () => {
+  test("one client cannot use the whole capacity; dropped series are counted, and logged once", async () => {
     const broker = new Broker();
     const names = Array.from({ length: CLIENT_LIMITS.names + 9 }, (_, i) => ({ ...RATE, name: `m${i}` }));
     const points = Array.from({ length: CLIENT_LIMITS.series + 9 }, (_, i) => [1, [["partition", i]]] as const);
@@ -277,7 +277,7 @@ describe("limits", () => {
     ["names", 2],
     ["series", 2],
     ["characters", 2 * 'kafka_client_a{n="1"}'.length],
-  ] as const)("a broker keeps to its %s, and has room again when a client is gone", async (limit, most) => {
+  ] as const)("a broker enforces its %s, and frees capacity when a client is gone", async (limit, most) => {
     const meter = new HostMeter();
     const series = new PushedSeries(meter, { broker: { ...BROKER_LIMITS, [limit]: most }, client: CLIENT_LIMITS });
     const push = (n: number, name: string) =>
@@ -306,7 +306,7 @@ describe("limits", () => {
     expect([keptBehind(CLIENT_LIMITS.series), keptBehind(2 * CLIENT_LIMITS.series)]).toEqual([2, 1]);
   });
 
-  test("beyond the most clients, the one that has been silent longest is forgotten", async () => {
+  test("above the client limit, the longest idle client is evicted", async () => {
     const broker = new Broker();
     const [first, second] = [broker.client(-1), broker.client(-2)];
     for (const client of [second, first]) client.push(otlp([RATE]));

@@ -29,25 +29,25 @@ const appended = (more: Partial<AppendStages> = {}): AppendStages => ({
 });
 
 describe("stages", () => {
-  test("add up to the time that the request took, of two at once the later one alone", () => {
+  test("add up to the request's duration, counting only the later of two concurrent stages", () => {
     const stages = stagesOf(marks(), appended(), NOW);
     expect(stages).toEqual({ queueMs: 4, logMs: 2, syncMs: 4, followersMs: 15, answerMs: 2, sendMs: 4 });
     expect(heldUp(stages)).toMatchObject({ syncMs: 0, followersMs: 15 });
     expect(totalMs(stages)).toBe(27);
   });
 
-  test("of a batch that was to be written only have neither fsync nor followers", () => {
+  test("of a batch that awaits only the write include no fsync or follower time", () => {
     const stages = stagesOf(marks(), appended({ syncedMs: 0, replicatedMs: 0 }), NOW);
     expect(stages).toMatchObject({ logMs: 2, syncMs: 0, followersMs: 0, answerMs: 17 });
     expect(totalMs(stages)).toBe(27);
   });
 
-  test("of a fetch leave out what it has waited for records", () => {
+  test("of a fetch exclude the wait for records", () => {
     const stages = stagesOf(marks({ foundMs: 16 }), null, NOW);
     expect(stages).toEqual({ queueMs: 4, logMs: 4, syncMs: 0, followersMs: 0, answerMs: 0, sendMs: 4 });
   });
 
-  test("end now where the request has not come further", () => {
+  test("of an unfinished request end at the current time", () => {
     const open = marks({ answeredMs: Infinity, sentMs: Infinity, leftMs: Infinity });
     const stages = stagesOf(open, appended({ replicatedMs: Infinity }), NOW);
     expect(stages).toEqual({ queueMs: 1, logMs: 2, syncMs: 4, followersMs: NOW - 3, answerMs: 0, sendMs: 0 });
@@ -91,7 +91,7 @@ describe("a recorder", () => {
     return reply;
   }
 
-  test("keeps the slowest, however many there are, and counts them all", () => {
+  test("keeps the slowest requests, and counts all requests", () => {
     const count = 3 * KEPT_MAX;
     for (let i = 0; i < count; i++) request(10 + ((i * 7) % count))?.release?.();
     request(9)?.release?.();
@@ -100,7 +100,7 @@ describe("a recorder", () => {
     expect(kinds[1]).toMatchObject({ apiKey: FETCH, count: BigInt(count + 1), slow: BigInt(count), maxMs: 9 + count });
   });
 
-  test("tells garbage collections that overlapped, also those that it hears of late, apart from other work", () => {
+  test("separates overlapping garbage collections from other work, even if they are reported late", () => {
     busyMs = 100;
     const reply = request(20);
     busyMs = 112;
@@ -110,13 +110,13 @@ describe("a recorder", () => {
     expect(recorder.end().requests).toMatchObject([{ totalMs: 20, pausedMs: 7, busyMs: 5, atMs: 5_000n }]);
   });
 
-  test("leaves out what is never answered, and what is no produce or fetch", () => {
+  test("ignores requests without a response, and APIs other than Produce and Fetch", () => {
     request(50, { apiKey: PRODUCE, parts: [] });
     expect(recorder.begin(3, new Uint8Array(9), client)).toBeNull();
     expect(recorder.end()).toMatchObject({ requests: [], kinds: [{ count: 0n }, { count: 0n }] });
   });
 
-  test("counts what still waits at the end if it is slow by then", () => {
+  test("counts requests that are pending at the end if they are already slow", () => {
     recorder.begin(PRODUCE, new Uint8Array(70), client);
     recorder.begin(FETCH, new Uint8Array(70), client)?.waits();
     nowMs = 30;

@@ -17,13 +17,13 @@ async function ask(asked: { readonly forMs: number; readonly overMs: number }, r
   return errorName((answer?.body as { readonly errorCode?: number }).errorCode ?? 0);
 }
 
-test("takes the right to alter the cluster, and not that to describe it alone", async () => {
+test("tracing needs ALTER on the cluster, and DESCRIBE is not enough", async () => {
   const asked = { forMs: 0, overMs: 20 };
   expect(await ask(asked)).toBe("NONE");
   expect(await ask(asked, "describe cluster")).toBe("CLUSTER_AUTHORIZATION_FAILED");
 });
 
-test("refuses a trace that is too long, or has a limit that is none", async () => {
+test("a trace with an invalid duration or threshold is rejected", async () => {
   for (const asked of [
     { forMs: 600_001, overMs: 20 },
     { forMs: -1, overMs: 20 },
@@ -33,5 +33,5 @@ test("refuses a trace that is too long, or has a limit that is none", async () =
     expect(await ask(asked), JSON.stringify(asked)).toBe("INVALID_REQUEST");
 });
 
-test("is not advertised: some clients keep what is in an array by key", () =>
+test("the trace API is not advertised, because some clients index an array by API key", () =>
   expect(Math.max(...ADVERTISED.map(({ key }) => key))).toBeLessThan(100));

@@ -30,7 +30,7 @@ const offsetsIn = async (topic: string) =>
   (await cluster.records(topic)).map((one) => headersOf(one)["__dlq.errors.offset"]);
 
 describe("dead letters", () => {
-  test("of used-up deliveries have Kafka's six headers and nothing else", async () => {
+  test("of records at the delivery limit have Kafka's six headers and nothing else", async () => {
     await begin({ "share.delivery.count.limit": "2" });
     await cluster.createTopic("dlq.mails", [1], OPT_IN);
     await cluster.produce("mails", 1, ["secret"]);
@@ -94,7 +94,7 @@ describe("dead letters", () => {
     expect(cluster.lines.filter((line) => line.includes("dead-letters-resumed"))).toHaveLength(1);
   });
 
-  test("that wait are given up when the group no longer names a topic", async () => {
+  test("that are pending are discarded when the group no longer names a topic", async () => {
     await begin();
     await cluster.produce("mails", 0, ["a"]);
     await cluster.work("mailers", "mails", 0, REJECT);

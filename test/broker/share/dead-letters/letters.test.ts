@@ -44,7 +44,7 @@ const SOURCE = {
   },
 } as unknown as SourceReplicas;
 
-test("each record gets one letter, in order, in batches within the limit, before its send resolves", async () => {
+test("each record gets one dead letter, in order, in batches within the limit, before its send resolves", async () => {
   for (let seed = 0; seed < 20; seed++) {
     const random = seeded(seed);
     const queue = new LetterQueue();
@@ -81,7 +81,7 @@ test("each record gets one letter, in order, in batches within the limit, before
   }
 });
 
-test("a copy is left out only if it exceeds the limit, and the letter then fits", () => {
+test("a record's copy is omitted only if it exceeds the limit, and the dead letter then fits", () => {
   const letter = (maxBytes: number) => {
     const batch = batchOf(maxBytes);
     batch.add(0, dead(0, 0), { key: null, value: Buffer.alloc(500) });

@@ -52,7 +52,7 @@ class Partition {
   }
 }
 
-test("batch_optimized ends with a batch of the log, and cuts at the batch size", () => {
+test("batch_optimized ends at a log batch boundary, and splits ranges at the batch size", () => {
   const partition = new Partition(10);
   expect(partition.fetch({ maxRecords: 1 })).toBe("0-9×1");
   expect(partition.fetch({ maxRecords: 45, batchSize: 15 })).toBe("10-29×1 30-49×1 50-59×1");
@@ -60,7 +60,7 @@ test("batch_optimized ends with a batch of the log, and cuts at the batch size",
   expect(partition.fetch({ maxRecords: 11 })).toBe("0-9×2 10-29×2");
 });
 
-test("what many members held under the previous leader does not go to one", () => {
+test("records that many members held under the previous leader do not all go to one member", () => {
   const partition = new Partition(10);
   for (let i = 0; i < 5; i++) partition.fetch({ maxRecords: 10 });
   partition.state = fromStored(toStored(partition.state), LIMITS);
@@ -85,7 +85,7 @@ test("at the in-flight limit only released records are delivered, until the star
   expect(partition.fetch()).toBe("120-209×1");
 });
 
-test("records near their limit come in halves, and for the last time alone", () => {
+test("records near the delivery limit are delivered in halved batches, and singly on the last attempt", () => {
   const partition = new Partition(8, 8);
   const fetched = Array.from({ length: 8 }, () => {
     const got = partition.fetch();
@@ -96,7 +96,7 @@ test("records near their limit come in halves, and for the last time alone", () 
   expect(partition.fetch()).toBe("4-7×4");
 });
 
-test("a refused acknowledgement says why", () => {
+test("a rejected acknowledgement says why", () => {
   const partition = new Partition(10);
   expect(partition.acknowledge(0, 0, "accept")).toBe("INVALID_RECORD_STATE Offset 0 has not been acquired.");
   partition.fetch({ maxRecords: 1 });
@@ -173,7 +173,7 @@ test.each([
     expect(readEnd(one, { maxRecords: 20, batchSize: 20, isStrict: true }, LIMITS)).toBe(upTo);
 });
 
-test("retries that lie far apart come in a fetch each, and then new records", () => {
+test("retries at distant offsets take one fetch each, before new records", () => {
   const done = new Partition(10, 10_000);
   workThrough(done, (offset) => offset % 5_000 === 0);
   const partition = new Partition(10, 10_010);

@@ -258,7 +258,7 @@ class Run {
 const SEEDS = Number(process.env["SHARE_SEEDS"] ?? 25);
 
 test(
-  "ranges behave as single records do, and every record ends within its limit of deliveries",
+  "ranges match a per-record model, and every record completes within the delivery limit",
   { timeout: 600_000 },
   () => {
     for (let seed = 1; seed <= SEEDS; seed++) {

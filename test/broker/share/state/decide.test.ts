@@ -60,13 +60,19 @@ describe("the share coordinator's decisions", () => {
     ["a write of an older leader", READ, write({ leaderEpoch: 1, stateEpoch: 2 }), {}, "FENCED_LEADER_EPOCH"],
     ["a write to an older state", READ, write({ stateEpoch: 2 }), {}, "FENCED_STATE_EPOCH"],
     ["a broker's write to a deleted group's state", READ, write({ stateEpoch: 4 }), {}, "FENCED_STATE_EPOCH"],
-    ["the same with an equal epoch", after([deletion(3), initialize(3)], READ), write(), {}, "FENCED_STATE_EPOCH"],
+    [
+      "a broker's write to a deleted group's state with an equal epoch",
+      after([deletion(3), initialize(3)], READ),
+      write(),
+      {},
+      "FENCED_STATE_EPOCH",
+    ],
     ["a client's write without a read", after([initialize(3)]), write(), { isFromBroker: false }, "update"],
     ["a batch that ends before it begins", READ, write({ stateBatches: [batch(6, 5, 0, 1)] }), {}, "INVALID_REQUEST"],
     ["an unknown delivery state", READ, write({ stateBatches: [batch(5, 5, 5, 1)] }), {}, "INVALID_REQUEST"],
-    ["a start offset that is no safe integer", READ, write({ startOffset: 2 ** 60 }), {}, "INVALID_REQUEST"],
+    ["a start offset that is not a safe integer", READ, write({ startOffset: 2 ** 60 }), {}, "INVALID_REQUEST"],
     ["the last update before a snapshot", after([write()], READ), write(), {}, "update"],
-    ["the write after it", after([write(), write()], READ), write(), {}, "snapshot"],
+    ["the write that triggers a snapshot", after([write(), write()], READ), write(), {}, "snapshot"],
   ])("%s", (_, state, request, context, expected) => expect(outcome(state, request, context)).toBe(expected));
 
   test("the number of state batches is limited", () => {

@@ -95,22 +95,25 @@ describe("the persister", () => {
     expect(read).toMatchObject(keys.map((_, i) => ({ value: { stateBatches: [batch(i, i + 1, 2, 1)] } })));
   });
 
-  test.each(["killed", "frozen"] as const)("follows a %s coordinator at once, and nothing is lost", async (fate) => {
-    const { key, coordinator, persister, remote } = await begin();
-    expect(await persister.write(key, acknowledged(1))).toEqual(OK);
-    const inFlight = persister.write(key, acknowledged(2));
-    if (fate === "killed") cluster.down(coordinator);
-    else cluster.cluster.node(coordinator).machine.freeze();
-    const leader = () => cluster.services(remote).shareState.coordinatorOf(key);
-    const moved = cluster.until(
-      "it has moved",
-      () => typeof leader() === "number" && leader() !== coordinator && cluster.sim.nowMs,
-    );
-    expect(await inFlight).toEqual(OK);
-    const doneMs = cluster.sim.nowMs;
-    expect(doneMs - (await moved)).toBeLessThan(50);
-    expect(await persister.read(key, 1)).toMatchObject({ value: { stateBatches: [batch(1, 2, 2, 1)] } });
-  });
+  test.each(["killed", "frozen"] as const)(
+    "follows a %s coordinator immediately, and nothing is lost",
+    async (fate) => {
+      const { key, coordinator, persister, remote } = await begin();
+      expect(await persister.write(key, acknowledged(1))).toEqual(OK);
+      const inFlight = persister.write(key, acknowledged(2));
+      if (fate === "killed") cluster.down(coordinator);
+      else cluster.cluster.node(coordinator).machine.freeze();
+      const leader = () => cluster.services(remote).shareState.coordinatorOf(key);
+      const moved = cluster.until(
+        "it has moved",
+        () => typeof leader() === "number" && leader() !== coordinator && cluster.sim.nowMs,
+      );
+      expect(await inFlight).toEqual(OK);
+      const doneMs = cluster.sim.nowMs;
+      expect(doneMs - (await moved)).toBeLessThan(50);
+      expect(await persister.read(key, 1)).toMatchObject({ value: { stateBatches: [batch(1, 2, 2, 1)] } });
+    },
+  );
 
   test("without a majority a call ends at its deadline, or when it is no longer wanted", async () => {
     const { key, coordinator, third, persister } = await begin();
@@ -185,7 +188,7 @@ describe("the share coordinator", () => {
     expect((await persister.read(key, 0)).ok).toBe(true);
   });
 
-  test("is found and asked by a client, as Kafka's is", async () => {
+  test("serves FindCoordinator and state requests from a client, as in Kafka", async () => {
     const { key, coordinator, remote } = await begin();
     const request = { groupId: key.groupId, topics: [{ topicId: key.topicId, partitions: [{ partition: 0 }] }] };
     await cluster.withClient(remote, async (client) => {
@@ -205,7 +208,7 @@ describe("the share coordinator", () => {
   });
 });
 
-test("a full coordinator rejects new share partitions, stores writes, and its successor counts the same", async () => {
+test("a full coordinator rejects new share partitions, stores writes, and its successor accounts the same memory", async () => {
   const { key, coordinator, persister } = await begin();
   const memory = (id: number) => cluster.services(id).world.memoryBudget.shares["share-state"];
   memory(coordinator).limitBytes = 100_000;

@@ -46,7 +46,7 @@ test("Kafka's log loads", () => {
   expect(used?.state.stateBatches.slice(-3)).toEqual([batch(14, 14, 4, 1), batch(15, 15, 0, 1), batch(16, 16, 4, 1)]);
 });
 
-test("its snapshots and its update are written again byte for byte", () => {
+test("Kafka's snapshot and update records round-trip byte for byte", () => {
   const records = spans.flatMap(({ position, bytes }) => readRecords(LOG.subarray(position, position + bytes)));
   const next = loaded()[1]?.state;
   expect(records).toHaveLength(3);

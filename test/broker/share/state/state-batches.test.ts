@@ -27,7 +27,7 @@ describe("merging state batches", () => {
   test("a release with a higher count does not bring back an acknowledged record", () =>
     expect(mergeBatches([batch(5, 5, 2, 1)], [batch(5, 5, 0, 2)], 0)).toEqual([batch(5, 5, 2, 1)]));
 
-  test("a range of any length costs nothing", () =>
+  test("the cost of a range does not depend on its length", () =>
     expect(mergeBatches([batch(0, 2 ** 52, 0, 1)], [batch(7, 2 ** 52, 4, 1)], 3)).toEqual([
       batch(3, 6, 0, 1),
       batch(7, 2 ** 52, 4, 1),
