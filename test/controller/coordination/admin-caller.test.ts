@@ -28,13 +28,13 @@ async function command(refusals: readonly ErrorName[]) {
 }
 
 test.each(["NOT_CONTROLLER", "STALE_BROKER_EPOCH"] as const)(
-  "%s: it is asked again, and timed out in the end",
+  "%s is retried until the request times out",
   async (error) => {
     expect(await command([error, error])).toBeNull();
     expect(await command(Array<ErrorName>(1_000).fill(error))).toBe("REQUEST_TIMED_OUT");
   },
 );
 
-test("any other refusal is the answer", async () => {
+test("any other error is returned without a retry", async () => {
   expect(await command(["CLUSTER_AUTHORIZATION_FAILED"])).toBe("CLUSTER_AUTHORIZATION_FAILED");
 });

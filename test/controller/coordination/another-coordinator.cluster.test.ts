@@ -47,7 +47,7 @@ afterAll(async () => {
   await making.end();
 });
 
-test("a client creates a replicated topic, produces and consumes, also while a broker stops", async () => {
+test("a client creates a replicated topic, produces and consumes, even while a broker stops", async () => {
   const kafka = new Kafka({ brokers: addresses(), logLevel: logLevel.NOTHING, retry: { initialRetryTime: 50 } });
   const admin = kafka.admin();
   await admin.connect();
@@ -80,7 +80,7 @@ test("a client creates a replicated topic, produces and consumes, also while a b
   expect(making.halts).toEqual([]);
 }, 60_000);
 
-test("requests about a quorum are not advertised, and are refused", async () => {
+test("requests about a quorum are not advertised, and are rejected", async () => {
   const port = brokers[0]?.addresses[0]?.port ?? 0;
   const keys = [DescribeQuorumRequest, AddRaftVoterRequest, RemoveRaftVoterRequest].map(({ key }) => key);
   expect(await withClient(port, (client) => Promise.resolve(keys.filter((key) => client.has(key))))).toEqual([]);

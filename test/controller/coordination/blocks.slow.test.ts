@@ -70,7 +70,7 @@ function shown(image: ClusterImage): unknown {
 
 const seeds = Array.from({ length: 30 }, (_, i) => i + 1);
 
-describe("stopped after any block and taken up by another controller, it ends as in one go", () => {
+describe("an operation that another controller resumes after any block has the same result as an uninterrupted one", () => {
   const walks = [
     ["fencing", fenceBlock, false],
     ["unfencing", unfenceBlock, true],
@@ -161,7 +161,7 @@ describe("stopped after any block and taken up by another controller, it ends as
   });
 });
 
-test("an image at rest asks for nothing", () => {
+test("a stable metadata image needs no further records", () => {
   for (const seed of seeds) {
     const model = world(seed);
     const before = model.image;

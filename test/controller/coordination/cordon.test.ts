@@ -38,7 +38,7 @@ const holders = (model: Model, name: string) => {
   );
 };
 
-test("new topics and partitions leave it out; where too few brokers are left the refusal says why", () => {
+test("new topics and partitions avoid a cordoned broker, and the error says so if too few brokers remain", () => {
   const model = new Model({});
   model.up(1, 2, 3);
   expect(create(model, "before", 3)?.error).toBe("NONE");
@@ -76,7 +76,7 @@ test("new topics and partitions leave it out; where too few brokers are left the
   expect(create(model, "wide", 3)?.error).toBe("NONE");
 });
 
-test("its own file says so with its registration, until a dynamic setting says otherwise", () => {
+test("a broker registers as cordoned from its static configuration, and a dynamic setting overrides that", () => {
   const model = new Model({});
   model.up(1, 2);
   model.register(3, { cordoned: true });
@@ -92,7 +92,7 @@ test("its own file says so with its registration, until a dynamic setting says o
   });
 });
 
-test("for a broker of an older build, which registers no paths, the entries are counted", () => {
+test("for a broker of an older build, which registers no paths, the cordoned entries are counted", () => {
   const model = new Model({});
   model.up(1);
   cordon(model, 1, "/any");

@@ -70,7 +70,7 @@ const row = (fields: object) => ({
   ...fields,
 });
 
-test("topics that differ in letter case alone are two, unless the disks would keep them in one folder", () => {
+test("topic names that differ only in case are distinct, unless a disk is case-insensitive", () => {
   const model = threeUp();
   const errors = (...names: readonly string[]) =>
     decideCreateTopics(
@@ -107,13 +107,13 @@ describe("fencing", () => {
     ]);
   });
 
-  test("a follower's fence leaves the leader epoch alone", () => {
+  test("fencing a follower does not change the leader epoch", () => {
     const model = threeUp();
     model.fence(3);
     expect(p(model)).toMatchObject({ leader: 1, leaderEpoch: 0, partitionEpoch: 1, isr: [1, 2], elr: [] });
   });
 
-  test("who leaves an ISR below the minimum stays eligible; the last one stays in the ISR without leading", () => {
+  test("a replica that leaves an ISR below the minimum joins the ELR; the last replica stays in the ISR without leading", () => {
     const model = threeUp();
     model.fence(3);
     model.fence(2);
@@ -122,7 +122,7 @@ describe("fencing", () => {
     expect(p(model)).toMatchObject({ leader: null, leaderEpoch: 1, isr: [1], elr: [2] });
   });
 
-  test("an eligible replica leads when it returns before the last of the ISR, which stays eligible; one outside both never does", () => {
+  test("an ELR member leads if it returns before the last ISR member, which stays eligible; other replicas never lead", () => {
     const model = threeUp();
     for (const id of [3, 2, 1]) model.fence(id);
     model.up(3);
@@ -132,7 +132,7 @@ describe("fencing", () => {
     expect(model.image.uncleanElections).toBe(0);
   });
 
-  test("with unclean elections allowed somebody leads at once, counted and recovering", () => {
+  test("with unclean elections enabled, a leader is elected immediately, counted as unclean and marked as recovering", () => {
     const model = threeUp({ "min.insync.replicas": "1", "unclean.leader.election.enable": "true" });
     model.fence(3);
     model.fence(2);
@@ -144,7 +144,7 @@ describe("fencing", () => {
 });
 
 describe("registration", () => {
-  test("ends every epoch of the incarnation before, in the same batch, though nobody else can lead", () => {
+  test("ends every leader epoch of the previous incarnation in the same batch, even if no other replica can lead", () => {
     const model = threeUp({}, [1]);
     const ask = model.registering(1);
     const { records } = decideRegister(model.image, ask, "s", REGISTER_START, 2_000, model.context);
@@ -167,7 +167,7 @@ describe("registration", () => {
     expect(conditionOf(p(model), nodeId(1))).toBe("offline");
   });
 
-  test("the last replica is not marked offline for an older broker, and the row names the new directory", () => {
+  test("the last replica is not marked offline for an older broker, and the partition names the new directory", () => {
     const reads = MISSING_LOGS_LEVEL - 1;
     const model = new Model({}, reads);
     model.register(1, { reads });
@@ -178,7 +178,7 @@ describe("registration", () => {
     expect(p(model)).toMatchObject({ leader: null, lastKnownElr: [1], directories: [directory(1, 1)] });
   });
 
-  test("recovery that lost something gives up its place only in those partitions", () => {
+  test("a broker that lost data in recovery loses its eligibility only for the affected partitions", () => {
     const model = threeUp();
     make(model, topic("u", [[1, 2, 3]]));
     model.register(1, { lost: [{ topicId: p(model).topicId, partition: 0 }] });
@@ -196,17 +196,17 @@ describe("registration", () => {
     ],
     ["no directory", (model) => ({ ...model.registering(4), directories: [] }), "INVALID_REGISTRATION"],
     [
-      "somebody else's directory",
+      "another broker's directory",
       (model) => ({ ...model.registering(4), directories: [directory(1, 0)] }),
       "INVALID_REGISTRATION",
     ],
     [
-      "a living broker's id with another disk",
+      "a live broker's id with another disk",
       (model) => model.registering(1, { disk: 9 }),
       "DUPLICATE_BROKER_REGISTRATION",
     ],
   ];
-  test.each(refusals)("refuses %s", (_, ask, error) => {
+  test.each(refusals)("rejects %s", (_, ask, error) => {
     const model = threeUp();
     expect(decideRegister(model.image, ask(model), "s", REGISTER_START, 2_000, model.context)).toMatchObject({
       records: [],
@@ -214,7 +214,7 @@ describe("registration", () => {
     });
   });
 
-  test("a cluster does not begin with rules that protect nothing, and goes on where it had begun", () => {
+  test("an exposed controller port that would bypass ACLs is rejected in a new cluster, but not in an existing one", () => {
     const register = (model: Model) =>
       decideRegister(
         model.image,
@@ -240,7 +240,7 @@ describe("registration", () => {
   });
 });
 
-test("a broker that stops hands over what others can lead and keeps what only it can", () => {
+test("a stopping broker hands over partitions that other replicas can lead, and keeps the rest", () => {
   const model = threeUp();
   make(model, topic("alone", [[1]]));
   model.stop(1);
@@ -264,7 +264,7 @@ describe("changes of the ISR", () => {
     };
   };
 
-  test("shrink below the minimum keeps who leaves eligible; growth to it clears them", () => {
+  test("shrinking below the minimum adds the removed replicas to the ELR, and expanding to the minimum clears it", () => {
     const model = threeUp();
     expect(model.do(decideIsr(model.image, nodeId(1), [ask(model, [1])], model.context))).toEqual([
       { ok: true, leader: 1, leaderEpoch: 0, partitionEpoch: 1, isr: [1] },
@@ -274,7 +274,7 @@ describe("changes of the ISR", () => {
     expect(p(model)).toMatchObject({ isr: [1, 3], elr: [], partitionEpoch: 2 });
   });
 
-  test("a leader that stops, and was alone in sync, hands over to the first that has caught up", () => {
+  test("a stopping leader that was the only ISR member hands over to the first replica that catches up", () => {
     const model = threeUp();
     model.do(decideIsr(model.image, nodeId(1), [ask(model, [1])], model.context));
     model.fence(2);
@@ -308,14 +308,14 @@ describe("changes of the ISR", () => {
       (model) => (model.fence(3), model.commit([]), { ...ask(model, [1]), leaderEpoch: -1 as never }),
       "FENCED_LEADER_EPOCH",
     ],
-    ["a leader epoch ahead of us", (model) => ask(model, [1], { leaderEpoch: 9 }), "NOT_CONTROLLER"],
-    ["a partition epoch ahead of us", (model) => ask(model, [1], { partitionEpoch: 9 }), "NOT_CONTROLLER"],
+    ["a future leader epoch", (model) => ask(model, [1], { leaderEpoch: 9 }), "NOT_CONTROLLER"],
+    ["a future partition epoch", (model) => ask(model, [1], { partitionEpoch: 9 }), "NOT_CONTROLLER"],
     ["an ISR without its leader", (model) => ask(model, [2]), "INVALID_REQUEST"],
     ["a member that holds no replica", (model) => (model.up(4), ask(model, [1, 4])), "INVALID_REQUEST"],
-    ["a fenced newcomer", (model) => (model.fence(3), ask(model, [1, 2, 3])), "INELIGIBLE_REPLICA"],
-    ["a stopping newcomer", (model) => (model.stop(3), ask(model, [1, 2, 3])), "INELIGIBLE_REPLICA"],
+    ["adding a fenced replica", (model) => (model.fence(3), ask(model, [1, 2, 3])), "INELIGIBLE_REPLICA"],
+    ["adding a stopping replica", (model) => (model.stop(3), ask(model, [1, 2, 3])), "INELIGIBLE_REPLICA"],
     [
-      "a newcomer's earlier incarnation",
+      "adding a replica with a stale broker epoch",
       (model) => {
         model.fence(3);
         model.up(3);
@@ -329,7 +329,7 @@ describe("changes of the ISR", () => {
     ],
     ["an unknown topic", (model) => ask(model, [1], { topicId: directory(9, 9) }), "UNKNOWN_TOPIC_ID"],
   ];
-  test.each(wrong)("refuses %s", (_, make, error) => {
+  test.each(wrong)("rejects %s", (_, make, error) => {
     const model = threeUp();
     const change = make(model);
     expect(decideIsr(model.image, nodeId(1), [change], model.context)).toEqual({
@@ -338,14 +338,14 @@ describe("changes of the ISR", () => {
     });
   });
 
-  test("only the leader may ask", () => {
+  test("only the leader may propose a change", () => {
     const model = threeUp();
     expect(decideIsr(model.image, nodeId(2), [ask(model, [1, 2])], model.context).reply).toEqual([
       { ok: false, error: "INVALID_REQUEST" },
     ]);
   });
 
-  test("after an unclean election the leader is alone until it has recovered", () => {
+  test("after an unclean election the leader is the only ISR member until it has recovered", () => {
     const model = threeUp({ "min.insync.replicas": "1", "unclean.leader.election.enable": "true" });
     model.fence(3);
     model.fence(2);
@@ -361,7 +361,7 @@ describe("changes of the ISR", () => {
   });
 });
 
-describe("elections that are asked for", () => {
+describe("requested elections", () => {
   const elect = (
     model: Model,
     type: "preferred" | "unclean",
@@ -408,7 +408,7 @@ describe("elections that are asked for", () => {
     expect(p(model).leader).toBe(1);
   });
 
-  test("unclean: only where nobody leads, flagged", () => {
+  test("unclean: only for leaderless partitions, and flagged as unclean", () => {
     const model = threeUp();
     for (const id of [3, 2, 1]) model.fence(id);
     expect(elect(model, "unclean")).toEqual(["ELIGIBLE_LEADERS_NOT_AVAILABLE"]);
@@ -418,7 +418,7 @@ describe("elections that are asked for", () => {
     expect(model.image.uncleanElections).toBe(1);
   });
 
-  test("where nobody is eligible the largest log leads, once all incarnations that are up have reported", () => {
+  test("without an eligible replica the longest log leads, once all running replicas have reported", () => {
     const model = threeUp();
     const { topicId } = p(model);
     for (const id of [1, 2, 3]) {
@@ -463,7 +463,7 @@ describe("elections that are asked for", () => {
 describe("topics", () => {
   const errors = (model: Model, ...topics: readonly NewTopic[]) => make(model, ...topics).map((one) => one.error);
 
-  test("are made as asked", () => {
+  test("are created as requested", () => {
     const model = new Model({ "num.partitions": "3", "default.replication.factor": "2" });
     model.up(1, 2, 3);
     const [result] = make(model, {
@@ -479,7 +479,7 @@ describe("topics", () => {
     expect(p(model, 2, "a")).toMatchObject({ leaderEpoch: 0, partitionEpoch: 0 });
   });
 
-  test("are refused one by one, with Kafka's codes", () => {
+  test("are rejected individually, with Kafka's error codes", () => {
     const model = threeUp();
     const simple = (
       name: string,
@@ -528,7 +528,7 @@ describe("topics", () => {
     }
   });
 
-  test("those of coordinators are never deleted with old records, unless somebody says so", () => {
+  test("of coordinators are exempt from retention unless configured otherwise", () => {
     const model = threeUp();
     const policy = (name: string, configs: NewTopic["configs"] = []) => {
       expect(errors(model, { ...topic(name, [[1]]), configs })).toEqual(["NONE"]);
@@ -543,7 +543,7 @@ describe("topics", () => {
     expect(policy("__transaction_state", [{ name: "cleanup.policy", value: "delete" }])).toBe("delete");
   });
 
-  test("a replication factor that nobody has asked for is refused with the setting it comes from, and what to set", () => {
+  test("the error for an impossible default replication factor names its setting and the fix", () => {
     const model = new Model({ "num.partitions": "1", "default.replication.factor": "3" });
     model.up(1, 2);
     const refused = (replicationFactor: number) =>
@@ -590,7 +590,7 @@ describe("topics", () => {
     expect(model.image.topic("__proto__")?.partitionCount).toBe(1);
   });
 
-  test("while a broker is away its replicas are placed, but not in the ISR", () => {
+  test("an offline broker is assigned replicas, but is not in their ISR", () => {
     const model = threeUp();
     model.fence(2);
     make(model, { name: "n", partitions: 6, replicationFactor: 3, assignments: [], configs: [] });
@@ -601,7 +601,7 @@ describe("topics", () => {
     }
   });
 
-  test("validateOnly makes nothing", () => {
+  test("validateOnly creates nothing", () => {
     const model = threeUp();
     const { records, reply } = decideCreateTopics(
       model.image,
@@ -612,7 +612,7 @@ describe("topics", () => {
     expect(reply.results[0]?.error).toBe("NONE");
   });
 
-  test("grow only, and once in a request", () => {
+  test("can only gain partitions, once per request", () => {
     const model = threeUp();
     const grow = (...topics: readonly { name: string; count: number; assignments: null }[]) =>
       model
@@ -636,7 +636,7 @@ describe("topics", () => {
     expect(model.image.topic("t")?.partitionCount).toBe(3);
   });
 
-  test("go by name or id, with their settings, once", () => {
+  test("are deleted by name or id, with their settings, once", () => {
     const model = threeUp();
     const { topicId } = p(model);
     const gone = (topics: readonly { name: string | null; id: typeof topicId | null }[]) =>
@@ -744,7 +744,7 @@ describe("settings", () => {
     expect(alter(threeUp(), type, name, operation)).toBe(error);
   });
 
-  test("what was not set leaves no record when it is taken away", () => {
+  test("deleting a setting that is not set writes no record", () => {
     const { image, context } = threeUp();
     const operations = [
       { name: "no.such", op: "delete", value: null },
@@ -763,7 +763,7 @@ describe("settings", () => {
     ).toEqual([]);
   });
 
-  test("a setting or a resource named twice is refused, and lags must not cross", () => {
+  test("a duplicate setting or resource is rejected, as is a minimum compaction lag above the maximum", () => {
     const model = threeUp();
     const one = { name: "retention.ms", op: "set", value: "1" } as const;
     expect(alter(model, "topic", "t", one, one)).toBe("INVALID_REQUEST");
@@ -786,7 +786,7 @@ describe("settings", () => {
     ).toBe("INVALID_CONFIG");
   });
 
-  test("a topic's lags must not cross when it is made either, the brokers' defaults included", () => {
+  test("the compaction lags are also checked at topic creation, including broker defaults", () => {
     const model = threeUp({ "log.cleaner.max.compaction.lag.ms": "5" });
     const lag = (value: string) => [{ name: "min.compaction.lag.ms", value }];
     const made = make(model, topic("a", [[1]], lag("6")), topic("b", [[1]], lag("5")), topic("c", [[1]]));
@@ -794,7 +794,7 @@ describe("settings", () => {
     expect(model.image.topic("a")).toBeNull();
   });
 
-  test.each(["key", "value"])("a topic demands schemas of each %s only where no broker could ignore that", (part) => {
+  test.each(["key", "value"])("a topic can require a schema for each %s only if every broker enforces it", (part) => {
     const demand = { name: `confluent.${part}.schema.validation`, op: "set", value: "TRUE" } as const;
     const older = new Model({}, 4);
     older.up(1);
@@ -814,7 +814,7 @@ describe("settings", () => {
     expect(set("errors.deadletterqueue.group.enable", "true")).toBe("INVALID_CONFIG");
   });
 
-  test("max.connections.per.ip is 0 only where somebody may connect all the same", () => {
+  test("max.connections.per.ip can be 0 only if an override allows connections", () => {
     const [none, some] = ["max.connections.per.ip", "max.connections.per.ip.overrides"];
     const model = threeUp();
     expect(alter(model, "broker", "", { name: none, op: "set", value: "0" })).toBe("INVALID_CONFIG");
@@ -840,7 +840,7 @@ describe("settings", () => {
       ).toEqual(["INVALID_CONFIG", "INVALID_CONFIG", "INVALID_CONFIG", "NONE"]);
   });
 
-  test("a lower minimum ends eligibility in the same batch: the ISR acknowledges without them from now on", () => {
+  test("lowering min.insync.replicas clears the ELR in the same batch, since the ISR can now commit without it", () => {
     const model = threeUp();
     model.fence(3);
     model.fence(2);
@@ -849,14 +849,14 @@ describe("settings", () => {
     expect(p(model)).toMatchObject({ isr: [1], elr: [] });
   });
 
-  test("the cluster's min.insync.replicas goes back to the controller's, never away", () => {
+  test("deleting the cluster's min.insync.replicas resets it to the controller's value", () => {
     const model = threeUp();
     alter(model, "broker", "", { name: "min.insync.replicas", op: "set", value: "3" });
     alter(model, "broker", "", { name: "min.insync.replicas", op: "delete", value: null });
     expect(model.image.config("broker", "").get("min.insync.replicas")).toBe("2");
   });
 
-  test("allowing unclean elections elects where nobody leads", () => {
+  test("enabling unclean elections elects leaders for leaderless partitions", () => {
     const model = threeUp();
     for (const id of [3, 2, 1]) model.fence(id);
     model.up(3);

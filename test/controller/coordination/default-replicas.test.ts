@@ -16,7 +16,7 @@ function replicas(model: Model, name: string, replicationFactor = -1): number | 
 
 const TOO_FEW = "INVALID_REPLICATION_FACTOR";
 
-test("one broker, then three, then one again: no number is refused, and none stays at one copy", () => {
+test("the default replication factor follows the cluster's size, up to the configured value", () => {
   const model = new Model({ "default.replication.factor": "3", "kontiki.brokers.expected": "1" }); // as the first node was started
   model.up(1);
   expect(replicas(model, "alone")).toBe(1);
@@ -39,7 +39,7 @@ test("the first topics of a new cluster wait for its brokers, and those of one t
   expect(replicas(model, "named", 3)).toBe(TOO_FEW);
 });
 
-test("without that setting Kafka's rule holds", () => {
+test("without kontiki.brokers.expected, the default replication factor applies as in Kafka", () => {
   const model = new Model({ "default.replication.factor": "3" });
   model.up(1, 2);
   expect(replicas(model, "t")).toBe(TOO_FEW);
@@ -92,7 +92,7 @@ test.each([
   }
 });
 
-test("giving up a partition replaces a lost replica outside the rack of the surviving one", () => {
+test("accepting a partition's data loss replaces a lost replica outside the rack of the surviving one", () => {
   const model = new Model();
   upInRacks(model, 10, 11, 12, 13, 20, 21);
   const assignments = [0, 1, 2, 3].map((partition) => ({ partition, brokers: ids(10, 20) }));

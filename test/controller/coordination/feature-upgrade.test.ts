@@ -30,7 +30,7 @@ function old(levels: Readonly<Record<number, number>>, undoMs = 1_000): Model {
 
 const older = (model: Model) => olderNodes(model.image, model.controllers, FEATURE_LEVEL);
 
-test("whoever applies the metadata holds it back: brokers that are down too, and controllers that have not said what they read", () => {
+test("any node can block a feature level upgrade, including offline brokers and controllers of unknown level", () => {
   const model = old({ 1: FEATURE_LEVEL, 2: 1, 3: FEATURE_LEVEL });
   model.controllers = [{ id: nodeId(3), reads: FEATURE_LEVEL }, { id: nodeId(7), reads: 1 }, { id: nodeId(8) }];
   expect(older(model)).toEqual([2, 7, 8]);
@@ -42,13 +42,13 @@ test("whoever applies the metadata holds it back: brokers that are down too, and
   expect(older(model)).toEqual([]);
 });
 
-test("a broker that was unregistered does not", () => {
+test("an unregistered broker does not block a feature level upgrade", () => {
   const model = old({ 1: FEATURE_LEVEL, 2: 1 });
   model.do(decideUnregister(model.image, nodeId(2), model.context));
   expect(older(model)).toEqual([]);
 });
 
-test("it rises when the time to undo the upgrade is over, counted anew whenever an older build comes back", () => {
+test("the feature level rises after the rollback window, which restarts whenever an older build returns", () => {
   const model = old({ 1: FEATURE_LEVEL, 2: 1 });
   const look = (since: number | null, nowMs: number) => lookAtUpgrade(model.image, since, nowMs, model.context);
   expect(look(null, 5)).toEqual({ readySinceMs: null, records: [] });
@@ -61,7 +61,7 @@ test("it rises when the time to undo the upgrade is over, counted anew whenever 
   expect(look(10, 1_010)).toEqual({ readySinceMs: 10, records: RISE });
 });
 
-test("the time to undo is the cluster's, where somebody has altered it", () => {
+test("a dynamic cluster setting overrides the rollback window", () => {
   const model = old({ 1: FEATURE_LEVEL });
   model.commit([{ kind: "config-changed", type: "broker", name: "", changes: [{ name: UNDO, value: "0" }] }]);
   expect(lookAtUpgrade(model.image, null, 10, model.context).records).toEqual(RISE);
@@ -75,7 +75,7 @@ const asking = (model: Model) => ({
   admin: (command: AdminCommand) => Promise.resolve(model.do(decideAdmin(model.image, command, model.context))),
 });
 
-test("somebody who needs it brings it about at once, or learns which nodes are too old", async () => {
+test("a request that needs a feature level raises it immediately, or learns which nodes are too old", async () => {
   const model = old({ 1: FEATURE_LEVEL, 2: 1, 3: 1 });
   expect(await needFeatureLevel(asking(model), FEATURE_LEVEL, 1_000)).toMatchObject({
     ok: false,
@@ -91,7 +91,7 @@ test("somebody who needs it brings it about at once, or learns which nodes are t
   ]); // two may ask at once
 });
 
-test("it rises to the level that is needed, where a node does not know the newest one", async () => {
+test("the feature level rises to the required level even if a node does not support the newest", async () => {
   const model = old({ 1: FEATURE_LEVEL, 2: 2 });
   expect(await needFeatureLevel(asking(model), 2, 1_000)).toEqual({ ok: true });
   expect(model.image.featureLevel).toBe(2);
@@ -101,7 +101,7 @@ test("it rises to the level that is needed, where a node does not know the newes
   });
 });
 
-test("an active controller of an older build, which does not know the question, is named", async () => {
+test("the error names an active controller that is too old to support the upgrade request", async () => {
   const model = old({ 1: FEATURE_LEVEL });
   const none = { error: null, message: null, results: [] };
   expect(await needFeatureLevel({ image: model.image, admin: () => Promise.resolve(none) }, 2, 1_000)).toMatchObject({
@@ -110,7 +110,7 @@ test("an active controller of an older build, which does not know the question, 
   });
 });
 
-test("an older build is refused afterwards, and told what to do", () => {
+test("an older build is rejected after the upgrade, with advice", () => {
   const model = old({ 1: FEATURE_LEVEL });
   model.do(decideFeatureUpgrade(model.image, FEATURE_LEVEL, model.context));
   expect(model.register(2, { reads: 1 })).toMatchObject({
@@ -138,7 +138,7 @@ class ModelLog implements DecisionLog {
   }
 }
 
-test("the active controller looks by itself, tells when it begins to count, and when the level has risen", async () => {
+test("the active controller checks automatically, and logs the start of the rollback window and the upgrade", async () => {
   const model = old({ 1: FEATURE_LEVEL, 2: 1 }, 60_000);
   const net = new TestNet();
   const node = net.node("c");
@@ -160,7 +160,7 @@ test("the active controller looks by itself, tells when it begins to count, and 
   expect(events()).toEqual(["upgrade-complete", "upgrade-complete", "feature-level-raised"]);
 });
 
-test("no rules are kept while a broker that cannot read them may come to control the cluster, as with ZooKeeper", () => {
+test("no ACLs are stored while a broker that cannot read them could become controller, as with ZooKeeper", () => {
   const model = old({ 1: FEATURE_LEVEL, 2: 1 });
   const change = {
     type: "acl",

@@ -52,7 +52,7 @@ test.each(TAKEN)("%s", (name, values, refused) => {
   expect(model.image.config("group", "g").get(name)).toBe(values.at(-1));
 });
 
-test("are set, replaced and taken away; a group without any is not listed", () => {
+test("group settings are set, replaced and removed; a group without any is not listed", () => {
   const model = new Model(BROKER);
   const interval = set("consumer.heartbeat.interval.ms", "6000");
   expect(alter(model, "g", set("consumer.session.timeout.ms", "50000"), interval)).toBe("NONE");
@@ -69,14 +69,14 @@ test("are set, replaced and taken away; a group without any is not listed", () =
   expect(model.image.configured("group")).toEqual([]);
 });
 
-test("all groups together have none; lists there are none; heartbeats come more often than sessions end", () => {
+test("an empty group name, an append, and a session timeout not above the heartbeat interval are rejected", () => {
   const model = new Model({ ...BROKER, "group.consumer.min.session.timeout.ms": "1000" });
   expect(alter(model, "", set("consumer.session.timeout.ms", "50000"))).toBe("INVALID_REQUEST");
   expect(alter(model, "g", { name: "consumer.session.timeout.ms", op: "append", value: "1" })).toBe("INVALID_CONFIG");
   expect(alter(model, "g", set("consumer.session.timeout.ms", "5000"))).toBe("INVALID_CONFIG");
 });
 
-test("what a group has not set is the broker's", () => {
+test("a group's settings default to the broker's", () => {
   const model = new Model(BROKER);
   const defaults = {
     brokerId: null,
@@ -125,7 +125,7 @@ test("share groups and streams groups read their own values, within the bounds t
   });
 });
 
-test("subscriptions to client metrics are refused with Kafka's errors", () => {
+test("subscriptions to client metrics are rejected with Kafka's errors", () => {
   const model = new Model();
   const errorOf = (name: string, ...operations: readonly Operation[]) =>
     alterAny(model, "client-metrics", name, operations);
@@ -144,7 +144,7 @@ test("subscriptions to client metrics are refused with Kafka's errors", () => {
   expect(model.image.config("client-metrics", "s").get("metrics")).toBe("a.,b.");
 });
 
-test("the state of share groups can be given neither to compaction nor to retention", () => {
+test("neither compaction nor retention can be enabled for the share group state topic", () => {
   const model = new Model();
   model.up(1);
   const name = "__share_group_state";

@@ -22,18 +22,21 @@ const COMMANDS: readonly AdminCommand[] = [
 const FIRST_RECORDS = ["feature-level", "broker-registered", "broker-changed", "config-changed"];
 const FIRST_COMMANDS = ["reassign-partitions", "incremental-alter-configs"];
 
-test.each(COMMANDS)("$kind is sent in a form that older controllers know, and read as it was meant", (command) => {
-  for (const level of [1, 2]) {
-    const sent = toOlder(command, level);
-    expect(FIRST_COMMANDS).toContain(sent.kind);
-    expect(fromOlder(sent)).toEqual(command);
-  }
-  expect(toOlder(command, FEATURE_LEVEL)).toBe(command);
-  expect(fromOlder(command)).toEqual(command);
-});
+test.each(COMMANDS)(
+  "$kind is sent in a form that older controllers know, and decodes to the same command",
+  (command) => {
+    for (const level of [1, 2]) {
+      const sent = toOlder(command, level);
+      expect(FIRST_COMMANDS).toContain(sent.kind);
+      expect(fromOlder(sent)).toEqual(command);
+    }
+    expect(toOlder(command, FEATURE_LEVEL)).toBe(command);
+    expect(fromOlder(command)).toEqual(command);
+  },
+);
 
 test.each([1, 2, FEATURE_LEVEL])(
-  "at level %i records are of kinds that all its builds read, and make the same image",
+  "level %i uses only record types that all its builds can read, and yields the same image",
   (level) => {
     const wire: string[] = [];
     const images = [level, FEATURE_LEVEL].map((at) => {

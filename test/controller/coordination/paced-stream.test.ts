@@ -45,7 +45,7 @@ test("the window grows on a fast link with a long round trip", async () => {
   expect(sim.nowMs - sinceMs).toBeLessThan(10 * 200);
 });
 
-test("a peer that has not announced parts gets whole messages", async () => {
+test("a peer that has not announced support for fragments gets whole messages", async () => {
   const { sim, sender, transport, received } = await connect();
   transport.onMessage((message) => received.push(message));
   sender.isPaced = false;

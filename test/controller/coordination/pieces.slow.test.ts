@@ -77,16 +77,19 @@ test.each<readonly [string, AdminCommand]>([
       })),
     },
   ],
-])("one request with thousands of %s makes small entries, with room for others between them", async (_, command) => {
-  const controller = new Controller();
-  const { results } = await controller.ask(command);
-  expect(results.map(({ name }) => name)).toEqual(names);
-  expect(new Set(results.map(({ error }) => error))).toEqual(new Set(["NONE"]));
-  expect(Math.max(...controller.entries)).toBeLessThan(64 << 10);
-  expect(controller.turns).toBe(controller.entries.length - 1);
-});
+])(
+  "a request with thousands of %s is split into small entries, interleaved with other requests",
+  async (_, command) => {
+    const controller = new Controller();
+    const { results } = await controller.ask(command);
+    expect(results.map(({ name }) => name)).toEqual(names);
+    expect(new Set(results.map(({ error }) => error))).toEqual(new Set(["NONE"]));
+    expect(Math.max(...controller.entries)).toBeLessThan(64 << 10);
+    expect(controller.turns).toBe(controller.entries.length - 1);
+  },
+);
 
-test("pieces answer as the whole would, refusals included", async () => {
+test("a split request gets the same response as an unsplit request, including errors", async () => {
   const controller = new Controller();
   const topics = names.slice(0, 1_000).map((name) => topic(name));
   await controller.ask({ kind: "create-topics", validateOnly: false, topics });
@@ -105,7 +108,7 @@ test("pieces answer as the whole would, refusals included", async () => {
   expect(controller.turns).toBeGreaterThan(5);
 });
 
-test("the limit of partitions counts for all of a request", async () => {
+test("the partition limit applies to the whole request", async () => {
   const controller = new Controller();
   const topics = names.slice(0, 12).map((name) => topic(name, 1_000));
   const { results } = await controller.ask({ kind: "create-topics", validateOnly: false, topics });

@@ -95,7 +95,7 @@ function inSync(model: Model, ...isr: readonly number[]) {
   )[0];
 }
 
-test("new replicas come first; old ones leave once all new ones are in sync, and the leader with them", () => {
+test("new replicas are added first; old replicas, including the leader, are removed once all new replicas are in sync", () => {
   const model = fiveUp(1, 2, 3);
   expect(reassign(model, [4, 5, 3])).toMatchObject({ error: "NONE" });
   expect(p(model)).toMatchObject({
@@ -128,7 +128,7 @@ test("new replicas come first; old ones leave once all new ones are in sync, and
   expect(model.image.topic("t")?.reassigning()).toEqual([]);
 });
 
-test("fewer replicas, or the same in another order, are so at once", () => {
+test("removing or reordering replicas completes immediately", () => {
   const model = fiveUp(1, 2, 3);
   reassign(model, [3, 2]);
   expect(p(model)).toMatchObject({ replicas: [3, 2], isr: [3, 2], leader: 3, removing: [] });
@@ -138,7 +138,7 @@ test("fewer replicas, or the same in another order, are so at once", () => {
   expect(p(model)).toMatchObject({ leaderEpoch: 2, partitionEpoch: 2 });
 });
 
-test("nobody leaves while fewer than min.insync.replicas of those that stay are in sync", () => {
+test("no replica is removed while fewer than min.insync.replicas of the target replicas are in sync", () => {
   const model = fiveUp(1, 2, 3);
   inSync(model, 1, 3);
   reassign(model, [1, 2]);
@@ -147,7 +147,7 @@ test("nobody leaves while fewer than min.insync.replicas of those that stay are 
   expect(p(model)).toMatchObject({ replicas: [1, 2], removing: [], isr: [1, 2] });
 });
 
-test("a partition that gets more replicas can be written meanwhile, and counts by the new number once it has them", () => {
+test("a partition stays writable while it gains replicas, and the new replication factor applies on completion", () => {
   const model = fiveUp(1);
   reassign(model, [1, 2, 3]);
   model.fence(2);
@@ -159,7 +159,7 @@ test("a partition that gets more replicas can be written meanwhile, and counts b
   expect(p(model)).toMatchObject({ isr: [1], elr: [2, 3] });
 });
 
-test("a partition that gets fewer replicas needs as many in sync as before until it has them", () => {
+test("a partition that loses replicas keeps its minimum ISR size until the reassignment completes", () => {
   const model = fiveUp(1, 2, 3);
   reassign(model, [4]);
   model.fence(2);
@@ -167,7 +167,7 @@ test("a partition that gets fewer replicas needs as many in sync as before until
   expect(p(model)).toMatchObject({ isr: [1], elr: [3] });
 });
 
-test("a lower min.insync.replicas ends what waited for it", () => {
+test("lowering min.insync.replicas completes a reassignment that it blocked", () => {
   const model = fiveUp(1, 2, 3);
   minimum(model, "3");
   model.fence(2);
@@ -178,7 +178,7 @@ test("a lower min.insync.replicas ends what waited for it", () => {
   expect(p(model)).toMatchObject({ replicas: [1, 2, 4], removing: [], isr: [1, 4] });
 });
 
-test("an unclean election prefers who was there before", () => {
+test("an unclean election prefers the original replicas", () => {
   const model = fiveUp(1, 2);
   minimum(model, "1");
   reassign(model, [3, 2]);
@@ -189,8 +189,8 @@ test("an unclean election prefers who was there before", () => {
   expect(p(model)).toMatchObject({ replicas: [3, 2, 1], leader: 2, recovering: true });
 });
 
-describe("taken back", () => {
-  test("what had come leaves", () => {
+describe("cancelling a reassignment", () => {
+  test("removes the added replicas", () => {
     const model = fiveUp(1, 2, 3);
     reassign(model, [4, 2, 3]);
     expect(reassign(model, null)).toMatchObject({ error: "NONE" });
@@ -198,7 +198,7 @@ describe("taken back", () => {
     expect(reassign(model, null)).toMatchObject({ error: "NO_REASSIGNMENT_IN_PROGRESS" });
   });
 
-  test("what had come and holds what too few others do stays until they have it", () => {
+  test("keeps an added in-sync replica until enough original replicas are in sync", () => {
     const model = fiveUp(1, 2, 3);
     reassign(model, [1, 4, 5]);
     inSync(model, 1, 4);
@@ -209,7 +209,7 @@ describe("taken back", () => {
     expect(p(model)).toMatchObject({ replicas: [1, 2, 3], adding: [], removing: [], isr: [1, 2] });
   });
 
-  test("by another reassignment, which knows what was before the first", () => {
+  test("by another reassignment remembers the original replicas", () => {
     const model = fiveUp(1, 2, 3);
     reassign(model, [4, 2, 3]);
     reassign(model, [5, 2, 3]);
@@ -221,17 +221,17 @@ describe("taken back", () => {
 
 test.each([
   ["nobody", [], true, "INVALID_REPLICA_ASSIGNMENT"],
-  ["a broker twice", [1, 1], true, "INVALID_REPLICA_ASSIGNMENT"],
-  ["a broker that there is not", [1, 9], true, "INVALID_REPLICA_ASSIGNMENT"],
+  ["a duplicate broker", [1, 1], true, "INVALID_REPLICA_ASSIGNMENT"],
+  ["an unknown broker", [1, 9], true, "INVALID_REPLICA_ASSIGNMENT"],
   ["a broker with a negative id", [1, -1], true, "INVALID_REPLICA_ASSIGNMENT"],
-  ["another number where that is forbidden", [1, 2], false, "INVALID_REPLICATION_FACTOR"],
-] as const)("%s is refused", (_, replicas, factorMayChange, error) => {
+  ["a forbidden change of the replication factor", [1, 2], false, "INVALID_REPLICATION_FACTOR"],
+] as const)("%s is rejected", (_, replicas, factorMayChange, error) => {
   const model = fiveUp(1, 2, 3);
   expect(reassign(model, replicas, factorMayChange)).toMatchObject({ error, name: "t", partition: 0 });
   expect(p(model).partitionEpoch).toBe(0);
 });
 
-test("a partition that there is not, and one named twice, are refused by themselves; no partitions are added meanwhile", () => {
+test("unknown and duplicate partitions are rejected individually, and no partitions are added during a reassignment", () => {
   const model = fiveUp(1, 2, 3);
   const one = { topic: "t", partition: 0, replicas: ids(4, 5) };
   const { results } = model.do(

@@ -36,7 +36,7 @@ test("topics and partitions are created up to the memory of the smallest broker 
   expect(create({ d: 1, __consumer_offsets: 50 })).toEqual([beyond(101), null]);
 });
 
-test("only a broker's own replicas count", () => {
+test("only a broker's own replicas count towards its capacity", () => {
   const { create } = cluster();
   expect([create({ a: 150 }, 1), create({ b: 50, c: 2 }, 1)]).toEqual([[null], [null, beyond(101)]]);
 });

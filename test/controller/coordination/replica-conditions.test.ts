@@ -62,7 +62,7 @@ class Partition extends Model {
   }
 }
 
-test("full replicas leave the ISR while enough others remain, and a repeated report changes nothing", () => {
+test("replicas on full disks leave the ISR while enough others remain, and a repeated report changes nothing", () => {
   const one = new Partition();
   expect(one.report(1, "full")).toMatchObject({ leader: 2, isr: [2, 3], elr: [] });
   expect(one.report(2, "full")).toMatchObject({ leader: 2, isr: [2, 3] });
@@ -71,7 +71,7 @@ test("full replicas leave the ISR while enough others remain, and a repeated rep
   expect(one.report(2, "full")).toEqual(last);
 });
 
-test("a full replica joins only an ISR that has too few with room", () => {
+test("a replica on a full disk joins only an ISR that has too few replicas with disk space", () => {
   const one = new Partition();
   one.report(1, "full");
   expect(one.propose(1, 2, 3)).toEqual({ ok: false, error: "INELIGIBLE_REPLICA" });
@@ -79,7 +79,7 @@ test("a full replica joins only an ISR that has too few with room", () => {
   expect(one.propose(1, 2, 3)).toMatchObject({ ok: true });
 });
 
-test("a replica with room that joins takes over from a full leader", () => {
+test("a replica with disk space that joins takes over from a full leader", () => {
   const one = new Partition();
   for (const id of [1, 2]) one.report(id, "full");
   one.report(1, "online");
@@ -109,7 +109,7 @@ test("a replica on a failed disk stays eligible, but is not elected before it is
   expect(one.report(3, "online")).toMatchObject({ leader: 3, isr: [3], elr: [2] });
 });
 
-test("a reassignment does not elect a replica on a failed disk that takes the place of a sound one", () => {
+test("a reassignment does not elect a replica on a failed disk that takes the place of a healthy replica", () => {
   const one = new Partition();
   for (const id of [1, 3, 2]) one.report(id, "offline");
   one.report(1, "online");
@@ -122,7 +122,7 @@ test("a reassignment does not depose a leader that takes the place of a replica 
   expect(one.reassign(3, 2, 1)).toMatchObject({ replicas: [3, 2, 1], leader: 1 });
 });
 
-test("a registration ends what the broker had reported, and nothing else", () => {
+test("a registration clears only the replica conditions that this broker had reported", () => {
   const one = new Partition();
   one.report(1, "full");
   one.report(3, "offline");
@@ -175,7 +175,7 @@ test("a slow replica rejoins when another one fails, and counts as a replacement
   expect(one.report(2, "full")).toMatchObject({ isr: [1, 3] });
 });
 
-test("a registration ends the condition of a slow replica", () => {
+test("a registration clears the condition of a slow replica", () => {
   const one = new Partition();
   one.report(1, "slow");
   one.fence(1);

@@ -135,7 +135,7 @@ test("a broker whose stream ends while it waits for an election has no session",
   expect(sessions.has(nodeId(1))).toBe(false);
 });
 
-test("a registration that is known by its epoch is complete, whatever the broker still reports as lost", async () => {
+test("a registration that is identified by its epoch is complete, even if the broker still reports lost logs", async () => {
   const model = new Model();
   const { committed, register } = controllerOf(model);
   const epoch = 77n;
@@ -145,7 +145,7 @@ test("a registration that is known by its epoch is complete, whatever the broker
   expect(committed.map(({ kind }) => kind)).toEqual(["broker-registered"]);
 });
 
-test("a broker that is registered, but still in sync where it has lost data, registers again: another controller ended in the middle", async () => {
+test("after an interrupted registration, a broker that is still in the ISR of a log that it lost registers again", async () => {
   const model = new Model();
   model.up(1, 2);
   const topics = [{ name: "orders", partitions: 1, replicationFactor: 2, assignments: [], configs: [] }];

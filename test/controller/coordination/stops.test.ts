@@ -48,7 +48,7 @@ describe("a request to stop", () => {
     );
   });
 
-  test("is granted to some node at once if all running nodes want to stop", () => {
+  test("is granted to some node immediately if all running nodes want to stop", () => {
     fc.assert(
       fc.property(views, (view) => {
         const running = [
@@ -72,7 +72,7 @@ describe("a request to stop", () => {
     settled: true,
   });
 
-  test("is refused while another voter is dead, and the response names that voter", () => {
+  test("is rejected while another voter is dead, and the response names that voter", () => {
     expect(judgeStop(three([0, 1]), ask(nodeId(1)))).toMatchObject({
       may: false,
       harms: ["the metadata quorum would have 1 of 3 voters caught up, but requires 2: waiting for node 2"],

@@ -49,7 +49,7 @@ function unregister(model: Model, id: number) {
 
 const p = (model: Model, name = "t") => model.image.topic(name)?.existing(0);
 
-test("no new replica goes to a broker that was unregistered, and its partitions go on naming it", () => {
+test("an unregistered broker gets no new replicas, and stays in its partitions' replica lists", () => {
   const model = cluster([3, 1, 2], 1, 2, 3);
   model.fence(3);
   expect(unregister(model, 3)).toEqual([{ error: "NONE", message: null, name: "3" }]);
@@ -81,7 +81,7 @@ test("no new replica goes to a broker that was unregistered, and its partitions 
   expect(p(model)?.replicas).toEqual([1, 2]);
 });
 
-test("who is not registered, or not any more, cannot be unregistered", () => {
+test("an unknown or already unregistered broker cannot be unregistered", () => {
   const model = cluster([1], 1, 2);
   expect(unregister(model, 9)).toEqual([
     { error: "BROKER_ID_NOT_REGISTERED", message: "Broker ID 9 is not currently registered", name: "9" },
@@ -90,7 +90,7 @@ test("who is not registered, or not any more, cannot be unregistered", () => {
   expect(unregister(model, 2)[0]?.error).toBe("BROKER_ID_NOT_REGISTERED");
 });
 
-test("a broker that is up loses its leaders in the same batch, and registers again only once it was restarted", () => {
+test("unregistering a running broker moves its leaders in the same batch, and it registers again only after a restart", () => {
   const model = cluster([2, 1], 1);
   const running = { incarnation: 77 };
   model.register(2, running);
@@ -105,7 +105,7 @@ test("a broker that is up loses its leaders in the same batch, and registers aga
   expect(unregister(model, 2)[0]?.error).toBe("NONE");
 });
 
-test("it may have the only copy: back with the same disk it leads again, with another one it does not, also after a snapshot", () => {
+test("an unregistered sole replica leads again only if it returns with the same disk, even after a snapshot", () => {
   for (const { disk, leader } of [
     { disk: 0, leader: 2 },
     { disk: 1, leader: null },
@@ -123,7 +123,7 @@ test("it may have the only copy: back with the same disk it leads again, with an
   }
 });
 
-test("a walk that lets it in does not bring back who was unregistered meanwhile", () => {
+test("unfencing in blocks does not restore a broker that was unregistered meanwhile", () => {
   const model = cluster([2], 1, 2);
   model.fence(2);
   unregister(model, 2);

@@ -117,8 +117,8 @@ function loaded(image: ClusterImage): ClusterImage {
   return loader.finish();
 }
 
-describe("images are values", () => {
-  test("who holds one sees it unchanged", () => {
+describe("metadata images are immutable values", () => {
+  test("later records do not change an existing image", () => {
     const before = base(3, 200);
     const p = before.topic("topic-1")?.partition(130);
     const after = replay(before, [change(before, 1, [130, 131])], before.position + 1n);
@@ -133,7 +133,7 @@ describe("images are values", () => {
     checkImage(before);
   });
 
-  test("changes gathered while replaying are those found by comparing, also across a snapshot", () => {
+  test("the delta collected during replay equals the difference between the images, even across a snapshot", () => {
     const before = base(3, 200);
     const gathered = new ChangeLog();
     const batch: MetadataRecord[] = [
@@ -155,7 +155,7 @@ describe("images are values", () => {
     }
   });
 
-  test("images that number their directories otherwise are the same", () => {
+  test("images that differ only in their directory numbering are equal", () => {
     const made = (table: readonly Uuid[], dirs: readonly Uuid[]) => {
       const directories = new DirectoryTable(table);
       const row = {
@@ -175,7 +175,7 @@ describe("images are values", () => {
     expect(one.samePartition(made([first, second, fourth], [first, second, fourth]), 0)).toBe(false);
   });
 
-  test("rows grow by any number, at any width", () => {
+  test("the partition table grows by any number of rows, with any replication factor", () => {
     let image = base(0, 0);
     const topicId = id("t", 0);
     image = replay(image, [{ kind: "topic-made", topicId, name: "w" }], image.position + 1n);
@@ -211,7 +211,7 @@ describe("images are values", () => {
 });
 
 describe("records", () => {
-  test("an unknown kind and an unknown version stop whoever reads them, before anything of the batch is applied", () => {
+  test("an unknown record type or version stops replay before any record of the batch is applied", () => {
     const packr = new Packr({ useRecords: false });
     const known = [...brokers()];
     expect(decodeBatch(encodeBatch(known))).toEqual(known);
@@ -241,17 +241,17 @@ describe("records", () => {
         rows: [{ ...(change(image, 0, [0]) as { rows: readonly object[] }).rows[0], leaderEpoch: 0 }],
       }),
     ],
-    ["a topic id that is used again", () => ({ kind: "topic-made", topicId: id("t", 0), name: "other" })],
+    ["a topic id that is reused", () => ({ kind: "topic-made", topicId: id("t", 0), name: "other" })],
     ["a name that is taken", () => ({ kind: "topic-made", topicId: id("t", 99), name: "topic-0" })],
     ["a producer id twice", () => ({ kind: "producer-ids", next: 0n, broker: nodeId(1) })],
-    ["a registration over a living broker", () => brokers()[0]],
-  ])("replay refuses %s", (_, make) => {
+    ["a registration that replaces a live broker", () => brokers()[0]],
+  ])("replay rejects %s", (_, make) => {
     const image = base(1, 2);
     expect(() => replay(image, [make(image) as MetadataRecord], image.position + 1n)).toThrow();
   });
 });
 
-describe("the feed", () => {
+describe("the metadata feed", () => {
   function follower(publisher: Publisher, from: bigint, room = Infinity) {
     const seen: FeedMessage[] = [];
     let left = room;
@@ -300,7 +300,7 @@ describe("the feed", () => {
 
   const bytesOf = (image: ClusterImage): Buffer => Buffer.concat([...snapshotBlocks(image)]);
 
-  test("goes on from a position while the batches are here, else by a snapshot", () => {
+  test("resumes from a position while its batches are retained, and otherwise sends a snapshot", () => {
     const { publisher, say } = published({ recentMaxBytes: 1 << 20, recentMaxCount: 3 });
     const early = follower(publisher, 0n);
     for (let n = 0; n < 5; n++) say(topic(n, 4));
@@ -330,7 +330,7 @@ describe("the feed", () => {
     for (const one of followers) expect(bytesOf(imageOf(one.seen)).equals(bytesOf(publisher.image))).toBe(true);
   });
 
-  test("a slow follower holds nobody up, and goes on where it was, even from within a snapshot that is old by then", () => {
+  test("a slow follower blocks no other follower, and resumes at its position, even within an outdated snapshot", () => {
     const { publisher, say } = published({ recentMaxBytes: 1 << 20, recentMaxCount: 2 });
     for (let n = 0; n < 40; n++) say(topic(n, 300));
     const slow = follower(publisher, 0n, 1);
@@ -347,7 +347,7 @@ describe("the feed", () => {
   });
 });
 
-test("a sorted map is a map, sorted, whose old versions stay", () => {
+test("a sorted map behaves like a Map with ordered keys, and updates leave earlier versions unchanged", () => {
   let map = SortedMap.empty<number>();
   const model = new Map<string, number>();
   let draw = 1;
@@ -370,7 +370,7 @@ test("a sorted map is a map, sorted, whose old versions stay", () => {
 });
 
 describe("settings of topics", () => {
-  test("every default passes its own rule", () => {
+  test("every default passes its own validation", () => {
     for (const setting of TOPIC_SETTINGS)
       if (
         setting.default !== null &&
@@ -380,7 +380,7 @@ describe("settings of topics", () => {
         expect(invalidReason(setting, setting.default), setting.name).toBeNull();
   });
 
-  test("the topic's own, then the broker's, the cluster's, the file's, the default; hours count as hours", () => {
+  test("precedence is topic, broker, cluster, static file, default; settings in hours are converted", () => {
     let image = base(1, 1);
     const set = (type: "topic" | "broker", name: string, key: string, value: string): void => {
       image = replay(
@@ -412,12 +412,12 @@ describe("settings of topics", () => {
     ]);
   });
 
-  test("a minimum of replicas in sync above the replication factor means that factor", () => {
+  test("min.insync.replicas is capped at the replication factor", () => {
     expect(effectiveMinIsr(base(1, 1), "topic-0", 3, { brokerId: null, given: () => "5" })).toBe(3);
   });
 });
 
-test("a snapshot of a newer feature level is refused, as its record is", () => {
+test("a snapshot of a newer feature level is rejected, as its record is", () => {
   const newer = ClusterImage.empty.with({ featureLevel: FEATURE_LEVEL + 1 });
   const loader = new SnapshotLoader();
   expect(() => [...snapshotBlocks(newer)].forEach((block) => loader.add(block))).toThrow("run a newer build");

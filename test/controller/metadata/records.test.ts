@@ -19,6 +19,6 @@ const CAME_WITH: { readonly [kind in MetadataRecord["kind"]]: number } = {
   "producer-ids": 1,
 };
 
-test("no kind of record is newer than the feature level, which older builds are refused by", () => {
+test("no record type is newer than the feature level that excludes older builds", () => {
   expect(Math.max(...Object.values(CAME_WITH))).toBeLessThanOrEqual(FEATURE_LEVEL);
 });

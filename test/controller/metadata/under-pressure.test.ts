@@ -26,12 +26,12 @@ function cluster(founder: "this build" | "bcfcd22", file: Readonly<Record<string
   };
 }
 
-test("a new cluster keeps, unless the node's file says otherwise", () => {
+test("a new cluster keeps records under disk pressure, unless the static configuration overrides that", () => {
   expect(cluster("this build").values()).toEqual(["default keep"]);
   expect(cluster("this build", { [UNDER_PRESSURE]: "delete" }).values()).toEqual(["static delete", "default keep"]);
 });
 
-test("a cluster that has stored delete goes on deleting, unless the node's file says otherwise", () => {
+test("a cluster with a stored policy of delete keeps deleting, unless the static configuration overrides that", () => {
   expect(cluster("bcfcd22").values()).toEqual(["default delete"]);
   expect(cluster("bcfcd22", { [UNDER_PRESSURE]: "keep" }).values()).toEqual(["static keep", "default delete"]);
 });
@@ -39,12 +39,15 @@ test("a cluster that has stored delete goes on deleting, unless the node's file 
 test.each([
   ["bcfcd22", "delete"],
   ["this build", "keep"],
-] as const)("no change of the settings changes the default of a cluster that %s has founded", (founder, standard) => {
-  const { values, replace } = cluster(founder);
-  expect(replace({ [UNDER_PRESSURE]: "delete" })).toBe("NONE");
-  expect(values()).toEqual(["cluster delete", `default ${standard}`]);
-  expect(replace({})).toBe("NONE");
-  expect(replace({ [UNDER_PRESSURE_DEFAULT]: "delete" })).toBe("INVALID_CONFIG");
-  expect(replace({ [UNDER_PRESSURE]: "kept" })).toBe("INVALID_CONFIG");
-  expect(values()).toEqual([`default ${standard}`]);
-});
+] as const)(
+  "no change of the settings changes the default of a cluster that %s has bootstrapped",
+  (founder, standard) => {
+    const { values, replace } = cluster(founder);
+    expect(replace({ [UNDER_PRESSURE]: "delete" })).toBe("NONE");
+    expect(values()).toEqual(["cluster delete", `default ${standard}`]);
+    expect(replace({})).toBe("NONE");
+    expect(replace({ [UNDER_PRESSURE_DEFAULT]: "delete" })).toBe("INVALID_CONFIG");
+    expect(replace({ [UNDER_PRESSURE]: "kept" })).toBe("INVALID_CONFIG");
+    expect(values()).toEqual([`default ${standard}`]);
+  },
+);

@@ -13,7 +13,7 @@ const [first, second, third] = controllers as [
 ];
 const LEADERLESS = "the metadata quorum has no leader: 2 of 3 voters are needed";
 
-test("what a controller says of the quorum is better than what a dial tells", () => {
+test("a controller's report on the quorum takes precedence over connection errors", () => {
   const search = new ControllerSearch(controllers, nodeId(7));
   expect(search.awaits).toBe("the metadata quorum has not been reached yet");
   search.silent(second, "refused");
@@ -32,7 +32,7 @@ test("what a controller says of the quorum is better than what a dial tells", ()
   );
 });
 
-test("who votes by now is asked first, wherever the settings say that it is; who was expected once is asked too", () => {
+test("current voters are tried first, at their configured addresses, and the initial voters are tried too", () => {
   const search = new ControllerSearch([first], nodeId(7));
   const turn = (n: number) => Array.from({ length: n }, () => search.next(0)?.host).sort();
   expect(turn(2)).toEqual(["c1", "c1"]);
@@ -46,7 +46,7 @@ test("who votes by now is asked first, wherever the settings say that it is; who
   expect(search.controllers).toEqual([first]); // its settings know better
 });
 
-test("a refusal is news once, though others are asked in between", () => {
+test("a rejection is reported once, even if other controllers are tried in between", () => {
   const search = new ControllerSearch(controllers, nodeId(7));
   const refuse = (why: string) => search.refused(first.id, why);
   expect(refuse("its disk is of another cluster")).toBe(true);
@@ -58,7 +58,7 @@ test("a refusal is news once, though others are asked in between", () => {
   expect(search.awaits).toBe("the metadata quorum has not been reached yet");
 });
 
-test("what goes on is told soon, then ever more rarely, and no more once it is over", async () => {
+test("a persistent problem is logged soon, then at growing intervals, until it is resolved", async () => {
   const sim = new LiveSimulation();
   const world = sim.world("a");
   const told: number[] = [];

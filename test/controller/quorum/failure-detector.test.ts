@@ -6,10 +6,10 @@ import type { ClusterImage } from "../../../src/controller/metadata/cluster-imag
 import { TestNet } from "./world.js";
 
 test.each([
-  ["port and vote end", { port: true, vote: true }, ["refused"]],
-  ["only its port ends", { port: true, vote: false }, []],
-  ["only its vote ends", { port: false, vote: true }, []],
-])("the first dial is accepted, and then %s", async (_, ends, expected) => {
+  ["both the broker's port and its voter go down", { port: true, vote: true }, ["refused"]],
+  ["only the broker's port closes", { port: true, vote: false }, []],
+  ["only the broker's voter goes down", { port: false, vote: true }, []],
+])("the first connection is accepted, and then %s", async (_, ends, expected) => {
   const net = new TestNet();
   const deaths: string[] = [];
   let isGone = false;

@@ -193,8 +193,8 @@ function leaving(
   return watched;
 }
 
-describe("a broker that leaves", () => {
-  test("of two at once one waits, until the other is back and in sync", async () => {
+describe("a broker in controlled shutdown", () => {
+  test("waits for a concurrently stopping broker to return and be in sync", async () => {
     const {
       cluster,
       brokers: [a, b, c],
@@ -218,7 +218,7 @@ describe("a broker that leaves", () => {
     expect(cluster.partition().isr).toEqual([1, 3]);
   });
 
-  test("waits while another one is dead, as when Kubernetes rolls over it; then goes, and says what it breaks", async () => {
+  test("waits while another broker is dead, as in a Kubernetes rolling update, then stops and reports the impact", async () => {
     const {
       cluster,
       brokers: [a, , c],
@@ -236,7 +236,7 @@ describe("a broker that leaves", () => {
     });
   });
 
-  test("waits for nobody when all leave, and one that is alone in the cluster does not either", async () => {
+  test("does not wait if all brokers stop, or if it is the only broker", async () => {
     const { cluster, brokers } = await three(1);
     const all = [...brokers.map((one) => leaving(one.client.shutdown)), leaving(cluster.controller(0).member.shutdown)];
     await cluster.net.until(() => all.slice(0, 3).every((one) => one.end !== null), 500, "all brokers may go");
@@ -246,8 +246,8 @@ describe("a broker that leaves", () => {
   });
 
   test.each([
-    ["waits until one that is back and in sync can be dialled, too", 6_000, 15_000],
-    ["waits for that no longer than a name takes to be published", Infinity, 36_000],
+    ["waits until a restarted, in-sync broker is also reachable", 6_000, 15_000],
+    ["waits for an unreachable broker no longer than DNS publication takes", Infinity, 36_000],
   ])("%s", async (_, unknownMs, withinMs) => {
     const {
       cluster,
@@ -269,7 +269,7 @@ describe("a broker that leaves", () => {
     expect(next.end?.broke).toEqual([]);
   });
 
-  test("a topic with a single replica holds nobody, and is named", async () => {
+  test("is not blocked by a topic with a single replica, which is reported", async () => {
     const {
       cluster,
       brokers: [a],
@@ -285,7 +285,7 @@ describe("a broker that leaves", () => {
     });
   });
 
-  test("that changes its mind may lead again, and lets the next one go", async () => {
+  test("can cancel it and lead again, which lets the next broker stop", async () => {
     const {
       cluster,
       brokers: [a, b],
@@ -299,7 +299,7 @@ describe("a broker that leaves", () => {
     await cluster.net.until(() => next.end !== null, 3_000, "the next one may go");
   });
 
-  test("a new controller lets nobody go beside one that its predecessor has let go", async () => {
+  test("waits under a new controller for a broker that the previous controller allowed to stop", async () => {
     const {
       cluster,
       brokers: [a, b],
@@ -313,7 +313,7 @@ describe("a broker that leaves", () => {
     expect(b.client.shutdown.standing.waits).toContain("node 1 is stopping, and only one node may stop at a time");
   });
 
-  test("killed as it leaves, it comes back like any other", async () => {
+  test("restarts normally if it is killed meanwhile", async () => {
     const {
       cluster,
       brokers: [a, b],
@@ -329,7 +329,7 @@ describe("a broker that leaves", () => {
     await cluster.net.until(() => next.end !== null, 3_000, "nobody waits for its old life");
   });
 
-  test("goes at once where the active controller is of a build that does not know the question", async () => {
+  test("stops immediately if the active controller's build does not support the request", async () => {
     const {
       cluster,
       brokers: [a],
@@ -345,7 +345,7 @@ describe("a broker that leaves", () => {
     expect(cluster.partition().leader).toBe(2);
   });
 
-  test("is asked whether it could stop without being taken at its word", async () => {
+  test("can check whether it could stop without starting the shutdown", async () => {
     const {
       cluster,
       brokers: [a, b],
@@ -360,7 +360,7 @@ describe("a broker that leaves", () => {
   });
 });
 
-test("more topics than are looked into at once are all looked into: for a question, and anew for a wish after it", async () => {
+test("has all topics checked, over several blocks, for a dry run and again for the real request", async () => {
   const {
     cluster,
     brokers: [a],
@@ -384,7 +384,7 @@ test("more topics than are looked into at once are all looked into: for a questi
   expect([says("asks"), says("asks"), says("wants"), says("wants")]).toEqual([false, true, false, false]); // hears first whether everybody stops
 });
 
-test("a controller alone hands leadership over first, and counts like any other", async () => {
+test("a dedicated controller transfers leadership before it stops, and counts like any other node", async () => {
   const {
     cluster,
     brokers: [a],
@@ -407,7 +407,7 @@ test("a controller alone hands leadership over first, and counts like any other"
   expect(other.end).toBeNull();
 });
 
-test("a controller that is not the active one yet, or no more, lets nobody go, itself neither", async () => {
+test("an inactive controller allows no node to stop, including itself", async () => {
   const { cluster } = await three(3);
   const asks = async (i: number): Promise<boolean | undefined> => {
     const { id, service } = cluster.controller(i);
@@ -424,7 +424,7 @@ test("a controller that is not the active one yet, or no more, lets nobody go, i
   expect(await asks(0)).toBe(false);
 });
 
-test("a new controller lets nobody go before it has heard who was let go, though that one is slow to say so", async () => {
+test("a new controller allows no stop until it knows which node is already stopping, even if that node reports late", async () => {
   const {
     cluster,
     brokers: [a],

@@ -6,7 +6,7 @@ import { nodeId } from "../../../src/platform/base/ids.js";
 import { decodeCall, encodeCall, WireError } from "../../../src/controller/coordination/calls/envelope.js";
 import { checkedRequest, type BrokerRequest } from "../../../src/controller/coordination/wire.js";
 
-test("another reader of the proto file reads the same bytes, and writes what we read", () => {
+test("another Protobuf implementation reads and writes compatible bytes", () => {
   const call = protobuf
     .parse(readFileSync(join(__dirname, "../../../proto/controller.proto"), "utf8"))
     .root.lookupType("kontiki.controller.v1.Call");
@@ -21,7 +21,7 @@ test("another reader of the proto file reads the same bytes, and writes what we 
   expect(decodeCall(call.encode(read).finish())).toEqual({ id: 300, message });
 });
 
-test("calls come back as they went, with bigints and bytes", () => {
+test("calls round-trip, including bigints and bytes", () => {
   const question: BrokerRequest = { kind: "heartbeat", applied: 2n ** 60n, stopping: true, hanging: false, ends: [] };
   expect(decodeCall<BrokerRequest>(encodeCall(7, question))).toEqual({ id: 7, message: question });
   expect(
@@ -30,7 +30,7 @@ test("calls come back as they went, with bigints and bytes", () => {
   ).toMatchObject({ position: 5n });
 });
 
-test("every cut of a call is refused or read, and nothing else is thrown", () => {
+test("a call truncated at any byte is decoded or rejected, without any other exception", () => {
   const bytes = encodeCall(7, {
     kind: "admin",
     command: { kind: "elect-leaders", type: "preferred", partitions: [{ topic: "t", partition: nodeId(3) }] },

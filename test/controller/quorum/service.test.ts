@@ -163,7 +163,7 @@ async function three(settings: Readonly<Record<string, string>> = { "min.insync.
   return { cluster, a, b, c };
 }
 
-describe("registration and the feed", () => {
+describe("registration and the metadata feed", () => {
   test("a broker is fenced until it has applied its own registration, and every broker sees the same images in order", async () => {
     const { cluster, a, b } = await three();
     expect(a.states).toEqual(["fenced", "active"]);
@@ -174,7 +174,7 @@ describe("registration and the feed", () => {
     expect(a.seen).toEqual([...a.seen].sort((x, y) => Number(x - y)));
   });
 
-  test("a newcomer gets a snapshot once the old batches are gone", async () => {
+  test("a new broker gets a snapshot once the old batches are gone", async () => {
     const { cluster, a } = await three();
     await cluster.topic(a, [1, 2, 3]);
     for (const one of cluster.controllers) one.service.machine.publisher.restored(one.service.machine.image); // as after a restart from a snapshot
@@ -185,7 +185,7 @@ describe("registration and the feed", () => {
     expect(d.client.image.topic("u")).not.toBeNull();
   });
 
-  test("a broker on a disk of another cluster is refused with both ids, and nothing is written of it", async () => {
+  test("a broker on a disk of another cluster is rejected with both ids, and no record is written", async () => {
     const { cluster } = await three();
     const before = cluster.image.position;
     const stranger = new Broker(cluster, nodeId(4), { ...cluster.registration(4), clusterId: "another" }, "b4");
@@ -202,7 +202,7 @@ describe("registration and the feed", () => {
     expect([cluster.image.position, cluster.image.broker(stranger.id)]).toEqual([before, null]);
   });
 
-  test("a token is good between two brokers for one registration", async () => {
+  test("a token is valid between two brokers for one registration", async () => {
     const { cluster, a, b, c } = await three();
     const epoch = a.client.brokerEpoch ?? -1n;
     const token = a.client.sessionToken(b.id) ?? "";
@@ -215,7 +215,7 @@ describe("registration and the feed", () => {
     expect(b.client.checkSessionToken(a.id, again.client.brokerEpoch ?? -1n, token)).toBe(false);
   });
 
-  test("a second process with another disk does not push out one that lives", async () => {
+  test("a second process with another disk does not replace a live broker", async () => {
     const { cluster, a } = await three();
     const epoch = cluster.image.broker(a.id)?.epoch;
     new Broker(cluster, a.id, cluster.registration(1, 7, "elsewhere"), "elsewhere");
@@ -224,7 +224,7 @@ describe("registration and the feed", () => {
     expect(a.client.leased).toBe(true);
   });
 
-  test("what makes no sense ends the stream that said it and nothing else", async () => {
+  test("an invalid message closes only its own stream", async () => {
     const { cluster, a } = await three();
     const stranger = cluster.net.node("stranger");
     let ends = 0;
@@ -254,7 +254,7 @@ describe("losing the lease", () => {
     expect(cluster.partition()).toMatchObject({ leader: 2, leaderEpoch: 1, isr: [2, 3] });
   });
 
-  test("a frozen broker is fenced by silence and comes back by itself", async () => {
+  test("a frozen broker is fenced for missed heartbeats, and is unfenced automatically when it resumes", async () => {
     const { cluster, a } = await three();
     await cluster.topic(a, [1, 2, 3]);
     a.node.frozen = true;
@@ -267,7 +267,7 @@ describe("losing the lease", () => {
     expect(a.client.image.topic("t")?.partition(0)?.leader).toBe(2); // it knew of its fall before it was let in again
   });
 
-  test("others lead in place of a frozen broker long before it is fenced, and it counts on nothing until it knows", async () => {
+  test("a frozen broker's leaders move long before it is fenced, and it does not rely on its lease until it learns of that", async () => {
     const { cluster, a } = await three();
     await cluster.topic(a, [1, 2, 3]);
     const epoch = cluster.image.broker(a.id)?.epoch;
@@ -290,7 +290,7 @@ describe("losing the lease", () => {
     expect(a.client.image.topic("t")?.partition(0)?.leader).toBe(2);
   });
 
-  test("a broken stream alone fences nobody: the port still answers", async () => {
+  test("a broken stream does not fence a broker whose port still accepts connections", async () => {
     const { cluster, a } = await three();
     const epoch = cluster.image.broker(a.id)?.epoch;
     a.node.breakStreams();
@@ -299,7 +299,7 @@ describe("losing the lease", () => {
     expect(a.client.leased).toBe(true);
   });
 
-  test("dials refused for a second while the broker lives cost at most one fence, and it is back at once", async () => {
+  test("a live broker that refuses connections for a second is fenced at most once, and returns immediately", async () => {
     const { cluster, a } = await three();
     cluster.net.refused.add(`b1:${PORT}`);
     a.node.breakStreams();
@@ -312,7 +312,7 @@ describe("losing the lease", () => {
     expect(fences).toEqual([]); // its new session came before the second refusal: better proof of life than a dial is of death
   });
 
-  test("one refused dial is no proof", async () => {
+  test("one refused connection does not prove a broker dead", async () => {
     const { cluster, a } = await three();
     cluster.controllers[0]?.node.served.delete(SESSION); // so that no new session speaks for it
     const { dials } = cluster.net;
@@ -327,11 +327,11 @@ describe("losing the lease", () => {
   // Ports are mapped, or clients and controllers have networks of their own: a controller is refused where the broker is not.
   test.each([
     ["nowhere", "silence", []],
-    ["where it comes from", "refused", ["b1"]],
-    ["where it says that it is", "refused", ["public"]],
-    ["at both", "refused", ["b1", "public"]],
+    ["at its source address", "refused", ["b1"]],
+    ["at its advertised address", "refused", ["public"]],
+    ["at both addresses", "refused", ["b1", "public"]],
   ])(
-    "a broker that answers controllers %s loses its stream and lives; killed, it is fenced by %s",
+    "a broker that controllers can reach %s survives a lost stream; if killed, it is fenced with cause %s",
     async (_, how, answering) => {
       const cluster = new Cluster({ "min.insync.replicas": "2" });
       const a = cluster.broker(1, { says: "public" });
@@ -366,7 +366,7 @@ describe("losing the lease", () => {
     },
   );
 
-  test("an address that has answered and refuses proves nothing while another still answers", async () => {
+  test("a refused connection at a previously reachable address proves nothing while another address is reachable", async () => {
     const cluster = new Cluster();
     const a = cluster.broker(1, { says: "public" });
     cluster.net.open.add(`public:${PORT}`);
@@ -383,7 +383,7 @@ describe("losing the lease", () => {
     [true, 700],
     [false, 3_500],
   ])(
-    "a new active controller proves the death of a broker only where it was answered itself (%s)",
+    "a new active controller proves a broker dead only at an address that it has reached itself (%s)",
     async (answered, withinMs) => {
       const cluster = new Cluster({ "min.insync.replicas": "2" });
       const a = cluster.broker(1, { says: answered ? "b1" : "public" });
@@ -398,7 +398,7 @@ describe("losing the lease", () => {
     },
   );
 
-  test("a broker whose name is published late is found all the same", async () => {
+  test("a broker whose DNS name is published late is still found", async () => {
     const cluster = new Cluster({}, 1);
     const a = cluster.broker(1, { says: "public" });
     cluster.net.open.delete(`b1:${PORT}`);
@@ -414,7 +414,7 @@ describe("losing the lease", () => {
     await cluster.net.until(() => cluster.image.broker(a.id)?.fenced === true, 500, "fenced");
   });
 
-  test("a broker that cannot see the metadata stays fenced, however often it calls", async () => {
+  test("a broker that cannot see the metadata stays fenced, despite its heartbeats", async () => {
     const cluster = new Cluster();
     for (const one of cluster.controllers) one.node.served.delete(FEED);
     const a = cluster.broker(1);
@@ -423,7 +423,7 @@ describe("losing the lease", () => {
     expect(cluster.image.broker(a.id)?.fenced).toBe(true);
   });
 
-  test("a controlled stop moves leaders to replicas in sync, then says that it is safe", async () => {
+  test("a controlled shutdown moves leaders to in-sync replicas before it is approved", async () => {
     const { cluster, a } = await three();
     await cluster.topic(a, [1, 2, 3]);
     let safe = false;
@@ -435,8 +435,8 @@ describe("losing the lease", () => {
   });
 });
 
-describe("a disk that gives no answer", () => {
-  test("costs its broker what others can lead, and is trusted again when it has given answers for a while", async () => {
+describe("a stalled disk", () => {
+  test("makes its broker hand over leaderships, and is trusted again after responding for a while", async () => {
     const { cluster, a } = await three();
     await cluster.topic(a, [1, 2, 3]);
     await cluster.topic(a, [1], "alone");
@@ -457,7 +457,7 @@ describe("a disk that gives no answer", () => {
     await cluster.net.until(() => cluster.image.broker(a.id)?.stopping === true, 600, "it hangs once more");
   });
 
-  test("is waited for where most others hang too, as with one storage behind them", async () => {
+  test("is tolerated if most other disks stall too, as with shared storage", async () => {
     const { cluster, a, b, c } = await three();
     await cluster.topic(a, [1, 2, 3]);
     for (const broker of [a, b, c]) broker.node.disk.silentMs = 3_000;
@@ -466,7 +466,7 @@ describe("a disk that gives no answer", () => {
     expect(cluster.partition().isr).toHaveLength(2);
   });
 
-  test("is known to the next controller from the broker's own word", async () => {
+  test("is reported to the next controller by the broker", async () => {
     const { cluster, a } = await three();
     await cluster.topic(a, [1, 2, 3]);
     a.node.disk.silentMs = 3_000;
@@ -514,7 +514,7 @@ describe("incarnations", () => {
     expect(cluster.image.uncleanElections).toBe(0);
   });
 
-  test("a replica whose disk was replaced while its return to the ISR was under way is not let in", async () => {
+  test("a replica whose disk was replaced while its return to the ISR was in flight is not added to it", async () => {
     const { cluster, a, c } = await three();
     const topicId = await cluster.topic(a, [1, 2, 3]);
     c.kill();
@@ -537,7 +537,7 @@ describe("incarnations", () => {
     expect(await answer).toEqual([{ ok: false, error: "INELIGIBLE_REPLICA" }]);
   });
 
-  test("when every replica has lost something all are asked, and the longest leads, not the first to return", async () => {
+  test("if every replica has lost data, all are queried and the longest log leads, not the first to return", async () => {
     const { cluster, a, b, c } = await three();
     const topicId = await cluster.topic(a, [1, 2, 3]);
     for (const broker of [a, b, c]) broker.node.dead = true;
@@ -555,7 +555,7 @@ describe("incarnations", () => {
   });
 });
 
-describe("a broker with many partitions comes and goes block by block", () => {
+describe("a broker with many partitions is fenced and unfenced in blocks", () => {
   const MANY = 40;
 
   /** Two partitions a block. */
@@ -620,7 +620,7 @@ describe("a broker with many partitions comes and goes block by block", () => {
     expect(cluster.controllers[0]?.service.inspect()).toMatchObject({ fencing: [], lanes: 0 });
   });
 
-  test("one that restarts before anybody has noticed is registered after all it led has ended", async () => {
+  test("after an undetected restart, it is registered only once all its leader epochs have ended", async () => {
     const { cluster, a, image, ledBy } = await many();
     a.node.dead = true;
     const again = cluster.broker(1);
@@ -634,8 +634,8 @@ describe("a broker with many partitions comes and goes block by block", () => {
   });
 });
 
-describe("at rest", () => {
-  test("nothing ticks but heartbeats, and inspect tells of nothing under way", async () => {
+describe("an idle cluster", () => {
+  test("only heartbeat timers fire, and inspect shows no pending work", async () => {
     const { cluster, a, b, c } = await three();
     await cluster.topic(a, [1, 2, 3]);
     await cluster.net.run(5_000);
@@ -686,7 +686,7 @@ describe("at rest", () => {
     });
   });
 
-  test("who waits for a session is woken by it, and by the end of the client", async () => {
+  test("a wait for a session ends when the session starts or the client closes", async () => {
     const cluster = new Cluster();
     for (const one of cluster.controllers) one.node.served.delete(SESSION);
     const a = cluster.broker(1);
@@ -703,7 +703,7 @@ describe("at rest", () => {
     expect(cluster.net.events).toBe(before); // no timer of it is left
   });
 
-  test("a client that was closed does not tell that it waits", async () => {
+  test("a closed client does not report that it is waiting", async () => {
     const cluster = new Cluster();
     const a = cluster.broker(1);
     await cluster.active(a);
@@ -715,7 +715,7 @@ describe("at rest", () => {
 
 describe("failover of the controller", () => {
   test.each([2, 3, 5])(
-    "a frozen active controller costs no broker that lives its lease: of %i controllers",
+    "no live broker loses its lease when the active controller freezes, with %i controllers",
     async (count) => {
       const cluster = new Cluster({}, count);
       const brokers = [1, 2, 3].map((id) => cluster.broker(id));
@@ -762,7 +762,7 @@ describe("failover of the controller", () => {
     expect(a.client.undisputed).toBe(true);
   });
 
-  test("brokers find the new one and keep their registration; what was not committed is unknown, never failed", async () => {
+  test("brokers find the new controller and stay registered; uncommitted commands have an unknown outcome, never a failure", async () => {
     const { cluster, a, b, c } = await three();
     const topicId = await cluster.topic(a, [1, 2, 3]);
     const epochs = [a, b, c].map((broker) => broker.client.brokerEpoch);
@@ -783,7 +783,7 @@ describe("failover of the controller", () => {
     expect(cluster.net.dials).toBeGreaterThanOrEqual(3); // the new one dialled everybody at once
   });
 
-  test("what was proposed is answered once it is committed, and is unknown when leadership goes before that", async () => {
+  test("a proposal completes once it is committed, and has an unknown outcome if leadership is lost first", async () => {
     const { cluster } = await three();
     const machine = cluster.controllers[0]?.service.machine;
     const decide = (next: bigint) =>
@@ -811,7 +811,7 @@ describe("failover of the controller", () => {
     expect(cluster.image.nextProducerId).toBe(7n);
   });
 
-  test("the new controller finds who died with the old one without waiting for a lease", async () => {
+  test("the new controller detects a broker that died with the old controller, without waiting for its lease", async () => {
     const { cluster, a, b } = await three();
     await cluster.topic(a, [1, 2, 3]);
     cluster.controllers[0]?.node.kill();
@@ -837,7 +837,7 @@ describe("failover of the controller", () => {
     },
   );
 
-  test("a broker that was started with one controller has heard of those that came later, and finds them when that one is gone", async () => {
+  test("a broker configured with one controller learns of added controllers, and fails over to them", async () => {
     const cluster = new Cluster({}, 3);
     const [first] = cluster.controllers;
     const broker = new Broker(cluster, nodeId(1), cluster.registration(1), "b1", undefined, [nodeId(100)]);
@@ -852,7 +852,7 @@ describe("failover of the controller", () => {
     await cluster.net.until(() => broker.client.image.topic("t") !== null, 2_000, "it sees the topic");
   });
 
-  test("a controller that was deposed without knowing answers no read and no refusal", async () => {
+  test("a controller that is unaware of being deposed returns neither reads nor rejections", async () => {
     const { cluster, a } = await three();
     cluster.quorum.elect(nodeId(101), { tell: false });
     const old = cluster.controllers[0]?.service.machine;
@@ -863,7 +863,7 @@ describe("failover of the controller", () => {
   });
 });
 
-test("in a rolling upgrade a node does without what older builds leave out", async () => {
+test("in a rolling upgrade, a node tolerates the fields that older builds omit", async () => {
   const cluster = new Cluster();
   for (const { node } of cluster.controllers) {
     const serve = node.served.get(SESSION);
@@ -906,7 +906,7 @@ function asOlderBuilds(stream: RpcStream): RpcStream {
   };
 }
 
-test("a topic made again under its name is another one, and blocks of producer ids never overlap", async () => {
+test("a recreated topic has a new id, and producer id blocks never overlap", async () => {
   const { cluster, a, b } = await three();
   const first = await cluster.topic(a, [1, 2, 3]);
   await settled(cluster, a.client.admin({ kind: "delete-topics", topics: [{ name: "t", id: null }] }, 1_000));
@@ -926,7 +926,7 @@ async function settled<T>(cluster: Cluster, promise: Promise<T>): Promise<T> {
   return promise;
 }
 
-test("a frozen controller that leaves a registration unanswered costs a lease, and no wait for the end of its stream", async () => {
+test("a registration with a frozen controller times out after one lease, without waiting for the stream to close", async () => {
   const cluster = new Cluster();
   const [frozen] = cluster.controllers;
   cluster.quorum.elect(nodeId(101));
@@ -936,7 +936,7 @@ test("a frozen controller that leaves a registration unanswered costs a lease, a
   await cluster.net.until(() => broker.client.controller === nodeId(101), 3_500, "it has found the next one");
 });
 
-test("a new cluster begins at the newest feature level, and nothing is said of an upgrade", async () => {
+test("a new cluster begins at the newest feature level, and logs no upgrade", async () => {
   const { cluster } = await three();
   await cluster.net.run(10_000);
   expect(cluster.image.featureLevel).toBe(FEATURE_LEVEL);

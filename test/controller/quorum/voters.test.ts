@@ -57,14 +57,14 @@ const remove = (id: number, at = 0): VoterCommand => ({
   withinMs: 1_000,
 });
 
-describe("the next step", () => {
+describe("the next step of a voter change", () => {
   const three = status([member(1), member(2), member(3)]);
   const said = (of: QuorumStatus, command: VoterCommand, { introduced = false, wallMs = 0 } = {}) => {
     const step = nextStep(of, command, introduced, wallMs);
     return "error" in step ? step.error : step.change.kind;
   };
 
-  test("a stranger is introduced, and a learner gets its vote", () => {
+  test("an unknown node is added as a learner, and a learner is promoted", () => {
     expect(said(three, add(4))).toBe("add-learner");
     expect(said(status(three.voters, [member(4)]), add(4))).toBe("promote");
     expect(said(status(three.voters, [member(4, 1)]), add(4))).toBe("add-learner");
@@ -72,14 +72,14 @@ describe("the next step", () => {
     expect(said(three, remove(3))).toBe("remove-voter");
   });
 
-  test("who is removed goes on as a learner, and is forgotten when it is removed again after it has gone", () => {
+  test("a removed voter becomes a learner, and a second removal drops it once it is offline", () => {
     const two = status([member(1), member(2)], [member(3)]);
     expect(said(two, remove(3), { wallMs: 9_000 })).toBe("remove-voter"); // which the quorum refuses: it is none
     expect(said(two, remove(3), { wallMs: 11_000 })).toBe("remove-learner");
     expect(said(two, remove(2), { wallMs: 11_000 })).toBe("remove-voter");
   });
 
-  test("what cannot be is refused, by Kafka's codes", () => {
+  test("invalid changes are rejected with Kafka's error codes", () => {
     expect(said(three, add(4, { clusterId: "theirs" }))).toBe("INCONSISTENT_CLUSTER_ID");
     expect(said(status([member(1)]), remove(1))).toBe("INVALID_REQUEST");
     for (const voter of [
@@ -101,7 +101,7 @@ describe("the next step", () => {
   });
 });
 
-test("a leader hands over before it removes itself, where a majority of the others is in step", () => {
+test("a leader transfers leadership before it removes itself, if a majority of the other voters is caught up", () => {
   const caughtUp = (id: number, lastCaughtUpMs: number) => ({ ...member(id), lastCaughtUpMs });
   const asks = (by: Partial<QuorumStatus>, id = 1, at = 0) =>
     handsOverFirst(
@@ -158,34 +158,34 @@ describe("a command", () => {
     };
   }
 
-  test("goes on until the node has caught up, and votes", async () => {
+  test("waits until the node has caught up and is a voter", async () => {
     expect(await play(add(3), ["ok", "not-caught-up", "in-progress", "ok"])).toMatchObject({
       asked: ["add-learner", "promote", "promote", "promote"],
       said: null,
     });
   });
 
-  test("ends in time, and tells what to do", async () => {
+  test("times out with advice", async () => {
     const { said, message, asked } = await play(add(3), ["ok", "not-caught-up"]);
     expect([said, asked.length, asked.at(-1)]).toEqual(["REQUEST_TIMED_OUT", 22, "promote"]);
     expect(message).toContain("can reach the other controllers, then retry");
   });
 
-  test("is answered before the change is committed where that was asked for", async () => {
+  test("completes before the change is committed, if the request asks for that", async () => {
     expect(await play(add(3, { whenCommitted: false }), ["ok", "never"])).toMatchObject({
       asked: ["add-learner", "promote"],
       said: null,
     });
   });
 
-  test("goes to the next leader unless it may have happened here", async () => {
+  test("is redirected to the next leader, unless it may already have taken effect", async () => {
     expect((await play(remove(2), ["not-leader"])).said).toBe("not-active");
     expect((await play(remove(2), ["unknown"])).said).toBe("REQUEST_TIMED_OUT");
     expect((await play(remove(3), ["invalid"])).said).toBe("VOTER_NOT_FOUND");
     expect((await play(add(2), ["invalid"])).said).toBe("DUPLICATE_VOTER");
   });
 
-  test("that removes the leader goes to its successor; where nobody takes over, it removes itself", async () => {
+  test("that removes the leader is redirected to its successor; without a successor, the leader removes itself", async () => {
     const both = status([member(1), { ...member(2), lastCaughtUpMs: 1e15 }]);
     expect(await play(remove(1), ["ok"], both, true, [true])).toMatchObject({
       asked: ["transfer"],
@@ -197,7 +197,7 @@ describe("a command", () => {
     });
   });
 
-  test("is refused only by who leads still: a deposed leader's membership may be undone", async () => {
+  test("is rejected only by a confirmed leader, since a deposed leader's membership may be rolled back", async () => {
     expect(await play(remove(3), ["invalid", "not-leader"], undefined, false)).toMatchObject({
       asked: ["remove-voter", "remove-voter"],
       said: "not-active",

@@ -16,25 +16,25 @@ const hello = (id: number, over: Partial<Hello> = {}): Hello => ({
 const peers = [1, 2, 3].map(nodeId);
 const heard = (...hellos: Hello[]) => new Map(hellos.map((one) => [one.nodeId, one]));
 
-describe("founding", () => {
-  test("alone, a node founds at once", () => {
+describe("bootstrapping", () => {
+  test("a single node bootstraps immediately", () => {
     expect(decideBootstrap(hello(1, { expected: "1" }), [nodeId(1)], heard())).toEqual({ do: "bootstrap" });
   });
 
-  test("the lowest founds, and only when all of them said that they are empty", () => {
+  test("the node with the lowest id bootstraps, once all nodes have reported that they are empty", () => {
     expect(decideBootstrap(hello(1), peers, heard(hello(2)))).toEqual({ do: "wait", missing: [3] });
     expect(decideBootstrap(hello(1), peers, heard(hello(2), hello(3)))).toEqual({ do: "bootstrap" });
     expect(decideBootstrap(hello(2), peers, heard(hello(1), hello(3)))).toEqual({ do: "wait", missing: [] });
   });
 
-  test("whoever knows a cluster is joined, by the lowest too, and without waiting for the others", () => {
+  test("every node, even the lowest, joins a peer's existing cluster without waiting for the other peers", () => {
     expect(decideBootstrap(hello(1), peers, heard(hello(3, { clusterId: "c" })))).toEqual({
       do: "join",
       clusterId: "c",
     });
   });
 
-  test("two clusters, or lists that differ, are refused with both", () => {
+  test("conflicting cluster ids or voter lists are rejected, with both in the error", () => {
     expect(
       decideBootstrap(hello(1), peers, heard(hello(2, { clusterId: "c" }), hello(3, { clusterId: "d" }))),
     ).toMatchObject({ do: "refuse", reason: expect.stringContaining("c, d") });
@@ -44,7 +44,7 @@ describe("founding", () => {
     });
   });
 
-  describe("a second cluster is never founded", () => {
+  describe("a second cluster is never bootstrapped", () => {
     const numbered = (ids: readonly number[]) => ({ list: ids.map(nodeId), expected: ids.join(",") });
     const ask = (
       self: number,
@@ -65,7 +65,7 @@ describe("founding", () => {
       expect(ask(0, three, [hello(1, { clusterId: "c" })])).toEqual({ do: "join", clusterId: "c" });
     });
 
-    test("by wiped nodes 0, 1 and 2 of five, cut off from the two that live", () => {
+    test("by wiped nodes 0, 1 and 2 of five, isolated from the two intact nodes", () => {
       for (const self of [0, 1, 2])
         expect(
           ask(
@@ -76,7 +76,7 @@ describe("founding", () => {
         ).toEqual({ do: "wait", missing: [3, 4] });
     });
 
-    test("by node 0 of a quorum that was one and is three, or was three and is one", () => {
+    test("by node 0 of a quorum that grew from one to three, or shrank from three to one", () => {
       expect(ask(0, three, [hello(1, { expected: "0" }), hello(2, { expected: "0", clusterId: "c" })])).toEqual({
         do: "join",
         clusterId: "c",
@@ -89,7 +89,7 @@ describe("founding", () => {
       expect(ask(0, one, [hello(2, { expected: "0" })])).toEqual({ do: "bootstrap" }); // as empty as this one
     });
 
-    test("where settings say that there is one", () => {
+    test("if the settings say that a cluster exists", () => {
       expect(ask(0, one, [], { mayBootstrap: false })).toEqual({ do: "wait", missing: [] });
       expect(
         ask(
@@ -105,14 +105,14 @@ describe("founding", () => {
       });
     });
 
-    test("by a node that is not expected itself", () => {
+    test("by a node that is not an initial voter", () => {
       expect(ask(4, three, [])).toEqual({ do: "wait", missing: [0, 1, 2] });
       expect(ask(4, one, [hello(0, { expected: "0" })])).toEqual({ do: "wait", missing: [] });
       expect(ask(4, one, [hello(0, { expected: "0", clusterId: "c" })])).toEqual({ do: "join", clusterId: "c" });
     });
   });
 
-  test("a stranger's hello founds nothing", () => {
+  test("in response to a hello from an unknown node", () => {
     expect(decideBootstrap(hello(1), peers, heard(hello(2), hello(9)))).toEqual({ do: "wait", missing: [3] });
     expect(decideBootstrap(hello(1), peers, heard(hello(2), hello(9, { clusterId: "evil" })))).toEqual({
       do: "wait",

@@ -19,7 +19,7 @@ describe("a quorum of whole nodes", () => {
     nodes = null;
   });
 
-  test("one node founds at once, commits, and finds it all again", async () => {
+  test("a single node bootstraps immediately, commits, and recovers all entries after a restart", async () => {
     nodes = await Nodes.start(1);
     const [node] = nodes.nodes;
     await nodes.commit("a");
@@ -31,7 +31,7 @@ describe("a quorum of whole nodes", () => {
     expect(node!.quorum.status()).toMatchObject({ clusterId, directoryId, role: "leader", standing: "voter" });
   });
 
-  test("the leader knows what each member reads, once that has said so", async () => {
+  test("the leader knows each member's supported feature level once the member has reported it", async () => {
     nodes = Nodes.make(3);
     const [one, two, three] = nodes.nodes;
     await nodes.boot(one!, { reads: 2 });
@@ -49,7 +49,7 @@ describe("a quorum of whole nodes", () => {
     });
   });
 
-  test("three nodes found, commit, lose their leader by kill and by close, and come back from disk", async () => {
+  test("three nodes bootstrap, commit, survive a killed and a stopped leader, and recover from disk", async () => {
     nodes = await Nodes.start(3);
     await nodes.commit("a");
     const first = await nodes.until("a leader", () => nodes!.leader());
@@ -71,7 +71,7 @@ describe("a quorum of whole nodes", () => {
     expect(nodes.faults).toEqual([]);
   });
 
-  test("of a follower that was killed, the leader still tells what it had", async () => {
+  test("the leader still reports the last known progress of a killed follower", async () => {
     nodes = await Nodes.start(3);
     for (const text of ["a", "b", "c"]) await nodes.commit(text);
     const leader = await nodes.until("a leader", () => nodes!.leader());
@@ -93,7 +93,7 @@ describe("a quorum of whole nodes", () => {
     await nodes.until("it has caught up", () => told() === BigInt(leader.quorum.inspect().lastIndex + 1));
   });
 
-  test("inspect tells roles, indexes and queues, which are empty at rest", async () => {
+  test("inspect reports roles, indexes and queues, which are empty when idle", async () => {
     nodes = await Nodes.start(3);
     await nodes.commit("a");
     for (const node of nodes.nodes) {
@@ -154,7 +154,7 @@ describe("a quorum of whole nodes", () => {
   test.each([
     ["are sent once each while reads are confirmed", 0],
     ["are sent again where they were lost", 2],
-  ])("chunks of a snapshot on a long way %s", async (_how, lost) => {
+  ])("snapshot chunks on a high-latency link %s", async (_how, lost) => {
     const options = { snapshotEntries: 20, segmentBytes: 100_000, electionMs: 1_000, heartbeatMs: 100 };
     nodes = await Nodes.start(3, options);
     await nodes.commit("start");
@@ -186,7 +186,7 @@ describe("a quorum of whole nodes", () => {
     expect(sent.length).toBe(new Set(sent).size + lost);
   });
 
-  test("a wiped voter comes back as a learner, says so, and votes again by itself once it has been in step", async () => {
+  test("a wiped voter returns as a learner, reports that, and is promoted automatically once it has stayed caught up", async () => {
     const replaceAfterMs = 1_000;
     nodes = await Nodes.start(3, { replaceAfterMs });
     await nodes.commit("a");
@@ -217,7 +217,7 @@ describe("a quorum of whole nodes", () => {
     expect(nodes.faults).toEqual([]);
   });
 
-  test("a proposal is told its own place, though a change of the members follows at once", async () => {
+  test("a proposal gets its own log index, even if a membership change follows immediately", async () => {
     const replaceAfterMs = 1_000;
     nodes = await Nodes.start(3, { replaceAfterMs });
     await nodes.commit("a");
@@ -237,7 +237,7 @@ describe("a quorum of whole nodes", () => {
     expect([...told].filter(([text, index]) => leader.machine.places.get(text) !== index)).toEqual([]);
   });
 
-  test("a damaged vote makes a new member of the disk", async () => {
+  test("a node with a corrupt vote file rejoins as a new member", async () => {
     nodes = await Nodes.start(3);
     await nodes.commit("a");
     const hurt = nodes.nodes.find((node) => node !== nodes!.leader())!;
@@ -251,7 +251,7 @@ describe("a quorum of whole nodes", () => {
     expect(hurt.machine.texts).toEqual(["a", "b"]);
   });
 
-  test("a disk of another node is refused with both ids", async () => {
+  test("a disk of another node is rejected with both ids", async () => {
     nodes = await Nodes.start(1);
     await nodes.commit("a");
     const [one] = nodes.nodes;
@@ -262,7 +262,7 @@ describe("a quorum of whole nodes", () => {
     await expect(nodes.boot(one!)).rejects.toThrow("belongs to node 7, but this is node 1");
   });
 
-  test("a node of another cluster is refused with both ids, and disturbs nobody", async () => {
+  test("a node of another cluster is rejected with both ids, and disturbs nobody", async () => {
     nodes = await Nodes.start(3);
     await nodes.commit("a");
     const other = await Nodes.start(1, {}, 2);
@@ -288,7 +288,7 @@ describe("a quorum of whole nodes", () => {
     }
   });
 
-  test("a node on a disk of another cluster of three says whose the others are, with both ids", async () => {
+  test("a node with a disk of another three-node cluster reports the mismatch, with both cluster ids", async () => {
     nodes = await Nodes.start(3);
     await nodes.commit("a");
     const other = await Nodes.start(3, {}, 2);
@@ -311,7 +311,7 @@ describe("a quorum of whole nodes", () => {
     }
   });
 
-  test("a follower whose log is damaged says so, fetches what it lost, and is whole again", async () => {
+  test("a follower reports a corrupt log, and repairs it by fetching the lost entries", async () => {
     nodes = await Nodes.start(3);
     for (const text of ["a", "b", "c", "d"]) await nodes.commit(text);
     const hurt = nodes.nodes.find((node) => node !== nodes!.leader())!;
@@ -327,7 +327,7 @@ describe("a quorum of whole nodes", () => {
     expect(hurt.quorum.status().repairing).toBe(false);
   });
 
-  test("a failed sync ends the node, and the others go on", async () => {
+  test("a failed sync halts the node, and the others continue", async () => {
     nodes = await Nodes.start(3);
     await nodes.commit("a");
     const leader = await nodes.until("a leader", () => nodes!.leader());
@@ -338,7 +338,7 @@ describe("a quorum of whole nodes", () => {
     await nodes.commit("d");
   });
 
-  test("leadership is handed to one that can be dialled: whose name is not published yet, brokers would not find", async () => {
+  test("leadership is transferred to a reachable voter, since brokers could not resolve an unpublished name", async () => {
     nodes = Nodes.make(3);
     const nobody = nodes.sim.machine("nobody");
     nobody.start({ rpcPort: PORT });
@@ -358,7 +358,7 @@ describe("a quorum of whole nodes", () => {
     expect(heirs).not.toContain(1);
   });
 
-  test("a leader that a voter cannot dial hands over to it, since that node's broker could not register", async () => {
+  test("a leader that a voter cannot connect to hands over to it, since that node's broker could not register", async () => {
     nodes = await Nodes.start(3);
     await nodes.commit("a");
     const leader = nodes.leader()!;
@@ -370,7 +370,7 @@ describe("a quorum of whole nodes", () => {
     await nodes.commit("b");
   });
 
-  test("leadership does not circle among voters that each cannot dial the next", async () => {
+  test("leadership does not cycle among voters that each cannot connect to the next", async () => {
     nodes = await Nodes.start(3);
     await nodes.commit("a");
     const ring = nodes.nodes;
@@ -380,7 +380,7 @@ describe("a quorum of whole nodes", () => {
     expect(nodes.leader()!.quorum.status().term).toBe(term + 3);
   });
 
-  test("a leader whose disk hangs gives way, and what it was asked meanwhile is never acknowledged by it", async () => {
+  test("a leader whose disk hangs steps down, and never acknowledges the proposals that it received meanwhile", async () => {
     nodes = await Nodes.start(3);
     await nodes.commit("a");
     const stalled = nodes.nodes[0]!;

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { Script } from "./transcript.js";
 
 describe("elections", () => {
-  test("pre-votes first, then votes that leave when they are durable, then a no-op; ready once that is committed and applied", () => {
+  test("pre-votes come first, votes are sent once durable, and the leader is ready once its no-op is committed and applied", () => {
     const s = new Script([1, 2, 3]);
     s.timeout(1).deliver(1, 2).deliver(2, 1);
     expect(s.said()).toMatchInlineSnapshot(`
@@ -40,7 +40,7 @@ describe("elections", () => {
     `);
   });
 
-  test("a new leader knows how long the last one has been silent, unless that one votes for it", () => {
+  test("a new leader knows how long its predecessor has been silent, unless the predecessor votes for it", () => {
     const s = new Script([1, 2, 3]).timeout(1).settle().run(1_000);
     const heardMs = s.raft(2).heardMs;
     for (const id of [2, 3]) s.cut(1, id).cut(id, 1);
@@ -69,7 +69,7 @@ describe("elections", () => {
     `);
   });
 
-  test("a vote that was sent is kept over a crash; one that was not written was never sent", () => {
+  test("a sent vote survives a crash, and an unwritten vote is never sent", () => {
     const s = new Script([1, 2, 3]);
     s.cut(1, 3).cut(2, 3);
     s.timeout(1).deliver(1, 2).deliver(2, 1).sync(1).deliver(1, 2).skip();
@@ -89,7 +89,7 @@ describe("elections", () => {
     expect(s.said()).toMatchInlineSnapshot(`"2→1 vote refused t2"`);
   });
 
-  test("stepping down in a term keeps the vote, so a second candidate of it does not get one", () => {
+  test("stepping down keeps the term's vote, so a second candidate in that term gets no vote", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.event(1, { kind: "disk", stalled: true }).skip();
     s.event(1, {
@@ -101,7 +101,7 @@ describe("elections", () => {
     expect(s.inspect(1).votedFor).toBe(s.key(1));
   });
 
-  test("a log that is less complete gets neither pre-vote nor vote", () => {
+  test("a candidate with a less up-to-date log gets neither pre-vote nor vote", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.isolate(3).propose(1, "x").settle().crash(1).heal().wait(2000).skip();
     s.timeout(3).settle();
@@ -125,7 +125,7 @@ describe("elections", () => {
     `);
   });
 
-  test("who could not make a vote durable promises none: else a candidate that nobody elects keeps raising the term", () => {
+  test("a node that cannot persist a vote grants no pre-vote, so that an unelectable candidate does not keep raising the term", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.event(2, { kind: "disk", stalled: true }).crash(1).wait(2000).skip();
     s.timeout(3).settle();
@@ -137,7 +137,7 @@ describe("elections", () => {
     `);
   });
 
-  test("two that ask at once: the one behind in order of ids waits", () => {
+  test("of two simultaneous pre-candidates, the node with the higher id waits", () => {
     const s = new Script([1, 2, 3]);
     s.timeout(1).timeout(2).settle();
     expect(s.said()).toMatchInlineSnapshot(`
@@ -182,7 +182,7 @@ describe("elections", () => {
     `);
   });
 
-  test("who comes back from a cut does not disturb: its pre-votes are refused while the leader is heard, and its term has not moved", () => {
+  test("a node that returns from a network partition keeps its term, and gets no pre-votes while the leader is active", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.isolate(3).run(10_000).settle();
     expect(s.inspect(3)).toMatchObject({ role: "prospective", term: 2 });
@@ -200,7 +200,7 @@ describe("elections", () => {
     expect(s.inspect(3).leader).toBe(s.key(1));
   });
 
-  test("even a vote of a higher term does not move who hears a leader, unless the leader asked for it", () => {
+  test("a follower with an active leader ignores a vote request of a higher term, except in a leadership transfer", () => {
     const s = new Script([1, 2, 3]).elect(1);
     const vote = (transfer: boolean) =>
       ({
@@ -219,7 +219,7 @@ describe("elections", () => {
     `);
   });
 
-  test("a leader that nobody answers steps down within an election timeout, before it could serve anything stale", () => {
+  test("a leader that gets no responses steps down within an election timeout, before it could serve anything stale", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.cut(2, 1).cut(3, 1); // it is heard, and hears nobody
     for (let i = 0; i < 20 && s.inspect(1).role === "leader"; i++) s.timeout(1);
@@ -231,7 +231,7 @@ describe("elections", () => {
     ]);
   });
 
-  test("a pre-vote that came just before the leader's end was noticed is granted then", () => {
+  test("a pre-vote that arrives just before the leader's death is detected is granted on detection", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.propose(1, "a").settle().timeout(1).settle().skip();
     const killedAt = s.cluster.now;
@@ -244,7 +244,7 @@ describe("elections", () => {
     expect([s.inspect(2).role, s.inspect(3).role, s.cluster.now]).toEqual(["leader", "follower", killedAt]);
   });
 
-  test("a leader whose process is gone is replaced at once, with the help of who knows it too", () => {
+  test("a leader whose process has exited is replaced immediately by the voters that detect it", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.propose(1, "a").settle().timeout(1).settle().skip();
     const killedAt = s.cluster.now;
@@ -290,7 +290,7 @@ describe("elections", () => {
     expect(s.cluster.now - killedAt).toBeLessThan(150);
   });
 
-  test("a stalled disk ends leadership: heartbeats stop, nothing is accepted, and it does not stand again until the disk goes on", () => {
+  test("a leader with a stalled disk stops heartbeats, accepts nothing, and does not campaign until the disk recovers", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.propose(1, "never on my disk").skip();
     s.event(1, { kind: "disk", stalled: true });
@@ -306,7 +306,7 @@ describe("elections", () => {
     `);
   });
 
-  test("leadership is handed over: proposals wait, the heir gets everything and stands at once", () => {
+  test("in a leadership transfer, proposals wait while the target catches up and campaigns immediately", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.propose(1, "a")
       .event(1, { kind: "transfer", to: s.key(2) })
@@ -363,7 +363,7 @@ describe("elections", () => {
     expect(s.inspect(2)).toMatchObject({ role: "leader", term: 3 });
   });
 
-  test("an heir that does not come costs an election timeout, and proposals go on", () => {
+  test("a leadership transfer to an unresponsive target ends after an election timeout, and proposals resume", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.crash(2)
       .skip()
@@ -387,9 +387,9 @@ describe("elections", () => {
         [3, 1],
       ],
     ],
-    ["a node that the leader does not hear, one way", 3, [[2, 1]]],
+    ["the link from one node to the leader is down", 3, [[2, 1]]],
     [
-      "five nodes, 4 hangs on 2 only, 5 on 3 only",
+      "five nodes, where 4 reaches only 2, and 5 only 3",
       5,
       [
         [1, 3],
@@ -406,7 +406,7 @@ describe("elections", () => {
         [2, 5],
       ],
     ],
-  ] as const)("%s: there is a leader, and it stays", (_, size, cuts) => {
+  ] as const)("%s: a stable leader is elected", (_, size, cuts) => {
     const s = new Script(Array.from({ length: size }, (__, i) => i + 1)).elect(1);
     for (const [from, to] of cuts) s.cut(from, to);
     s.run(10_000);

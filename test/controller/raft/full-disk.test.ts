@@ -14,7 +14,7 @@ afterEach(async () => {
 
 const volumeOf = (node: TestNode) => node.host.disk.volume(FOLDER);
 
-test("a leader without room steps down, acknowledges nothing, and catches up by a snapshot", async () => {
+test("a leader without disk space steps down, acknowledges nothing, and catches up by a snapshot", async () => {
   nodes = await Nodes.start(3, { snapshotEntries: 5 });
   await nodes.commit("a");
   const full = await nodes.until("a leader", () => nodes.leader());
@@ -32,7 +32,7 @@ test("a leader without room steps down, acknowledges nothing, and catches up by 
   expect(full.machine.texts).toEqual(nodes.leader()?.machine.texts);
 });
 
-test("a member without room gives no vote, and its stop does not wait", async () => {
+test("a member with a full disk grants no vote, and shuts down without waiting", async () => {
   nodes = await Nodes.start(3);
   await nodes.commit("a");
   const leader = await nodes.until("a leader", () => nodes.leader());
@@ -49,7 +49,7 @@ test("a member without room gives no vote, and its stop does not wait", async ()
   await nodes.commit("b");
 });
 
-test("the ballast carries a single voter through a start and many entries, and is made again", async () => {
+test("the ballast lets a single voter start and append many entries on a full disk, and is recreated", async () => {
   nodes = Nodes.make(0);
   const host = nodes.sim.machine("n1", { disk: { ballastBytes: 32 * 1024 } });
   const node = { id: 1, host, up: false } as TestNode; // the rest when it is booted
@@ -91,7 +91,7 @@ test.each([
   ["the disk full", FillingDisk, 50],
   ["no free descriptor", CrowdedDisk, 30],
 ])(
-  "whichever call finds %s, a member goes on, or stops, with all that it has committed",
+  "if any disk call finds %s, a member continues or shuts down with all its committed entries",
   async (_, Disk, callsMin) => {
     const play = async (at: number, stops: boolean): Promise<number> => {
       nodes = Nodes.make(1, at);

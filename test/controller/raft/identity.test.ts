@@ -3,7 +3,7 @@ import { nodeId } from "../../../src/platform/base/ids.js";
 import { IdentityError, openIdentity, writeIdentity } from "../../../src/controller/raft/store/identity.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
 
-test("a disk of which any bit of meta.properties is flipped is refused: one that forgot its cluster but not its name would vote twice", async () => {
+test("any flipped bit in meta.properties is rejected, since a node that lost only its cluster id could vote twice", async () => {
   const sim = new Simulation({ seed: 1, guarded: false });
   const machine = sim.machine("n1");
   const world = machine.start().world({ role: "controller" });

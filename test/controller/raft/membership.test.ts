@@ -6,7 +6,7 @@ import { member } from "./cluster.js";
 import { Script } from "./transcript.js";
 
 describe("membership", () => {
-  test("a learner gets everything and counts for nothing, until it is a voter from the moment the change is appended", () => {
+  test("a learner replicates the log, but counts towards the quorum only once its promotion is appended", () => {
     const s = new Script([1, 2], [3]).elect(1);
     s.crash(2).propose(1, "a").settle();
     expect(s.inspect(1).commit).toBe(2); // 1 and 3 have it, and that is no majority of voters
@@ -22,7 +22,7 @@ describe("membership", () => {
     expect(s.inspect(1).commit).toBe(s.inspect(1).last.index);
   });
 
-  test("one voter at a time, and not before the last change is committed", () => {
+  test("voters change one at a time, and only after the previous change is committed", () => {
     const s = new Script([1, 2, 3], [4, 5]).elect(1);
     s.change(1, [1, 2, 3, 4, 5]).change(1, [1, 2, 3, 4], [5]).skip().change(1, [1, 2, 3, 4, 5]);
     expect(s.said()).toBe("1 refuses the change");
@@ -66,7 +66,7 @@ describe("membership", () => {
     expect(s.raft(1).log.members.voters.length).toBe(3);
   });
 
-  test("a leader that removes itself leads without counting itself, and goes when that is committed", () => {
+  test("a leader that removes itself leads without counting itself, and steps down when that is committed", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.change(1, [2, 3]).sync(1).deliver(1, 2).sync(2).deliver(2, 1);
     expect(s.inspect(1)).toMatchObject({ role: "leader", commit: 2 }); // 1 and 2 have it; of 2 and 3 that is one
@@ -86,7 +86,7 @@ describe("membership", () => {
     expect(s.said()).toBe(""); // it does not stand again
   });
 
-  test("a removed voter stands while its removal may be in its log alone, since nobody else can win then; once that is committed it goes", () => {
+  test("a removed voter campaigns until its removal is committed, since it may be the only node that can win", () => {
     const s = new Script([1, 2, 3, 4]).elect(1);
     s.cut(1, 2).cut(1, 3).change(1, [1, 2, 3], [4]).sync(1).deliver(1, 4).sync(4).crash(1).heal();
     s.wait(3000).timeout(2).timeout(3).settle();
@@ -100,7 +100,7 @@ describe("membership", () => {
   });
 });
 
-describe("a change that is asked for", () => {
+describe("a requested membership change", () => {
   const ids = (members: readonly { readonly id: number; readonly directoryId: string }[]) =>
     members.map((one) => `${one.id}${one.directoryId.at(-1)}`).join(" ");
   const ask = (s: Script, kind: "promote" | "remove-voter", id: number, disk = 0) => {
@@ -113,7 +113,7 @@ describe("a change that is asked for", () => {
     return s.settle();
   };
 
-  test("who is removed goes on as a learner; on another disk too it has no claim to a vote, until somebody asks", () => {
+  test("a removed voter stays a learner, even with a new disk, until its promotion is requested", () => {
     const s = new Script([1, 2, 3], [], { replaceAfterMs: 1_000 }).elect(1);
     expect(ask(s, "remove-voter", 3)).toBe("10 20 | 30");
     expect(ask(s, "remove-voter", 3, 1)).toBe("invalid");
@@ -128,7 +128,7 @@ describe("a change that is asked for", () => {
     expect(ask(s, "promote", 3, 1)).toBe("10 20 31 | ");
   });
 
-  test("nothing is said by a membership that is not committed: it may be undone", () => {
+  test("gets in-progress while the current membership is uncommitted and could be rolled back", () => {
     const s = new Script([1, 2, 3], [4]).elect(1);
     s.isolate(1).change(1, [1, 2], [4]);
     expect([ask(s, "remove-voter", 3), ask(s, "remove-voter", 2), ask(s, "promote", 1), ask(s, "promote", 4)]).toEqual(
@@ -136,7 +136,7 @@ describe("a change that is asked for", () => {
     );
   });
 
-  test("who has what was committed at its last answer has caught up, though more is written all the time", () => {
+  test("under continuous writes, a learner is caught up if it has the entries committed at its previous response", () => {
     const s = new Script([1, 2], [3]).elect(1);
     s.settle().wait(5_000);
     for (let i = 0; i < 5; i++) {
@@ -147,7 +147,7 @@ describe("a change that is asked for", () => {
     expect(ask(s, "promote", 3)).toBe("10 20 30 | ");
   });
 
-  test("a removal ends a wiped voter's return, before and after its old disk has left", () => {
+  test("removing a wiped voter cancels its automatic promotion, before and after its old directory id is removed", () => {
     const s = new Script([1, 2, 3], [], { replaceAfterMs: 1_000 }).elect(1).wipe(3).settle();
     s.cluster.considerMembers();
     s.settle().timeout(1).settle();
@@ -163,7 +163,7 @@ describe("a change that is asked for", () => {
     expect([claims(3, 0), claims(3, 1), claims(3, 2)]).toEqual([["none"], ["none"], "invalid"]);
   });
 
-  test("nobody is removed whom the others could not do without", () => {
+  test("a voter that the quorum needs is not removed", () => {
     const s = new Script([1, 2, 3]).elect(1).crash(3);
     for (let i = 0; i < 6; i++) s.timeout(1).settle();
     expect(ask(s, "remove-voter", 2)).toBe("not-caught-up");
@@ -172,7 +172,7 @@ describe("a change that is asked for", () => {
     expect(ask(new Script([1]).elect(1), "remove-voter", 1)).toBe("invalid");
   });
 
-  test("an address that only the membership knows is enough to take a wiped node in", () => {
+  test("a wiped node can rejoin at an address that only the membership records", () => {
     const hello = {
       clusterId: "c",
       nodeId: nodeId(4),
@@ -216,7 +216,7 @@ describe("a wiped voter", () => {
     return s.settle();
   }
 
-  test("it comes back as a learner that gets everything, counts for nothing and does not vote", () => {
+  test("returns as a learner that replicates the log, but neither votes nor counts towards the quorum", () => {
     const s = wiped();
     expect(voters(s)).toBe("10 20 30");
     expect(learners(s)).toBe("31");
@@ -231,7 +231,7 @@ describe("a wiped voter", () => {
     expect(s.inspect(3).role).toBe("follower");
   });
 
-  test("in step for a while, it takes its old disk's place: the old voter goes first, and the learner votes once that is committed", () => {
+  test("replaces its old identity after staying caught up: the old voter's removal is committed before the promotion", () => {
     const s = wiped();
     beat(s, AFTER_MS - 500);
     expect(nextReplacement(s.raft(1), s.cluster.now)).toBeNull();
@@ -249,7 +249,7 @@ describe("a wiped voter", () => {
     expect(s.inspect(3).role).toBe("leader");
   });
 
-  test("a leader that dies between the two changes has them finished by the next", () => {
+  test("is promoted by the next leader if the leader dies between the two changes", () => {
     const s = beat(wiped(), AFTER_MS + 500);
     s.cluster.considerMembers();
     s.settle();
@@ -262,7 +262,7 @@ describe("a wiped voter", () => {
     expect([voters(s, 2), learners(s, 2)]).toEqual(["10 20 31", ""]);
   });
 
-  test("wiped again half-way, it keeps the claim to a vote; a learner that never voted has none", () => {
+  test("is still promoted if it is wiped again midway, unlike a learner that was never a voter", () => {
     const s = beat(wiped(), AFTER_MS + 500);
     s.cluster.considerMembers();
     s.settle().wipe(3, 2).settle();
@@ -278,7 +278,7 @@ describe("a wiped voter", () => {
     expect(withNewLearner(other.raft(1).log.members, member(5)).learners.at(-1)).toEqual(member(5));
   });
 
-  test("nothing changes before it has been in step, and its old disk silent, for the whole time; and a learner that is behind does not vote", () => {
+  test("is promoted only after it has been caught up, and its old identity silent, for the whole waiting period", () => {
     const s = beat(wiped(), AFTER_MS - 500);
     beat(s.isolate(3), 1_500).heal(); // it was behind for a moment
     beat(s, 1_500);
@@ -300,7 +300,7 @@ describe("a wiped voter", () => {
     expect(nextReplacement(heard.raft(1), heard.cluster.now)).toBeNull();
   });
 
-  test("a voter is not replaced while its old disk is heard: the learner that stood for it goes", () => {
+  test("is not replaced while its old identity still responds, and the replacement learner is removed", () => {
     const s = new Script([1, 2, 3], [], { replaceAfterMs: AFTER_MS }).elect(1);
     s.cluster.add(member(3, 1), []);
     s.cluster.change(withNewLearner(s.raft(1).log.members, member(3, 1)), s.key(1));

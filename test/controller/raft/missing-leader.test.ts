@@ -67,22 +67,22 @@ test.each([
   ],
   [away(3, "closed", "node 7 answers there"), "node 7 answers there"],
   [away(3, "closed"), "the peer closed the connection: see its log"],
-])("a voter that was never met: %o", (absent, why) => {
+])("the status names a voter that was never reached: %o", (absent, why) => {
   expect(seen(1, [2], [absent])).toBe(`${NOT_ALL}node 3 at n3:9093 (${why})`);
 });
 
-test("all that are missing, in order", () => {
+test("the status lists all missing voters in order", () => {
   expect(seen(1, [], [away(3, "refused"), away(2, "unresolved")])).toBe(
     `${NOT_ALL}node 2 at n2:9093 (host name does not resolve), node 3 at n3:9093 (connection refused)`,
   );
 });
 
-test("whoever is to found it is awaited though it was met before", () => {
+test("the bootstrapping node is awaited even if it was reached before", () => {
   expect(seen(2, [1, 3], [])).toBe("there is no cluster yet: node 1 is bootstrapping it");
   expect(seen(2, [1, 3], [away(1, "refused")])).toBe(`${NOT_ALL}node 1 at n1:9093 (connection refused)`);
 });
 
-test("a node that may not found a cluster says whom it would join, or what to do where nobody knows one", () => {
+test("a node that may not bootstrap names the nodes that it would join, or gives advice if no node has a cluster", () => {
   const may = { mayBootstrap: false };
   const NOT_HERE =
     "there is no cluster on this node yet, and bootstrapping is disabled (kontiki.quorum.found is false): ";
@@ -94,7 +94,7 @@ test("a node that may not found a cluster says whom it would join, or what to do
   );
 });
 
-test("settings that cannot come together are told first", () => {
+test("conflicting settings are reported first", () => {
   expect(seen(1, [2], [away(3, "refused")], "node 2 expects others")).toBe(
     "there is no cluster yet: node 2 expects others",
   );

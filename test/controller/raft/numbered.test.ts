@@ -4,7 +4,7 @@ import { nodeId } from "../../../src/platform/base/ids.js";
 import type { QuorumConfig } from "../../../src/controller/raft/quorum.js";
 import { Nodes, type TestNode } from "./nodes.js";
 
-describe("a quorum by number", () => {
+describe("a quorum configured by voter count", () => {
   let nodes: Nodes;
   beforeEach(() => void (nodes = Nodes.make(5)));
   afterEach(() => nodes.end());
@@ -33,7 +33,7 @@ describe("a quorum by number", () => {
     node(id).host.disk.wipe();
   };
 
-  test("who comes later is let in at once by a node that was started alone, and one beyond the number follows", async () => {
+  test("a node that started alone admits later nodes as learners, and a node beyond the count stays a learner", async () => {
     await nodes.boot(node(1), sized(1));
     await nodes.commit("a");
     for (const id of [2, 3]) await nodes.boot(node(id), sized(3));
@@ -52,7 +52,7 @@ describe("a quorum by number", () => {
     expect(node(5).machine.texts).toEqual(["a", "b", "c"]);
   });
 
-  test("wiped, the first node of a quorum that has grown, or has shrunk to it, joins and founds nothing", async () => {
+  test("the wiped first node of a resized quorum joins it instead of bootstrapping", async () => {
     await nodes.boot(node(1), sized(1));
     for (const id of [2, 3]) await nodes.boot(node(id), sized(3));
     await nodes.commit("a");
@@ -69,7 +69,7 @@ describe("a quorum by number", () => {
     expect([clusters(), node(1).machine.texts]).toEqual([[cluster], ["a", "b", "c"]]);
   });
 
-  test("nobody founds a cluster where settings say that there is one; whoever comes with it is joined", async () => {
+  test("no node bootstraps if the settings say that a cluster exists, and all join the node that has it", async () => {
     for (const id of [1, 2, 3]) await nodes.boot(node(id), sized(3, { mayBootstrap: false }));
     await nodes.until("they have met", () =>
       node(1).quorum.status().awaits?.includes("start with kontiki.quorum.found=true"),
@@ -84,7 +84,7 @@ describe("a quorum by number", () => {
     expect(clusters()).toHaveLength(1);
   });
 
-  test("who was removed stays a learner through a restart, and once it has gone it is forgotten", async () => {
+  test("a removed voter stays a learner across a restart, and is dropped once it is offline", async () => {
     await nodes.boot(node(1), sized(1));
     await nodes.boot(node(2), sized(3));
     await nodes.commit("a");

@@ -44,7 +44,7 @@ function member(net: TestNet, host: string, id: number, parts = true) {
   return { node, peers, told, heard, messages, reach };
 }
 
-test("only the address where a member has answered can tell that it is gone", async () => {
+test("a member is declared dead only at an address where it was reachable", async () => {
   const net = new TestNet();
   const [a, b] = [member(net, "a", 1), member(net, "b", 2)];
   a.reach(2, "old", "b"); // where settings and log disagree
@@ -59,7 +59,7 @@ test("only the address where a member has answered can tell that it is gone", as
   await net.until(() => a.told.at(-1) === "gone", 50, "gone");
 });
 
-test("a member that we cannot reach is spoken to on the stream that it has opened, and its death is told", async () => {
+test("an unreachable member gets messages on its inbound stream, and its death is reported", async () => {
   const net = new TestNet();
   const [a, b] = [member(net, "a", 1), member(net, "b", 2)];
   a.reach(2, "not-published-yet");
@@ -81,7 +81,7 @@ test("a member that we cannot reach is spoken to on the stream that it has opene
 });
 
 test.each(["hung-up", "reset"] as const)(
-  "a dial that an ending process has accepted (%s) does not hide its end",
+  "a connection that an exiting process accepted (%s) does not hide its exit",
   async (end) => {
     const net = new TestNet();
     const [a, b] = [member(net, "a", 1), member(net, "b", 2)];
@@ -103,7 +103,7 @@ test.each(["hung-up", "reset"] as const)(
   },
 );
 
-test("who still speaks to us is not gone, whatever its port says", async () => {
+test("a member that still sends messages is alive, regardless of the state of its port", async () => {
   const net = new TestNet();
   const [a, b] = [member(net, "a", 1), member(net, "b", 2)];
   a.reach(2, "b");
@@ -120,8 +120,12 @@ test("who still speaks to us is not gone, whatever its port says", async () => {
 });
 
 test.each([
-  ["comes whole, with signs of life between its parts", true, ["append 0", "append 0", "append 0", "append 1"]],
-  ["is sent at once to an older build, which knows no parts", false, ["append 1"]],
+  [
+    "arrives complete, with liveness signals between its fragments",
+    true,
+    ["append 0", "append 0", "append 0", "append 1"],
+  ],
+  ["is sent unfragmented to an older build", false, ["append 1"]],
 ])("a long message %s", async (_, parts, expected) => {
   const net = new TestNet();
   const [a, b] = [member(net, "a", 1), member(net, "b", 2, parts)];

@@ -126,8 +126,8 @@ const KINDS: readonly Options[] = [
   { voters: 5, wipes: true },
 ];
 
-describe("a quorum of pure cores", { timeout: 60_000 }, () => {
-  test.each(KINDS)("keeps its promises under any faults: %o", (options) => {
+describe("a quorum of Raft cores without I/O", { timeout: 60_000 }, () => {
+  test.each(KINDS)("keeps its invariants under any faults: %o", (options) => {
     let committed = 0;
     for (let seed = 1; seed <= 100; seed++) {
       const cluster = run(seed * 7 + options.voters, options);
@@ -137,7 +137,7 @@ describe("a quorum of pure cores", { timeout: 60_000 }, () => {
     expect(committed, "the runs did something: five entries each on average").toBeGreaterThan(500);
   });
 
-  test("a seed run twice gives one trace", () => {
+  test("a seed run twice gives the same trace", () => {
     const trace = () => run(42, { voters: 5, tracing: true }).trace;
     expect(trace().length).toBeGreaterThan(1000);
     expect(trace()).toEqual(trace());

@@ -22,7 +22,7 @@ describe("replication", () => {
     `);
   });
 
-  test("followers hear at once that a large entry is committed, so that all apply it side by side", () => {
+  test("followers learn immediately that a large entry is committed, so that all apply it concurrently", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.propose(1, "a".repeat(SLOW_TO_APPLY_BYTES)).deliver(1, 2).sync(2).deliver(2, 1).skip().sync(1);
     expect(s.said()).toMatch(/^1→2 append t2 after 3@2: nothing, commit 3\n1→3 .*commit 3\n1 applies 3@2/);
@@ -38,7 +38,7 @@ describe("replication", () => {
     `);
   });
 
-  test("a heartbeat is answered at once, of what is on disk, however slow the disk is", () => {
+  test("a heartbeat gets an immediate response with the durable index, however slow the disk is", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.propose(1, "a").deliver(1, 2).skip();
     s.timeout(1).deliver(1, 2);
@@ -50,7 +50,7 @@ describe("replication", () => {
     expect(s.inspect(2).held).toBe(1);
   });
 
-  test("appends go in a pipeline up to its limit, and on with each answer", () => {
+  test("appends are pipelined up to a limit, and each response releases more", () => {
     const s = new Script([1, 2, 3], [], { inflightMax: 2 }).elect(1);
     s.cut(1, 3);
     for (const text of ["a", "b", "c", "d"]) s.propose(1, text);
@@ -68,7 +68,7 @@ describe("replication", () => {
     expect(s.said()).toMatchInlineSnapshot(`"1→2 append t2 after 4@2: 5@2=c 6@2=d, commit 2"`);
   });
 
-  test("logs that differ are brought together in one exchange a term", () => {
+  test("diverging logs are reconciled in one round trip per term", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.isolate(1);
     for (const text of ["a", "b", "c", "d", "e"]) s.propose(1, text);
@@ -136,7 +136,7 @@ describe("replication", () => {
     expect(s.inspect(1).commit).toBe(4);
   });
 
-  test("a sync that began before a cut claims nothing of what was cut and written again", () => {
+  test("a sync that began before a truncation does not cover the rewritten entries", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.propose(1, "a").deliver(1, 2); // 2 has 3@2, its sync has begun
     const append = (term: number, index: number, entryTerm: number) =>
@@ -180,7 +180,7 @@ describe("replication", () => {
 });
 
 describe("reads", () => {
-  test("a read waits for the no-op, gets the commit index, and a round of its own", () => {
+  test("a read waits for the no-op, gets the commit index, and has its own confirmation round", () => {
     const s = new Script([1, 2, 3]);
     s.timeout(1).deliver(1, 2).deliver(2, 1).sync(1).deliver(1, 2).sync(2).deliver(2, 1).skip();
     expect(s.inspect(1).role).toBe("leader");
@@ -195,7 +195,7 @@ describe("reads", () => {
     `);
   });
 
-  test("a leader that was paused answers no read from before, though it still thinks that it leads", () => {
+  test("a leader that was paused serves no earlier read, though it still thinks that it leads", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.isolate(1).wait(5000).timeout(2).settle().propose(2, "newer").settle().heal().skip();
     expect(s.inspect(1).role).toBe("leader");

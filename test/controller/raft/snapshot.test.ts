@@ -39,7 +39,7 @@ describe("snapshots", () => {
     expect(s.inspect(3)).toMatchObject({ commit: s.inspect(1).commit, applied: s.inspect(1).commit });
   });
 
-  test("a newer one made while chunks are under way, and two installs in a row", () => {
+  test("a newer snapshot can be taken during a transfer, and two can be installed in a row", () => {
     const s = behind();
     s.start(3).deliver(1, 3).deliver(3, 1).deliver(1, 3, 1);
     s.propose(1, "c").deliver(1, 2).sync(1, 2).deliver(2, 1);
@@ -56,7 +56,7 @@ describe("snapshots", () => {
     expect(new Set(s.cluster.states()).size).toBe(1);
   });
 
-  test("entries that commit further while it is being checked are not lowered by it", () => {
+  test("do not lower a commit index that advanced during their verification", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.propose(1, "a").settle().timeout(1).settle();
     s.cluster.compact(s.key(1));
@@ -92,7 +92,7 @@ describe("snapshots", () => {
     expect(s.said()).not.toContain("anew");
   });
 
-  test("a membership that changes while it is installed is that of the log in the end", () => {
+  test("the log's membership prevails if it changes during an installation", () => {
     const s = behind();
     s.start(3).deliver(1, 3).deliver(3, 1).deliver(1, 3);
     s.change(1, [1, 2], [3]).deliver(1, 2).sync(1, 2).deliver(2, 1);
@@ -101,7 +101,7 @@ describe("snapshots", () => {
     expect(s.inspect(3).commit).toBe(s.inspect(1).commit);
   });
 
-  test("one that arrives damaged is asked for again", () => {
+  test("are requested again if they arrive corrupt", () => {
     const s = behind();
     s.start(3).deliver(1, 3).deliver(3, 1).deliver(1, 3).deliver(3, 1).deliver(1, 3);
     const node = s.cluster.node(s.key(3));
@@ -112,7 +112,7 @@ describe("snapshots", () => {
     expect(s.inspect(3).commit).toBe(s.inspect(1).commit);
   });
 
-  test("a voter that lost what it acknowledged votes for nobody until it has reached what a leader of now has committed", () => {
+  test("a voter that lost acknowledged entries does not vote until it reaches the current leader's commit index", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.isolate(3).propose(1, "kept by 1 and 2").settle().propose(1, "and this").settle().heal();
     s.crash(2);
@@ -133,7 +133,7 @@ describe("snapshots", () => {
     expect(new Set(s.cluster.states()).size).toBe(1);
   });
 
-  test("after a cold start of two of three the newest commits are there; of the others, nobody leads without them", () => {
+  test("after a cold start of two of three voters, only the voter with the latest commits can lead", () => {
     const s = new Script([1, 2, 3]);
     s.crash(3).elect(1).propose(1, "x").settle().timeout(1).settle();
     s.crash(1, 2).start(2, 3).wait(3000);
@@ -144,7 +144,7 @@ describe("snapshots", () => {
     expect(s.cluster.states()[1]).toContain("x");
   });
 
-  test("two of five frozen, one loses power, the others come back: one history", () => {
+  test("logs agree after two of five voters freeze, one loses power, and the others return", () => {
     const s = new Script([1, 2, 3, 4, 5]).elect(1);
     s.isolate(4).isolate(5).propose(1, "a").settle().timeout(1).settle().crash(1).heal().isolate(2).isolate(3);
     for (const [from, to] of [

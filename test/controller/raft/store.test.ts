@@ -59,7 +59,7 @@ const filesOf = (disk: MemoryDisk, ending: string) =>
 const logFiles = (disk: MemoryDisk) => filesOf(disk, ".log");
 
 describe("the log on disk", () => {
-  test("comes back over several files, with term and vote", async () => {
+  test("is recovered from several files, with term and vote", async () => {
     const disk = await filled();
     expect(logFiles(disk).length).toBeGreaterThan(2);
     const { restored } = await open(disk);
@@ -67,7 +67,7 @@ describe("the log on disk", () => {
     expect(await held(disk)).toEqual({ text: texts(1, 12), damaged: false });
   });
 
-  test("is cut across files, and goes on from there", async () => {
+  test("is truncated across files, and continues from there", async () => {
     const disk = await filled();
     const { store } = await open(disk);
     await store.write([save(2), { do: "truncate", from: 3, term: 1 }, append(entry(3, 2), entry(4, 2))]);
@@ -76,7 +76,7 @@ describe("the log on disk", () => {
     expect(await held(disk)).toEqual({ text: "1@2", damaged: false });
   });
 
-  test("is cut at any entry, also where a file begins", async () => {
+  test("is truncated at any entry, even at the start of a file", async () => {
     for (let from = 1; from <= 12; from++) {
       const disk = await filled();
       const { store } = await open(disk);
@@ -102,7 +102,7 @@ describe("the log on disk", () => {
     expect(restored.snapshot).toMatchObject({ index: 9, term: 1, members: MEMBERS });
   });
 
-  test("a torn tail at any byte is cut, and what was marked durable tells it from damage", async () => {
+  test("a tail torn at any byte is truncated, and the durable mark distinguishes it from corruption", async () => {
     const disk = await filled(entries(1, 4), 10_000);
     const [file] = logFiles(disk) as [string];
     const whole = disk.file(file);
@@ -118,7 +118,7 @@ describe("the log on disk", () => {
     }
   });
 
-  test("a bad byte anywhere before the last record is damage; nothing is thrown away, and it stays damage until repaired", async () => {
+  test("a bad byte before the last record is reported as corruption until it is repaired, and nothing is discarded", async () => {
     const disk = await filled(entries(1, 4), 10_000);
     const [file] = logFiles(disk) as [string];
     const whole = disk.file(file);
@@ -141,7 +141,7 @@ describe("the log on disk", () => {
     }
   });
 
-  test("a file that is missing, or swapped with another, is damage", async () => {
+  test("a file that is missing, or swapped with another, is corruption", async () => {
     const disk = await filled();
     const files = logFiles(disk) as [string, string, string];
     const missing = disk.afterPowerLoss("everything");
@@ -153,7 +153,7 @@ describe("the log on disk", () => {
     expect((await held(swapped)).damaged).toBe(true);
   });
 
-  test("power lost at any step of writing, cutting and rolling leaves all that was durable, and never looks like damage", async () => {
+  test("a power loss during any write, truncation or roll keeps all durable entries, and never looks like corruption", async () => {
     const script: Write[][] = [
       [save(1, "1/a")],
       [append(...entries(1, 5))],
@@ -191,7 +191,7 @@ describe("the log on disk", () => {
     }
   });
 
-  test("power lost at any step of recovery changes nothing", async () => {
+  test("a power loss at any step of recovery changes nothing", async () => {
     const disk = await filled(entries(1, 8));
     const files = logFiles(disk);
     const middle = files[1] as string;
@@ -216,7 +216,7 @@ describe("the log on disk", () => {
 });
 
 describe("term and vote", () => {
-  test("a damaged or missing record is told, not taken for an old one", async () => {
+  test("a corrupt or missing record is reported, not mistaken for an old one", async () => {
     const disk = await filled();
     const bytes = Buffer.from(disk.file(`${FOLDER}/vote`));
     bytes[8] = (bytes[8] ?? 0) ^ 1;
@@ -238,7 +238,7 @@ describe("snapshots", () => {
     return { snapshot, bytes: (await store.snapshots.readChunk(snapshot, 0, snapshot.bytes)) as Uint8Array };
   }
 
-  test("travel whole: the blocks come out as they went in", async () => {
+  test("are transferred with all blocks unchanged", async () => {
     const { bytes, snapshot } = await donor();
     const { store } = await open(await filled(entries(1, 3)));
     for (let at = 0; at < bytes.length; at += 10)
@@ -250,7 +250,7 @@ describe("snapshots", () => {
     expect(blocks).toEqual(["one", "", "three"]);
   });
 
-  test("with any byte changed, or cut anywhere, one is not installed, and on disk never taken for an empty state", async () => {
+  test("that are corrupt or truncated at any byte are neither installed nor loaded as an empty state", async () => {
     const { bytes, snapshot } = await donor();
     for (let at = 0; at < bytes.length; at++) {
       const { store } = await open(await filled(entries(1, 3)));
@@ -276,7 +276,7 @@ describe("snapshots", () => {
     expect(filesOf(disk, ".damaged").length, "log and snapshot are kept for people").toBe(2);
   });
 
-  test("power lost at any step of an installation leaves the old log or the snapshot", async () => {
+  test("a power loss at any step of an installation leaves the old log or the snapshot", async () => {
     const { bytes, snapshot } = await donor();
     for (const keep of ["nothing", "names", "everything"] as const) {
       for (let failAt = 0; ; failAt++) {
@@ -306,7 +306,7 @@ describe("snapshots", () => {
     }
   });
 
-  test("a full disk costs the snapshot, not the node", async () => {
+  test("a full disk fails the snapshot without halting the node", async () => {
     const disk = await filled();
     const { store } = await open(disk);
     disk.full = true;
@@ -318,10 +318,10 @@ describe("snapshots", () => {
   });
 });
 
-describe("whose disk it is", () => {
+describe("disk identity", () => {
   const place = { directory: "q", nodeId: member(1).id, segmentBytes: 1000 };
 
-  test("power lost at any step of founding leaves an empty disk or a founded one", async () => {
+  test("a power loss at any step of bootstrapping leaves the disk empty or fully bootstrapped", async () => {
     for (let failAt = 0; ; failAt++) {
       expect(failAt).toBeLessThan(200);
       const disk = new MemoryDisk();

@@ -13,7 +13,7 @@ const SLOW_CLOCK = 0.88;
 const calm = () => new Script([1, 2, 3]).elect(1).run(3_000).timeout(1).settle();
 const waitMs = (s: Script, id: number) => s.raft(id).electionAtMs - s.cluster.now;
 
-test("at half a megabit a second and 200 ms apart, a part between two heartbeats outlasts nobody's patience", () => {
+test("at 0.5 Mbit/s and 200 ms latency, a fragment between two heartbeats causes no timeout", () => {
   const timing = timingOf({});
   const partMs = (PART_BYTES * 8) / 500;
   expect(timing.heartbeatMs + partMs + 200).toBeLessThan(minLeaderTimeoutMs(timing));
@@ -24,32 +24,32 @@ describe("a follower waits", () => {
     expect(waitMs(calm(), 2)).toBe(810);
   });
 
-  test("for one and a half timeouts at least after a late one, for a minute", () => {
+  test("for at least one and a half timeouts during the minute after a late heartbeat", () => {
     const s = calm().wait(600).timeout(1).settle();
     expect(waitMs(s, 2)).toBe(1_750);
     expect(waitMs(s.run(61_000).timeout(1).settle(), 2)).toBe(810);
   });
 
-  test("longer by the time for which it did not run, and grants no pre-vote meanwhile", () => {
+  test("longer by the duration of its own pause, and grants no pre-vote meanwhile", () => {
     const s = calm().wait(5_000).event(2, { kind: "held-up", forMs: 4_800 });
     expect(waitMs(s, 2)).toBe(610);
     s.timeout(3).deliver(3, 2).deliver(2, 3);
     expect(s.inspect(3)).toMatchObject({ role: "prospective", term: 2 });
   });
 
-  test("no longer for a pause after which it has heard its leader", () => {
+  test("no extra time for a pause after which it has heard from its leader", () => {
     const s = calm().wait(250).timeout(1).wait(60_000).deliver(1, 2);
     expect(waitMs(s.event(2, { kind: "held-up", forMs: 60_000 }), 2)).toBe(810);
   });
 
-  test("for a whole timeout at least where the leader is of a build that states no renewal", () => {
+  test("for at least a whole timeout if the leader's build announces no lease renewal", () => {
     const s = new Script([1, 2, 3]).timeout(1);
     while (s.inspect(2).leader === null) s.sync(1).deliver(1, 2).sync(2).deliver(2, 1);
     expect(waitMs(s, 2)).toBe(1_500);
   });
 });
 
-test("a leader that lost its majority for a moment is patient when it leads again", () => {
+test("a leader that briefly lost its majority uses a longer timeout when it leads again", () => {
   const s = calm().cut(2, 1).cut(3, 1);
   while (s.inspect(1).role === "leader") s.timeout(1);
   s.heal().settle().run(1_000);
@@ -58,13 +58,13 @@ test("a leader that lost its majority for a moment is patient when it leads agai
   expect(s.inspect(1)).toMatchObject({ role: "leader", term });
 });
 
-test("a single voter goes on leading with an election timeout of 0", () => {
+test("a single voter continues leading with an election timeout of 0", () => {
   const s = new Script([1], [], { electionMs: 0 }).elect(1);
   const { term } = s.inspect(1);
   expect(s.wait(250).timeout(1).inspect(1)).toMatchObject({ role: "leader", term });
 });
 
-describe("a successor outwaits the leases of a leader that still runs", () => {
+describe("a successor waits out the leases of a leader that still runs", () => {
   const cases = {
     "its voter was wrongly told that the leader has ended": (s: Script) =>
       s.event(3, { kind: "disconnected", peer: s.key(1), refused: true }),
@@ -81,7 +81,7 @@ describe("a successor outwaits the leases of a leader that still runs", () => {
   });
 });
 
-test("the loss of a leader has its cause", () => {
+test("the loss of a leader is reported with its cause", () => {
   const causeOf = (id: number, afterMs: number, event: (s: Script) => Event) => {
     const s = calm();
     return step(s.raft(id), event(s), s.cluster.now + afterMs).find((effect) => effect.do === "lead")?.cause;

@@ -57,7 +57,7 @@ describe("raft messages on the wire", () => {
     expect(decodeEnvelope(encodeEnvelope(one))).toEqual(one);
   });
 
-  test("the tables are those of proto/raft.proto: names, numbers, types, nothing more or less", () => {
+  test("the codec tables match the names, numbers and types of proto/raft.proto exactly", () => {
     for (const [number, name, fields] of Object.values(BODIES)) {
       expect(envelope.fieldsById[number]?.type).toBe(name);
       const type = proto.lookupType(`kontiki.raft.v1.${name}`);
@@ -79,13 +79,13 @@ describe("raft messages on the wire", () => {
     ]);
   });
 
-  test.each(envelopes)("another reader of the proto file reads the same bytes, and writes what we read: %o", (one) => {
+  test.each(envelopes)("another Protobuf implementation reads and writes compatible bytes: %o", (one) => {
     const bytes = encodeEnvelope(one);
     const read = envelope.decode(bytes);
     expect(decodeEnvelope(envelope.encode(read).finish())).toEqual(one);
   });
 
-  test("what is cut short, overlong, or breaks what the core takes for granted is refused", () => {
+  test("a message that is truncated, too long, or violates the core's assumptions is rejected", () => {
     for (const one of envelopes) {
       const bytes = encodeEnvelope(one);
       for (let end = 0; end < bytes.length; end++)

@@ -99,7 +99,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       return events;
     }
 
-    test("a session lasts for as long as is asked, but from 2 to 20 ticks", async () => {
+    test("the requested session timeout is clamped to between 2 and 20 ticks", async () => {
       const { tickMs } = ensemble;
       for (const [asked, given] of [
         [1, 2 * tickMs],
@@ -109,7 +109,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
         expect((await connect({ sessionMs: asked })).negotiatedMs).toBe(given);
     });
 
-    test("what is answered is on the disks of a majority", async () => {
+    test("an acknowledged write is on the disks of a majority", async () => {
       const client = await connect();
       const syncs = async () => {
         const said = await Promise.all(ensemble.servers.map((server) => askServer(world, server, "mntr")));
@@ -122,7 +122,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       expect((await syncs()) - before).toBeGreaterThanOrEqual(majority * writes);
     });
 
-    test("a node has the data, the versions and the owner that it was given", async () => {
+    test("a znode has the data, the versions and the owner that it was given", async () => {
       const client = await connect();
       const created = await client.create("/a", bytes("one"));
       expect(created).toMatchObject({ ok: true, value: { path: "/a", stat: { version: 0, dataLength: 3 } } });
@@ -142,7 +142,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       expect([await value(client.exists("/none")), (await value(client.exists("/a")))?.version]).toEqual([null, 1]);
     });
 
-    test("what cannot be is refused by its name", async () => {
+    test("invalid operations get their specific error codes", async () => {
       const client = await connect();
       await value(client.create("/a", none));
       await value(client.create("/a/b", none));
@@ -163,7 +163,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       expect(await refusal(client.delete("/a"))).toBe("ok");
     });
 
-    test("of many that compare and set, one wins each version", async () => {
+    test("exactly one of many concurrent compare-and-set requests wins each version", async () => {
       const rivals = await Promise.all([connect(), connect(), connect()]);
       await value((rivals[0] as ZooKeeper).create("/a", none));
       for (let version = 0; version < 20; version++) {
@@ -181,7 +181,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       await value((rivals[2] as ZooKeeper).delete("/a", 20));
     });
 
-    test("sequential names go on from all that was ever created beside them", async () => {
+    test("sequence numbers count all children ever created under the parent", async () => {
       const client = await connect();
       const next = async (ephemeral = false): Promise<string> =>
         (await value(client.create("/n-", none, { sequential: true, ephemeral }))).path;
@@ -194,7 +194,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       expect([stat.numChildren, stat.cversion]).toEqual([2, 6]); // 4 came, 2 went
     });
 
-    test("a multi happens as a whole or not at all, and names the operation at fault", async () => {
+    test("a multi is atomic, and names the failed operation", async () => {
       const client = await connect();
       const create = (path: string, sequential = false): Change => ({
         ...{ kind: "create", path, data: bytes(path), ephemeral: false, sequential },
@@ -227,7 +227,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       }
     });
 
-    test("ephemeral nodes go when their session is closed, or when it has expired", async () => {
+    test("ephemeral znodes are deleted when their session closes or expires", async () => {
       const { tickMs } = ensemble;
       const [watcher, leaves, dies] = [await connect(), await connect(), await connect({ sessionMs: 4 * tickMs })];
       const events = record(watcher);
@@ -246,7 +246,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       expect(await value(watcher.exists("/dies"))).toBeNull();
     });
 
-    test("a dropped connection ends neither the session nor what it owns and watches", async () => {
+    test("a dropped connection keeps the session, its ephemeral znodes and its watches", async () => {
       const { client, link } = await connectOver();
       const other = await connect();
       const [id, events] = [client.sessionId, record(client)];
@@ -264,7 +264,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       expect((await value(other.exists("/mine")))?.ephemeralOwner).toBe(id);
     });
 
-    test("who was away for longer than the session is told that it has expired", async () => {
+    test("a client that reconnects after the session timeout learns that its session has expired", async () => {
       const { client, link } = await connectOver({ sessionMs: 2 * ensemble.tickMs });
       const other = await connect();
       const states: string[] = [];
@@ -282,7 +282,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       expect(await client.get("/")).toEqual({ ok: false, error: "session-expired" });
     });
 
-    test("a persistent watch tells each change of a node and its children, a recursive one all below it", async () => {
+    test("a persistent watch reports each change of a znode and its children, and a recursive watch of all descendants", async () => {
       const [writer, near, deep] = [await connect(), await connect(), await connect()];
       const [nearEvents, deepEvents] = [record(near), record(deep)];
       await value(near.watch("/a", "persistent"));
@@ -309,7 +309,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       ]);
     });
 
-    test("nobody reads a change before the event that tells it", async () => {
+    test("a watch event arrives before any read that shows the change", async () => {
       const [writer, reader] = [await connect(), await connect()];
       await value(writer.create("/a", none));
       await value(reader.sync("/a"));
@@ -333,7 +333,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
     });
 
     test.runIf(exact)(
-      "after a sync, a read shows all that was written before, also by another client at another server",
+      "after a sync, a read shows all earlier writes, even from another client on another server",
       async () => {
         const at = async (i: number): Promise<ZooKeeper> => connect({ servers: ensemble.servers.slice(i, i + 1) }); // each has one to talk to
         const [writer, reader] = [await at(0), await at(ensemble.servers.length - 1)];
@@ -346,7 +346,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       },
     );
 
-    test("requests that are made without waiting happen in their order, and so are answered", async () => {
+    test("pipelined requests execute and complete in order", async () => {
       const client = await connect({ inFlightMax: 64 });
       await value(client.create("/a", none));
       const answered: number[] = [];
@@ -367,7 +367,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       expect(answered).toEqual(Array.from({ length: 2 * COUNT }, (_, i) => i));
     });
 
-    test("a node holds nearly 1 MB", async () => {
+    test("a znode holds nearly 1 MB", async () => {
       const client = await connect();
       const data = world.random.bytes(1_000_000);
       await value(client.create("/large", data));
@@ -377,7 +377,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       expect(client.counters.reconnects).toBe(0);
     });
 
-    test("a chroot is a world of its own", async () => {
+    test("a chroot is an isolated namespace", async () => {
       const [inside, outside] = [await connect(), await connect({ chroot: "" })];
       const events = record(inside);
       await value(inside.watch("/", "persistent"));

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { ensembleOf } from "../../../src/cli/commands/zookeeper.js";
 
-test("the quorum's port is the one of the two that is not for clients, in either order", () => {
+test("the quorum uses the port that is not the client port, in either order", () => {
   const members = [
     { id: 1, host: "a", quorumPort: 2888 },
     { id: 2, host: "::1", quorumPort: 2889 },
@@ -18,6 +18,6 @@ test.each([
   ["1@a:2181:2888,1@b:2181:2888", "duplicate server id"],
   ["2@a:2181:2888", "does not list server 1"],
   ["1@a:2182:2888", "one of them must match --port 2181"],
-])("%s is refused", (ensemble, message) => {
+])("%s is rejected", (ensemble, message) => {
   expect(() => ensembleOf({ id: 1, port: 2181, ensemble })).toThrow(message);
 });

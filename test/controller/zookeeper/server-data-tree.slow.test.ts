@@ -88,7 +88,7 @@ function plain(tree: DataTree): Map<string, Plain> {
   );
 }
 
-test.each(Array.from({ length: 20 }, (_, i) => i + 1))("the tree does what the model does, seed %i", async (seed) => {
+test.each(Array.from({ length: 20 }, (_, i) => i + 1))("the data tree matches its model, seed %i", async (seed) => {
   const random = SeededRandom.from(seed);
   const model = new Model();
   let tree = new DataTree();
@@ -125,7 +125,7 @@ async function* oneByOne(blocks: readonly Uint8Array[]): AsyncGenerator<Uint8Arr
   for (const block of blocks) yield await Promise.resolve(block);
 }
 
-test("a node of the largest size goes through a snapshot, whose blocks stay below their limit", async () => {
+test("a znode of the maximum size round-trips through a snapshot, whose blocks stay below their limit", async () => {
   const tree = new DataTree();
   const data = new Uint8Array((1 << 20) - 100).fill(7);
   const context = { zxid: 1n, timeMs: 1, sessionId: 1n };
@@ -140,7 +140,7 @@ test("a node of the largest size goes through a snapshot, whose blocks stay belo
   }
 });
 
-test.each(["", "a", "/a/", "//a", "/a//b", "/.", "/a/..", "/a\u0000", "/a\u007f"])("%j is no path", (path) => {
+test.each(["", "a", "/a/", "//a", "/a//b", "/.", "/a/..", "/a\u0000", "/a\u007f"])("%j is an invalid path", (path) => {
   const change: Change = { kind: "create", path, data: new Uint8Array(0), ephemeral: false, sequential: false };
   const tree = new DataTree();
   tree.transact([{ ...change, path: "/a" }], { zxid: 1n, timeMs: 1, sessionId: 1n });

@@ -18,7 +18,7 @@ function leader(): Member {
   return all.leader;
 }
 
-test("a change by way of a follower is seen by way of any other member, after a sync", async () => {
+test("a write through a follower is visible on every other member after a sync", async () => {
   all = await Ensemble.start(3);
   const writer = await all.client(follower());
   expect(await writer.create("/a", "by a follower")).toBe("/a");
@@ -29,7 +29,7 @@ test("a change by way of a follower is seen by way of any other member, after a 
   }
 });
 
-test("a sync waits for the changes before it, and what follows waits for the sync", async () => {
+test("a sync waits for earlier writes, and later requests wait for the sync", async () => {
   all = await Ensemble.start(3);
   const client = await all.client(follower());
   void client.create("/a");
@@ -39,7 +39,7 @@ test("a sync waits for the changes before it, and what follows waits for the syn
   expect(client.log).toEqual(["#1", "#2", "#3", "#4"]);
 });
 
-test("a client that goes on at another member finds there what it has seen, however far that one is behind", async () => {
+test("a client that moves to a lagging member never reads older state than it has seen", async () => {
   all = await Ensemble.start(3);
   let client = await all.client(leader());
   await client.create("/n", "0");
@@ -87,7 +87,7 @@ const CASES = Object.keys(FAULTS).flatMap((fault) =>
 );
 
 test.each(CASES)(
-  "nothing acknowledged is lost, and living sessions keep their nodes: $role $fault, seed $seed",
+  "nothing acknowledged is lost, and live sessions keep their znodes: $role $fault, seed $seed",
   async ({ fault, role, seed }) => {
     all = await Ensemble.start(3, seed, { snapshotEntries: 20 });
     const clients = all.members.map(({ id }) => new LivingClient(all, id - 1));

@@ -17,7 +17,7 @@ const create = (path: string, data = ""): Change => ({
   sequential: false,
 });
 
-test("nodes are created, read, changed and deleted, with the versions that ZooKeeper gives", async () => {
+test("znodes are created, read, changed and deleted, with the versions that ZooKeeper gives", async () => {
   const client = await all.client();
   expect(await client.create("/a", "one")).toBe("/a");
   expect(await client.create("/a/b/c")).toBe("no-node");
@@ -34,7 +34,7 @@ test("nodes are created, read, changed and deleted, with the versions that ZooKe
   expect(await client.children("/")).toEqual(["a", "zookeeper"]);
 });
 
-test("a sequential node gets the number of children that its parent ever had", async () => {
+test("a sequential znode gets the number of children that its parent ever had", async () => {
   const client = await all.client();
   await client.create("/q");
   expect(await client.create("/q/n-", "", { sequential: true })).toBe("/q/n-0000000000");
@@ -43,7 +43,7 @@ test("a sequential node gets the number of children that its parent ever had", a
   expect(await client.create("/q/n-", "", { sequential: true })).toBe("/q/n-0000000002");
 });
 
-test("a multi happens as a whole or not at all, and says which part was at fault", async () => {
+test("a multi is atomic, and names the failed operation", async () => {
   const client = await all.client();
   const good = await client.multi([create("/m"), create("/m/x", "1"), { kind: "check", path: "/m/x", version: 0 }]);
   expect(good).toMatchObject({ ok: true, results: [{ path: "/m" }, { path: "/m/x" }, { kind: "check" }] });
@@ -57,7 +57,7 @@ test("a multi happens as a whole or not at all, and says which part was at fault
   expect(await client.exists("/n")).toBe("no-node");
 });
 
-test("a read sees what the client's earlier requests have led to, and nothing of its later ones", async () => {
+test("a read sees the client's earlier writes, and none of its later writes", async () => {
   const client = await all.client();
   await client.create("/v", "0");
   const reads: Promise<unknown>[] = [];
@@ -70,7 +70,7 @@ test("a read sees what the client's earlier requests have led to, and nothing of
   expect(numbers).toEqual([...numbers].sort((a, b) => a - b));
 });
 
-test("an event comes before any answer that shows what it tells", async () => {
+test("a watch event precedes any response that shows the change", async () => {
   const [watcher, writer] = [await all.client(), await all.client()];
   await writer.create("/w", "old");
   await watcher.get("/w", true);
@@ -85,7 +85,7 @@ test("an event comes before any answer that shows what it tells", async () => {
   expect(watcher.log).toEqual(["changed /w", "children /w", "created /later", "#4"]);
 });
 
-test("persistent watches stay, and recursive ones see everything below but no lists of children", async () => {
+test("persistent watches fire repeatedly, and recursive watches cover all descendants without child-list events", async () => {
   const [one, deep, writer] = [await all.client(), await all.client(), await all.client()];
   await writer.create("/t");
   await one.watch("/t", "persistent");
@@ -104,7 +104,7 @@ test("persistent watches stay, and recursive ones see everything below but no li
   expect(deep.log).toEqual([...below, "deleted /t", "#2"]);
 });
 
-test("watches that are set again tell what was missed", async () => {
+test("restored watches report missed changes", async () => {
   const client = await all.client();
   for (const path of ["/same", "/changed", "/gone", "/parent"]) await client.create(path);
   const seen = (await client.answered(OPCODES.exists, (out) => out.text("/").bool(false))).zxid;
@@ -132,7 +132,7 @@ test("watches that are set again tell what was missed", async () => {
   ]);
 });
 
-test("a session outlives its connection, is taken up by its password, and ends when nobody does", async () => {
+test("a session survives its connection, can be resumed with its password, and expires otherwise", async () => {
   const [observer, client] = [await all.client(undefined, 20 * TICK_MS), await all.client()];
   const keep = setIntervalOf(observer);
   await client.create("/e", "", { ephemeral: true });
@@ -173,7 +173,7 @@ function setIntervalOf(client: Awaited<ReturnType<Ensemble["client"]>>): () => v
   return () => (going = false);
 }
 
-test("a session that is closed ends at once", async () => {
+test("a session that is closed ends immediately", async () => {
   const [observer, client] = [await all.client(), await all.client()];
   await client.create("/e", "", { ephemeral: true });
   await observer.exists("/e", true);
@@ -183,7 +183,7 @@ test("a session that is closed ends at once", async () => {
   expect(observer.log).toContain("deleted /e");
 });
 
-test("what a connection has sent is refused once another one has taken its session up", async () => {
+test("a connection's requests are rejected once another connection has resumed its session", async () => {
   const old = await all.client();
   const next = await all.dial();
   await next.greet(2_000, old.session);
@@ -192,13 +192,13 @@ test("what a connection has sent is refused once another one has taken its sessi
   expect(await next.exists("/late")).toBe("no-node");
 });
 
-test("the timeout is from 2 to 20 ticks, whatever was asked for", async () => {
+test("the requested session timeout is clamped to between 2 and 20 ticks", async () => {
   const [short, long] = [await all.dial(), await all.dial()];
   expect(await short.greet(1)).toMatchObject({ timeoutMs: 2 * TICK_MS });
   expect(await long.greet(10_000_000)).toMatchObject({ timeoutMs: 20 * TICK_MS });
 });
 
-test("a message above the limit, and bytes that are none, end the connection and nothing else", async () => {
+test("an oversized or malformed message closes only its connection", async () => {
   const other = await all.client();
   for (const bytes of [
     new JuteWriter().int(1 << 20).bytes(),
@@ -215,7 +215,7 @@ test("a message above the limit, and bytes that are none, end the connection and
   expect(await other.create("/fits", "x".repeat((1 << 20) - 200))).toBe("/fits");
 });
 
-test("no more is read from a client than a few megabytes beyond what was answered", async () => {
+test("the server reads at most a few megabytes of pending requests from a client", async () => {
   const client = await all.client();
   const { server, host } = all.member(1);
   const before = server.counters().bytes_received;
@@ -227,12 +227,12 @@ test("no more is read from a client than a few megabytes beyond what was answere
   expect(await Promise.all(created)).toHaveLength(20);
 });
 
-test("operations that are not built are answered so", async () => {
+test("unsupported operations get an unimplemented error", async () => {
   const client = await all.client();
   expect(await client.ask(6, (out) => out.text("/"))).toMatchObject({ error: "unimplemented" });
 });
 
-test("four-letter words are answered in ZooKeeper's form", async () => {
+test("four-letter commands respond in ZooKeeper's format", async () => {
   const client = await all.client();
   await client.create("/a");
   const ask = async (word: string) => {
@@ -256,7 +256,7 @@ test("four-letter words are answered in ZooKeeper's form", async () => {
   expect(Number(values.get("zk_cnt_fsynctime"))).toBeGreaterThanOrEqual(2);
 });
 
-test("a server that was frozen does not take its clients for dead", async () => {
+test("a server does not expire sessions because of its own pause", async () => {
   const client = new LivingClient(all, 0);
   await client.create("/e", { ephemeral: true });
   all.member(1).host.freeze();

@@ -40,7 +40,7 @@ function watched(...ids: readonly number[]) {
   return { net, node, model, dead, detector, beats };
 }
 
-test("who is silent for a lease is dead soon after, and nobody else", async () => {
+test("only a broker that is silent for a whole lease is declared dead, soon after the lease expires", async () => {
   const { net, dead, detector, beats } = watched(1, 2);
   detector.begin();
   beats(1, 20_000);
@@ -51,7 +51,7 @@ test("who is silent for a lease is dead soon after, and nobody else", async () =
   expect(dead[0]?.atMs).toBeLessThan(5_000 + LEASE_MS + 200);
 });
 
-test("a frozen controller takes its own silence for nobody's", async () => {
+test("a controller does not count its own pause as a broker's silence", async () => {
   for (const [fromMs, forMs] of [
     [1_000, 2_500],
     [2_900, 300],
@@ -70,7 +70,7 @@ test("a frozen controller takes its own silence for nobody's", async () => {
   }
 });
 
-test("a heartbeat that is read a moment late costs nothing, nor does a freeze after which brokers have to dial again", async () => {
+test("neither a slightly late heartbeat nor a controller pause that forces reconnects fences a broker", async () => {
   const late = watched(1);
   late.detector.begin();
   late.net.after(late.node, LEASE_MS + 50, () => late.detector.onHeartbeat(nodeId(1)));
@@ -88,7 +88,7 @@ test("a heartbeat that is read a moment late costs nothing, nor does a freeze af
   expect(frozen.dead.map(({ id }) => id)).toEqual([2]);
 });
 
-test("who has come back is alive, though its port refuses; who then goes is not waited for", async () => {
+test("a reconnected broker is alive although its port refuses connections, and its later exit is detected promptly", async () => {
   const { net, model, dead, detector } = watched(1, 2);
   const prove = (id: number) => detector.onSessionLost(nodeId(id), model.image.broker(nodeId(id))?.epoch ?? 0n);
   net.open.delete("h:1");
@@ -102,7 +102,7 @@ test("who has come back is alive, though its port refuses; who then goes is not 
   detector.end();
 });
 
-test("where the vote on the same node has ended too, one refused dial is proof enough", async () => {
+test("one refused connection proves a broker dead if the voter on the same node is gone too", async () => {
   const killed = async (isVoteGone: boolean) => {
     const net = new TestNet();
     const model = new Model();
@@ -126,7 +126,7 @@ test("where the vote on the same node has ended too, one refused dial is proof e
   expect(more).toEqual([]);
 });
 
-test("a timer comes once a lease, however many heartbeats come, and none is left when nobody is watched", async () => {
+test("one timer fires per lease regardless of heartbeats, and no timer remains when no broker is monitored", async () => {
   const { net, detector, beats, dead } = watched(1, 2, 3);
   expect(net.armed).toBe(0);
   detector.begin();

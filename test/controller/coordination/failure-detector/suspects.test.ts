@@ -53,7 +53,7 @@ function watched({ votes = [1, 2, 3], patienceMs = PATIENCE_MS }: { votes?: numb
   return { net, node, model, detector, replaced, votedMs, votesOf, lives };
 }
 
-test("a frozen broker is replaced as soon as its heartbeat and its vote are overdue", async () => {
+test("a frozen broker loses its leaderships as soon as both its heartbeat and its Raft voter are overdue", async () => {
   for (const frozenMs of [5_010, 5_240, 5_260, 5_490]) {
     const { net, replaced, lives } = watched();
     lives(1, 10_000);
@@ -66,7 +66,7 @@ test("a frozen broker is replaced as soon as its heartbeat and its vote are over
   }
 });
 
-test("a broker whose node still votes is busy, and keeps its leaders", async () => {
+test("a silent broker whose Raft voter still responds counts as busy, and keeps its leaderships", async () => {
   const { net, replaced, lives, votesOf } = watched();
   for (const id of [1, 3]) lives(id, 10_000);
   votesOf(2, 10_000);
@@ -118,7 +118,7 @@ test("for a new controller, the time before its election counts only as far as t
   expect([0, PATIENCE_MS - 1, null].map((silentMs) => verdictOf(1_900, silentMs))).toEqual(["alive", "alive", "alive"]);
 });
 
-test("a silence that is excused does not count as hearing from most", async () => {
+test("a broker whose silence is tolerated does not count towards the responsive majority", async () => {
   const { net, replaced, lives } = watched();
   lives(1, 10_000);
   lives(2, 5_000);
@@ -128,7 +128,7 @@ test("a silence that is excused does not count as hearing from most", async () =
   expect(replaced).toEqual([]);
 });
 
-test("a broker without a vote is given more time", async () => {
+test("a broker that is not a voter is given more time", async () => {
   const { net, replaced, lives } = watched({ votes: [] });
   for (const id of [1, 3]) lives(id, 10_000);
   lives(2, 5_000);
@@ -138,7 +138,7 @@ test("a broker without a vote is given more time", async () => {
   expect(replaced.map(({ id }) => id)).toEqual([2]);
 });
 
-test("where most are silent, or this controller was frozen itself, nobody is replaced", async () => {
+test("no leader is replaced if most brokers are silent or the controller itself was paused", async () => {
   const cutOff = watched();
   cutOff.lives(1, 10_000);
   for (const id of [2, 3]) cutOff.lives(id, 2_000);
@@ -161,7 +161,7 @@ test("where most are silent, or this controller was frozen itself, nobody is rep
   }
 });
 
-test("who comes back before its lease ends was slow, and keeps its leaders for longer next time", async () => {
+test("a suspect that returns within its lease gets a longer timeout next time", async () => {
   const { net, model, replaced, lives } = watched();
   for (const id of [1, 3]) lives(id, 90_000);
   lives(2, 1_000);
@@ -187,7 +187,7 @@ test("who comes back before its lease ends was slow, and keeps its leaders for l
   expect(gone.replaced.map(({ id }) => id)).toEqual([2, 2]);
 });
 
-test("a new controller replaces at once whose vote was silent for a whole election, and waits for all others to speak", async () => {
+test("a new controller promptly replaces a broker whose voter was silent for the whole election, and waits for the others", async () => {
   const { net, detector, replaced, votedMs, votesOf } = watched();
   await net.run(5_000);
   for (const id of [2, 3]) votesOf(id, 20_000);
@@ -215,7 +215,7 @@ test("a new controller replaces at once whose vote was silent for a whole electi
   }
 });
 
-test("a broker of an older build, which counts on its whole lease, is never replaced, and costs no timer", async () => {
+test("a broker of an older build relies on its whole lease, so it is never replaced early and needs no timer", async () => {
   const { net, model, detector, replaced } = watched();
   model.register(4);
   model.unfence(4);

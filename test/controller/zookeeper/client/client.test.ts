@@ -33,7 +33,7 @@ async function connect(config: Partial<ZooKeeperConfig> = {}): Promise<{ zk: Zoo
   return { zk, states };
 }
 
-test("a frozen server is given up after two thirds of the session, and another one takes the session over with its watches", async () => {
+test("the client leaves a frozen server after two thirds of the session timeout, and keeps its session and watches", async () => {
   await ensemble.start(...SERVERS);
   const { zk, states } = await connect();
   const events: WatchEvent[] = [];
@@ -65,7 +65,7 @@ test("a frozen server is given up after two thirds of the session, and another o
   expect(states).toEqual(["connected", "connecting", "connected"]);
 });
 
-test("an idle session lives by its pings", async () => {
+test("pings keep an idle session alive", async () => {
   await ensemble.start("zk1");
   const { zk, states } = await connect();
   await sim.sleep(60_000);
@@ -75,7 +75,7 @@ test("an idle session lives by its pings", async () => {
   expect(world.clock.nowMs() - zk.lastContactMs).toBeLessThan(2_010);
 });
 
-test("no request is sent after an earlier one was lost, but for those made since", async () => {
+test("a connection loss fails all queued requests, and only later requests are sent", async () => {
   await ensemble.start(...SERVERS);
   const { zk } = await connect({ inFlightMax: 1 });
   ensemble.fate = () => "silence";
@@ -90,7 +90,7 @@ test("no request is sent after an earlier one was lost, but for those made since
   expect(ensemble.asked.map(({ path }) => path)).toEqual(["/sent", "/later"]);
 });
 
-test("a client that was busy for long blames no server for its own silence", async () => {
+test("a client does not mistake its own long pause for a server timeout", async () => {
   await ensemble.start("zk1");
   const { zk, states } = await connect();
   for (let i = 0; i < 5; i++) {
@@ -101,7 +101,7 @@ test("a client that was busy for long blames no server for its own silence", asy
   expect(states).toEqual(["connected"]);
 });
 
-test("a session that the servers have ended is over for good: what waits is told so, and nothing is asked any more", async () => {
+test("session expiry is permanent: pending requests fail, and no more are sent", async () => {
   await ensemble.start(...SERVERS);
   const { zk, states } = await connect();
   ensemble.fate = () => "silence";
@@ -117,7 +117,7 @@ test("a session that the servers have ended is over for good: what waits is told
   expect([ensemble.asked.length, world.inspect().timers, world.inspect().connections]).toEqual([1, 0, 0]);
 });
 
-test("a client that is closed ends its session, after what was asked before; one that is abandoned does not", async () => {
+test("closing a client ends its session after earlier requests, and abandoning it keeps the session", async () => {
   await ensemble.start("zk1");
   const { zk } = await connect();
   const last = zk.set("/a", bytes("1"));
@@ -135,7 +135,7 @@ test("a client that is closed ends its session, after what was asked before; one
   expect(ensemble.asked.length).toBe(2);
 });
 
-test("closing tells the next server where the first one does not answer any more, and waits no longer than a second", async () => {
+test("closing tries the next server if the first is unresponsive, and waits at most a second", async () => {
   await ensemble.start(...SERVERS);
   const { zk } = await connect();
   const first = ensemble.server;
@@ -151,7 +151,7 @@ test("closing tells the next server where the first one does not answer any more
   expect(other.state).toBe("closed");
 });
 
-test("a chroot is added to what is sent and taken off what comes back", async () => {
+test("the chroot is added to request paths and stripped from response paths", async () => {
   await ensemble.start("zk1");
   const { zk } = await connect({ chroot: "/kontiki" });
   const events: WatchEvent[] = [];
@@ -165,7 +165,7 @@ test("a chroot is added to what is sent and taken off what comes back", async ()
   expect(events.map(({ path }) => path)).toEqual(["/", "/a/b"]);
 });
 
-test("what no server would take is refused at once, and costs nobody the connection", async () => {
+test("a request that no server would accept is rejected locally, and the connection stays open", async () => {
   await ensemble.start("zk1");
   const { zk, states } = await connect();
   const large = (count: number) => zk.set("/a", new Uint8Array(count));
@@ -188,7 +188,7 @@ test("what no server would take is refused at once, and costs nobody the connect
   expect(states).toEqual(["connected"]);
 });
 
-test("a server without persistent watches is told from others, though it ends the connection with its answer", async () => {
+test("a server without persistent watches is detected, although it closes the connection with its response", async () => {
   await ensemble.start("zk1");
   const { zk } = await connect();
   ensemble.fate = ({ opcode }) => (opcode === OPCODES.addWatch ? "unimplemented" : "answer");
@@ -201,7 +201,7 @@ test("a server without persistent watches is told from others, though it ends th
   expect(ensemble.watchesSet).toEqual([]);
 });
 
-test("who reads and is told of changes sees both in the server's order", async () => {
+test("read responses and watch events arrive in the server's order", async () => {
   await ensemble.start("zk1");
   const { zk } = await connect();
   await zk.watch("/a", "persistent");
@@ -220,7 +220,7 @@ test("who reads and is told of changes sees both in the server's order", async (
   expect(seen).toEqual(Array.from({ length: 20 }, () => ["answer", "event"]).flat());
 });
 
-test("why there is no connection is told in words", async () => {
+test("a connection failure has a readable reason", async () => {
   sim.machine("zk1").start();
   const zk = connectZooKeeper(world, {
     servers: [
@@ -246,7 +246,7 @@ test("why there is no connection is told in words", async () => {
 
 /** Whatever becomes of connections, each request is answered once, in order, and what it says of itself is true. */
 test.each(Array.from({ length: 30 }, (_, seed) => seed + 1))(
-  "requests are answered once and in order through any loss of connections, seed %i",
+  "requests complete once and in order despite any connection losses, seed %i",
   async (seed) => {
     await sim.close();
     begin(seed);

@@ -11,7 +11,7 @@ test.each([
   ["zk1:2181,zk2:2181/kontiki/prod", [at("zk1"), at("zk2")], "/kontiki/prod"],
   ["zk1:2181/", [at("zk1")], ""],
   ["[::1]:2182,[fe80::1%eth0]/a", [at("::1", 2182), at("fe80::1%eth0")], "/a"],
-])("%s is read", (text, servers, chroot) => {
+])("%s is parsed", (text, servers, chroot) => {
   expect(readConnectString(text)).toEqual({ servers, chroot });
 });
 
@@ -38,7 +38,7 @@ test.each([
   ["zk1:24181\\kafka", 'write "zk1:24181/kafka"'],
   ["zk1:24181kafka", 'write "zk1:24181/kafka"'],
   ['"zk1:2181/kafka"', 'write only "zk1:2181/kafka"'],
-])("%s is refused in a line that says what to write", (text, says) => {
+])("%s is rejected with a message that gives the expected format", (text, says) => {
   const read = readConnectString(text);
   expect("wrong" in read && read.wrong).toContain(says);
   expect("wrong" in read && read.wrong).toMatch(/write [^\n]*"[^"]+"$/);

@@ -10,7 +10,7 @@ const request = (xid: number, bytes = 10) => ({
   answer: () => undefined,
 });
 
-test("requests leave in order, and what is taken out is all that was not answered", () => {
+test("requests are sent in order, and draining returns all requests without a response", () => {
   const queue = new RequestQueue();
   for (let xid = 1; xid <= 5_000; xid++) queue.add(request(xid));
   for (let xid = 1; xid <= 3_000; xid++) expect(queue.send(7)?.xid).toBe(xid);
@@ -21,7 +21,7 @@ test("requests leave in order, and what is taken out is all that was not answere
   expect([queue.size, queue.inFlight, queue.send(9)]).toEqual([0, 0, null]);
 });
 
-test("there is room for so many, and for so many bytes", () => {
+test("the queue is limited by request count and by bytes", () => {
   const queue = new RequestQueue();
   queue.add(request(1, QUEUED_MAX_BYTES - 10));
   expect([queue.hasRoomFor(10), queue.hasRoomFor(11)]).toEqual([true, false]);

@@ -12,7 +12,7 @@ function leaders(by: number, topic: string): (number | null)[] {
   return found === null ? [] : Array.from({ length: found.partitionCount }, (_, i) => found.existing(i).leader);
 }
 
-test("brokers join, and what one asks for all of them know", async () => {
+test("brokers join, and a change requested by one broker reaches all", async () => {
   cluster = new TestEnsemble();
   await cluster.up(1, 2, 3);
   await cluster.createTopic(2, "orders");
@@ -74,7 +74,7 @@ test("a broker whose session expires while it lives comes back by itself", async
   expect(cut.coordination.brokerEpoch).not.toBe(before);
 });
 
-test("an ensemble that loses members goes on, and one that was dead altogether is found again", async () => {
+test("the cluster survives the loss of ensemble members, and reconnects after a full ensemble outage", async () => {
   cluster = new TestEnsemble(5, 3);
   await cluster.up(1, 2, 3);
   await cluster.createTopic(1, "orders");
@@ -90,7 +90,7 @@ test("an ensemble that loses members goes on, and one that was dead altogether i
   await cluster.sim.until("broker 1 knows all topics", () => topics() === "orders,second,third");
 });
 
-test("a connection that is lost while a controller looks who lives makes nobody dead", async () => {
+test("a connection loss while the controller lists live brokers fences no broker", async () => {
   cluster = new TestEnsemble(7);
   await cluster.up(1, 2, 3);
   await cluster.createTopic(1, "orders");
@@ -107,7 +107,7 @@ test("a connection that is lost while a controller looks who lives makes nobody 
   expect([epochs(), fenced]).toEqual([before, 0]);
 });
 
-test("a broker whose server has lost the ensemble may still believe in its lease, and reads nothing out on the strength of it", async () => {
+test("a broker whose server is isolated from the ensemble serves no reads on the basis of its lease", async () => {
   cluster = new TestEnsemble(9, 3);
   await cluster.up(1, 2, 3);
   await cluster.createTopic(1, "orders");
@@ -123,7 +123,7 @@ test("a broker whose server has lost the ensemble may still believe in its lease
   expect(await cut.coordination.confirmLease(1_000)).toBe(false);
 });
 
-test("a broker whose node was deleted by hand registers anew", async () => {
+test("a broker whose znode was deleted by hand registers again", async () => {
   cluster = new TestEnsemble(12);
   await cluster.up(1, 2);
   const before = cluster.broker(2).coordination.brokerEpoch;
@@ -133,7 +133,7 @@ test("a broker whose node was deleted by hand registers anew", async () => {
   await cluster.createTopic(1, "orders", 1, 2);
 });
 
-test("nodes that somebody else has written hinder nobody for longer than they are there", async () => {
+test("foreign znodes block brokers only while they exist", async () => {
   cluster = new TestEnsemble(10);
   const client = cluster.client();
   await cluster.up(1, 2);
@@ -151,7 +151,7 @@ test("nodes that somebody else has written hinder nobody for longer than they ar
   await cluster.createTopic(first.id, "orders", 1, 2);
 });
 
-describe("who does not belong here", () => {
+describe("other clusters", () => {
   test("a disk of another cluster waits, and says what to check", async () => {
     cluster = new TestEnsemble(6);
     await cluster.up(1);
@@ -181,7 +181,7 @@ describe("who does not belong here", () => {
     expect(there.ok && [...there.value.names].sort()).toEqual(["brokers", "cluster", "zookeeper"]);
   });
 
-  test("a chroot that is not there yet is made, and two clusters share an ensemble", async () => {
+  test("a missing chroot is created, and two clusters can share an ensemble", async () => {
     cluster = new TestEnsemble(8);
     cluster.start(1, { chroot: "/team/one" });
     await cluster.leased(1);

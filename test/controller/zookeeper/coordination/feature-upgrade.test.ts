@@ -26,7 +26,7 @@ const levels = () =>
   [...cluster.brokers.values()].filter((one) => !one.world.halted).map((one) => one.coordination.image.featureLevel);
 const risen = () => levels().every((level) => level === FEATURE_LEVEL);
 
-test("because a broker needs it, and its successor knows", async () => {
+test("the feature level rises when a broker needs it, and survives a controller failover", async () => {
   await old();
   await cluster.sim.sleep(10_000);
   expect(levels()).toEqual([1, 1, 1]); // the upgrade can be undone
@@ -39,7 +39,7 @@ test("because a broker needs it, and its successor knows", async () => {
   expect(risen()).toBe(true);
 });
 
-test("by itself, when the time to undo the upgrade is over", async () => {
+test("the feature level rises automatically after the rollback window", async () => {
   await old({ "kontiki.upgrade.undo.ms": "20000" });
   expect(levels()).toEqual([1, 1, 1]);
   await cluster.sim.until("all know", risen);

@@ -20,7 +20,7 @@ async function elected(client: TreeClient, id: number) {
 const write = (log: ZnodeLog) => log.decide(() => ({ records: [{ kind: "feature-level", level: 1 }], reply: "done" }));
 const read = (log: ZnodeLog) => log.decide(() => ({ records: [], reply: "known" }));
 
-test("what it decides is refused, and it learns that another one was elected", async () => {
+test("a deposed controller's reads and writes fail, and it learns that another controller was elected", async () => {
   const client = new TreeClient();
   const old = await elected(client, 1);
   expect(await read(old.log)).toMatchObject({ ok: true, reply: "known" });

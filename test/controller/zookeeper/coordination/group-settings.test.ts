@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { TestEnsemble } from "./world.js";
 
-test("settings of a group outlive the controller that wrote them", async () => {
+test("settings of a group survive the controller that wrote them", async () => {
   const cluster = new TestEnsemble();
   await cluster.up(1, 2, 3);
   const name = "a/b c%é..";

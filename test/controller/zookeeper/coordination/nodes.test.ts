@@ -87,9 +87,9 @@ function rowsOf(image: ClusterImage, topic: string) {
   return Array.from({ length: found?.partitionCount ?? 0 }, (_, i) => found?.partition(i));
 }
 
-describe.each([true, false])("many nodes in a transaction: %s", (batched) => {
+describe.each([true, false])("many znodes in a transaction: %s", (batched) => {
   test.each(Array.from({ length: 12 }, (_, i) => i + 1))(
-    "decisions are read as they were made, seed %i",
+    "controller decisions are read back unchanged, seed %i",
     async (seed) => {
       const run = new Written({ "min.insync.replicas": String(1 + (seed % 3)) });
       run.draws = seed * 104_729;
@@ -107,9 +107,9 @@ describe.each([true, false])("many nodes in a transaction: %s", (batched) => {
   );
 });
 
-describe("a controller that ended in the middle", () => {
+describe("a controller that crashed in the middle", () => {
   test.each(Array.from({ length: 30 }, (_, i) => i + 1))(
-    "of any decision leaves a cluster that can go on, seed %i",
+    "of any decision leaves a cluster that can continue, seed %i",
     async (seed) => {
       const run = new Written({ "min.insync.replicas": String(1 + (seed % 3)) });
       run.draws = seed * 7_919;
@@ -184,7 +184,7 @@ describe("a controller that ended in the middle", () => {
     }
   });
 
-  test("a broker is not registered anew before it has left the ISRs of what it lost", async () => {
+  test("a broker is not registered again before it has left the ISRs of its lost logs", async () => {
     const { decideCreateTopics } = await import("../../../../src/controller/coordination/decide/topics.js");
     for (let written = 0; ; written++) {
       const run = new Written();
@@ -221,7 +221,7 @@ describe("a controller that ended in the middle", () => {
     }
   });
 
-  test("settings of a topic that was never made are taken away", async () => {
+  test("settings of a topic that was never created are removed", async () => {
     const image = await cut((all) => all.slice(0, 1));
     expect([image.topic("half"), image.config("topic", "half").size]).toEqual([null, 0]);
   });

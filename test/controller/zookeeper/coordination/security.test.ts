@@ -22,7 +22,7 @@ const knows = (id: number) =>
     cluster.broker(id).coordination.image.config("acl", GROUP).has(RULE),
   );
 
-test("rules outlive the controller that wrote them", async () => {
+test("ACLs survive the controller that wrote them", async () => {
   cluster = new TestEnsemble();
   await cluster.up(1, 2, 3);
   expect(await keep(2, { type: "acl", name: GROUP, changes: [{ name: RULE, value: "" }] })).toBe("NONE");
@@ -35,7 +35,7 @@ test("rules outlive the controller that wrote them", async () => {
   await cluster.sim.until("the rule is gone", () => next.coordination.image.configured("acl").length === 0);
 });
 
-test("a cluster of an older build gets the folders with the first broker that is upgraded", async () => {
+test("a cluster of an older build gets the security znodes with the first broker that is upgraded", async () => {
   cluster = new TestEnsemble(2);
   await cluster.up(1, 2);
   const client = cluster.client();
