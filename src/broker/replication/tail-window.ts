@@ -5,6 +5,7 @@
  * others. Further deliveries need a free part of the window, which the last one may exceed. A partition that has to
  * wait therefore always has a report pending, and that report resumes it.
  */
+import { InvariantError } from "../../platform/base/assert.js";
 
 /** Small deliveries count as this many bytes, which bounds their number. */
 export const DELIVERY_MIN_BYTES = 512;
@@ -28,7 +29,7 @@ interface Delivery {
  */
 export class InFlight {
   readonly #deliveries: Delivery[] = [];
-  /** This partition's share of the window's `usedBytes`. */
+  /** This partition's share of the window's `usedBytes`. Invariant: 0 <= #bytes <= usedBytes. */
   #bytes = 0;
 
   constructor(private readonly window: TailWindow) {}
@@ -63,5 +64,7 @@ export class InFlight {
   #count(bytes: number): void {
     this.#bytes += bytes;
     this.window.usedBytes += bytes;
+    if (this.#bytes < 0 || this.#bytes > this.window.usedBytes)
+      throw new InvariantError("the window includes the bytes in flight of every partition");
   }
 }

@@ -1,6 +1,6 @@
 /** The leader's side of tail replication, against a follower and a connection that the test controls. */
 import { afterEach, expect, test } from "vitest";
-import { DELIVERY_MIN_BYTES } from "../../../src/broker/replication/tail-window.js";
+import { DELIVERY_MIN_BYTES, InFlight } from "../../../src/broker/replication/tail-window.js";
 import { decodeDelivery } from "../../../src/protocol/wire/internal/tail.js";
 import { HandCluster } from "./brokers.js";
 
@@ -129,4 +129,19 @@ test("a backlog fills the window without another append or report", async () => 
   for (let i = 0; i < 2; i++) await append(0, 600_000);
   await drain().then(drain);
   expect(link.deliveries).toEqual([[0], [0]]);
+});
+
+test.each([-1, 0.5, 2, NaN])("a report of the unsent offset %s is not counted and fails no assertion", async (end) => {
+  const { append, report, committed } = await stage(1);
+  await append(0);
+  await report(0, end);
+  expect(committed()).toBe(0);
+});
+
+test("a window that has lost count of a delivery fails an assertion", () => {
+  const window = { grantedBytes: 0, usedBytes: 0 };
+  const inFlight = new InFlight(window);
+  inFlight.add(1, 1_000);
+  window.usedBytes--;
+  expect(() => inFlight.release(1)).toThrow("bytes in flight");
 });

@@ -25,9 +25,14 @@ export class Checkpoint {
   readonly #waiting: { readonly share: number; readonly start: () => void }[] = [];
   /** Never decreases. */
   #dueShare = 0;
+  #isFinished = false;
 
   constructor(private readonly clock: Pick<Clock, "nowMs" | "after">) {
     this.#beganMs = clock.nowMs();
+  }
+
+  get isFinished(): boolean {
+    return this.#isFinished;
   }
 
   /** Resolves when all syncs have finished. */
@@ -40,6 +45,7 @@ export class Checkpoint {
     const deadline = this.clock.after(SPREAD.ms, () => this.advance(1)); // writes may stop
     await Promise.all(syncs.map((sync, i) => turns.run(() => syncWhenDue(sync, i / syncs.length))));
     deadline.cancel();
+    this.#isFinished = true;
   }
 
   /** @param filledShare the fill level of the other half. 1 starts all remaining syncs. */

@@ -2,6 +2,7 @@
  * Writes one journal file. Each generation overwrites the previous one in place, because an fsync that does not change
  * the file's length costs half as much.
  */
+import { InvariantError } from "../../../platform/base/assert.js";
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
@@ -45,6 +46,8 @@ export class JournalFile {
   #position = 0;
   /** The file's length, including preallocated zeros and stale frames. */
   #size = 0;
+  /** Invariant: true whenever a frame is written. Recovery ignores frames that do not match the header on disk. */
+  #isHeaderDurable = false;
 
   /** Creates the file. @throws DiskFault "full" (no disk space) or "crowded" (no file descriptors) */
   constructor(
@@ -71,9 +74,11 @@ export class JournalFile {
     const isNew = this.#size === 0;
     this.#generationId = generationId(number, this.services.world.random.bytes(GENERATION_ID_BYTES));
     this.#position = 0;
+    this.#isHeaderDurable = false;
     this.#write(encodeHeader(this.#generationId, this.version));
     await this.#file.sync();
     if (isNew) await this.services.disk.syncDirectory(this.services.diskSpace.path);
+    this.#isHeaderDurable = true;
   }
 
   /** Copies the range into the next frame. @returns false if the range does not fit in the frame or the file */
@@ -89,6 +94,8 @@ export class JournalFile {
 
   /** Writes the assembled frame. @throws DiskFault "full", after which the caller must end the generation */
   writeFrame(): void {
+    if (!this.#isHeaderDurable) throw new InvariantError("a frame follows a durable header");
+    if (this.#frameBytes === HEAD_BYTES) throw new InvariantError("a frame has at least one entry");
     const frame = this.#frame.subarray(0, this.#frameBytes);
     this.#frameBytes = HEAD_BYTES;
     sealFrame(frame, this.#generationId);

@@ -97,13 +97,15 @@ interface Generation {
   checkpoint: Checkpoint | null;
 }
 
+const isCheckpointed = ({ checkpoint }: Generation): boolean => checkpoint?.isFinished === true;
+
 export class Journal {
   /** The number of frames synced so far. */
   frames = 0;
   /** The logs that are waiting for the next frame, in order of arrival. */
   readonly #waiting = new Set<JournalMember>();
   readonly #slow: SlowSyncs;
-  /** The generations that recovery would replay, oldest first. */
+  /** The generations that recovery would replay, oldest first. Invariant: at most one per file. */
   #generations: readonly Generation[] = [];
   /** The oldest open generation, which receives new frames. */
   #active: Generation | null = null;
@@ -119,8 +121,8 @@ export class Journal {
   #state: "absent" | "running" | "removing" = "absent";
   /** The journal's task, which runs from the creation of the files to their removal. */
   #running = Promise.resolve();
-  /** True while a frame's fsync is running. */
-  #isSyncing = false;
+  /** The file in which a frame's fsync is running. At most one frame is unsynced at a time. */
+  #syncing: JournalFile | null = null;
   readonly #commitSoon: () => void;
   /** The timer that removes an unused journal. */
   #idle: Timer | null = null;
@@ -167,9 +169,9 @@ export class Journal {
    * buffer is written out before the journal is removed.
    */
   onHeld(log: JournalMember, fromBytes: number, toBytes: number): void {
-    assert(this.#active !== null, "bytes are held for a lap");
+    assert(this.#active !== null && this.#reservation !== null, "buffered bytes have a generation and reserved space");
     this.#active.members.add(log);
-    this.#reservation?.count(fromBytes, toBytes);
+    this.#reservation.count(fromBytes, toBytes);
   }
 
   onHeldWritten(bytes: number): void {
@@ -252,6 +254,7 @@ export class Journal {
 
   #begin(maxBytes: number): void {
     if (this.#isClosed) return;
+    assert(this.#generations.length === 0 && this.#reservation === null, "the previous journal was removed");
     this.#unjournaled.syncs = 0;
     this.#state = "running";
     this.#running = this.#run(maxBytes, this.settings.hasHalves());
@@ -277,6 +280,7 @@ export class Journal {
     const isCurrent = () =>
       settings.bytes() === maxBytes && settings.grownMaxBytes() === grownMaxBytes && settings.hasHalves() === hasHalves;
     await Promise.all(generations.map((generation) => this.#runGenerations(generation, isCurrent)));
+    assert(this.#generations.every(isCheckpointed), "segments are synced before the journal is removed");
     this.#idle?.cancel();
     await this.#reservation?.remove();
     for (const file of files.toReversed()) await file.remove();
@@ -308,6 +312,8 @@ export class Journal {
   }
 
   #checkpoint(generation: Generation): Promise<void> {
+    assert(generation.isClosed && generation.checkpoint === null, "a generation is checkpointed once, after it closed");
+    assert(this.#syncing !== generation.file, "a checkpoint starts after the last frame is synced");
     const syncs = [...generation.members].map((log) => {
       const { dirtyVersion } = log; // later bytes belong to the other half
       return () => log.syncSegment(dirtyVersion);
@@ -326,9 +332,11 @@ export class Journal {
 
   /** Discards the file's frames and starts a new generation. @returns null if the journal is being removed */
   async #beginGeneration(file: JournalFile): Promise<Generation | null> {
+    const previous = this.#generations.find((generation) => generation.file === file);
+    assert(previous === undefined || isCheckpointed(previous), "segments are synced before frames are overwritten");
     if (this.#isRemoving || !(await ifRoom(() => file.beginGeneration(this.#generationCount++)))) this.#remove();
     if (this.#isRemoving) return null;
-    for (const before of this.#generations) if (before.file === file) this.#discard(before);
+    if (previous !== undefined) this.#discard(previous);
     let end: () => void = () => undefined;
     const ended = new Promise<void>((resolve) => (end = resolve));
     const generation: Generation = {
@@ -352,7 +360,7 @@ export class Journal {
 
   /** Group commit: writes and syncs one frame for all waiting logs, unless the previous frame is still syncing. */
   #commit(): void {
-    if (this.#isSyncing) return;
+    if (this.#syncing !== null) return;
     while (this.#ending.length > 0) this.#ending.shift()?.end();
     this.#advanceCheckpoints();
     if (this.#waiting.size === 0) return;
@@ -361,7 +369,7 @@ export class Journal {
     const logs = this.#writeFrame(generation);
     if (logs.length === 0) return;
     const sync = this.#sync(generation.file);
-    for (const log of logs) log.beginJournaledSync(sync);
+    for (const { log } of logs) log.beginJournaledSync(sync);
   }
 
   #takeWaiting(): readonly JournalMember[] {
@@ -374,7 +382,7 @@ export class Journal {
    * Writes one frame. Even a single log benefits, because syncing an overwrite costs half as much as syncing an append.
    * @returns the logs whose bytes are in the frame
    */
-  #writeFrame(generation: Generation): readonly JournalMember[] {
+  #writeFrame(generation: Generation): readonly { readonly log: JournalMember }[] {
     const { file } = generation;
     // A larger range might never fit in any frame.
     const maxBytes = Math.min(RANGE_MAX_BYTES, file.frameMaxBytes / 2);
@@ -404,7 +412,7 @@ export class Journal {
       for (const { log } of taken) log.syncDirectly();
       return [];
     }
-    return taken.map(({ log }) => log);
+    return taken;
   }
 
   /** Extends a full half if its logs would otherwise sync their segments for few bytes each. */
@@ -425,11 +433,11 @@ export class Journal {
   #sync(file: JournalFile): Promise<void> {
     const { clock } = this.services.world;
     const beganMs = clock.nowMs();
-    this.#isSyncing = true;
+    this.#syncing = file;
     return file.sync().then(
       () => {
         this.frames++;
-        this.#isSyncing = false;
+        this.#syncing = null;
         this.#commitSoon();
         const endedMs = clock.nowMs();
         this.#slow.onSync(beganMs, endedMs);

@@ -5,6 +5,7 @@
  *
  *   Fetch (fetcher.ts) ──caught up, in the ISR──▶ slot ──anything but records that follow our end──▶ Fetch
  */
+import { assert } from "../../../platform/base/assert.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { Coordination } from "../../../controller/coordination/coordination.js";
 import { LogError } from "../../log/partition-log.js";
@@ -76,6 +77,7 @@ export class Tail {
    * @returns false if the partition must continue to use Fetch
    */
   attach(followed: FollowedPartition, at: FetchPosition, maxBytes: number): boolean {
+    assert(followed.slot === null, "a partition has at most one slot");
     const { world, coordination, nodeId } = this.parts;
     const { brokerEpoch } = coordination;
     const { role, topicId, partition } = followed.replica;
@@ -136,6 +138,7 @@ export class Tail {
 
   /** Ends tail replication of a partition, and notifies the leader in the next report. */
   detach(slot: TailSlot): void {
+    assert(slot.followed.slot === slot, "only a partition's current slot is detached");
     this.#slots.delete(slot.id);
     slot.followed.slot = null;
     slot.unsynced.release(Infinity);

@@ -5,6 +5,7 @@
  *   report: synced end ──▶ leader-view.ts raises the high watermark       replica moves ──▶ changed ──pass──▶ delivery
  */
 import { isCrowded } from "../../../platform/world/disk.js";
+import { InvariantError } from "../../../platform/base/assert.js";
 import { bytesTotal } from "../../../platform/base/bytes.js";
 import { nodeId, offset, type Epoch, type NodeId } from "../../../platform/base/ids.js";
 import { LogError, type LentBytes } from "../../log/partition-log.js";
@@ -67,9 +68,9 @@ interface Slot {
   readonly inFlight: InFlight;
   /** The synced end offset that the follower reported. Only this offset counts toward the high watermark. */
   synced: number;
-  /** The offset at which the next delivery starts. */
+  /** The offset at which the next delivery starts. Invariant: no report above it is counted. */
   sent: number;
-  /** The high watermark in the latest delivery, or -1 before the first delivery. */
+  /** The high watermark in the latest delivery, or -1 before the first delivery. It never falls. */
   sentHighWatermark: number;
 }
 
@@ -149,6 +150,7 @@ export class TailFeed {
 
   /** Records the follower's synced end. @returns false if its broker epoch changed since the slot was attached */
   #recordSyncedEnd(slot: Slot, end: number): boolean {
+    if (end > slot.sent) throw new InvariantError("only records that were sent count as synced");
     const { replica, from, logStart } = slot;
     const registered = this.parts.registeredEpoch(from.id);
     if (registered !== from.brokerEpoch) return false;
@@ -212,6 +214,8 @@ export class TailFeed {
       if (read !== null) borrowed.push(read);
       if (this.#canDeliver(slot)) unfinished.push(slot);
       for (const part of read?.parts ?? NO_RECORDS) bytes += part.length;
+      if (slot.view.highWatermark < slot.sentHighWatermark)
+        throw new InvariantError("the high watermark never falls within a leader epoch");
       slot.sentHighWatermark = slot.view.highWatermark;
       partitions.push({ slot: slot.id, highWatermark: slot.sentHighWatermark, records: read?.parts ?? NO_RECORDS });
     }
