@@ -39,21 +39,12 @@ export class LogCloser {
 
   /** Nothing more is written. Resolves when `stop` may follow. */
   abandon(): Promise<void> {
-    this.state.closed = true;
-    this.state.abandoned = true;
+    this.state.abandon();
     return this.writer.abandon();
   }
 
   stop(): void {
-    const { state } = this;
-    state.closed = true;
     this.appender.stop();
-    state.producers.release();
-    for (const segment of state.segments) {
-      segment.file.retire();
-      state.services.indexes.forget(segment);
-    }
-    for (const file of state.leaving) file.retire(); // Windows moves no folder with an open file
-    state.leaving.clear();
+    this.state.close();
   }
 }

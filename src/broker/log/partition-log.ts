@@ -17,6 +17,7 @@
  */
 import { epoch as epochOf, offset, type Epoch, type Offset, type Uuid } from "../../platform/base/ids.js";
 import { ifRoom } from "../../platform/world/full-disk.js";
+import type { Slice } from "../../platform/world/slices.js";
 import { LogAppender } from "./append/log-appender.js";
 import { LogWriter } from "./append/log-writer.js";
 import { LogCompaction } from "./compact/log-compaction.js";
@@ -32,6 +33,7 @@ import { LogSaver } from "./files/log-saver.js";
 import { LogCloser } from "./log-closer.js";
 import { LogLane } from "./log-lane.js";
 import { LogState, type RecoveredLog } from "./log-state.js";
+import type { Pacer } from "./pace/pacer.js";
 import type { AbortedTransaction } from "./producers/transactions.js";
 import { readNow } from "./read/log-reads.js";
 import { findAborted } from "./read/find-aborted.js";
@@ -65,7 +67,7 @@ export class PartitionLog implements CheckpointedLog {
   readonly recovery: RecoveryReport;
   readonly compaction: LogCompaction;
   readonly repair: LogRepair;
-  /** For compact/ and move/. */
+  /** Internal to log/, which a lint rule enforces. */
   readonly parts: CompactionParts & { readonly appender: LogAppender; readonly logStart: LogStart };
   readonly #services: DirectoryServices;
   readonly #state: LogState;
@@ -99,11 +101,15 @@ export class PartitionLog implements CheckpointedLog {
     this.parts = { services, state, files, writer, lane, appender, logStart, checks, alone: lane.whileOpen.bind(lane) };
     this.compaction = new LogCompaction(this.parts);
     this.repair = new LogRepair(this.parts, this.compaction);
-    state.check();
   }
 
   get room(): Room {
     return this.#services.diskSpace;
+  }
+
+  /** Paces background I/O in the log's current log directory. */
+  get pacer(): Pacer {
+    return this.#services.pacer;
   }
 
   // The offsets of the state come from checked batches. They are read dozens of times for a record, and not checked again.
@@ -259,7 +265,25 @@ export class PartitionLog implements CheckpointedLog {
     return findMaxTimestamp(this.parts.checks, upTo);
   }
 
+  /** Loads the segments' largest timestamps ahead of the first search by time, while `shouldContinue` holds. */
+  preloadTimestamps(shouldContinue: () => boolean): Promise<void> {
+    return this.parts.checks.preload(shouldContinue);
+  }
+
   // ---- producers and transactions
+
+  get producerCount(): number {
+    return this.#state.producers.size;
+  }
+
+  hasProducer(producerId: bigint): boolean {
+    return this.#state.producers.has(producerId);
+  }
+
+  /** Frees the memory of expired producers without waiting for `maintain`. */
+  expireProducers(slice: Slice, nowMs: number, expirationMs: number): Promise<void> {
+    return this.#state.producers.expireInSlices(slice, nowMs, expirationMs);
+  }
 
   /**
    * First offset of the earliest transaction that is open, or whose marker is not below `highWatermark` yet; null without one. Call it with each move of the high
@@ -329,7 +353,7 @@ export class PartitionLog implements CheckpointedLog {
 
   /** Takes new settings; effective from the next decision. */
   configure(settings: LogSettings): void {
-    this.#state.settings = settings;
+    this.#state.configure(settings);
   }
 
   /** Rolls by time, applies retention by time and size below `upTo` (the high watermark), expires producers. Called periodically. */
@@ -385,10 +409,9 @@ export class PartitionLog implements CheckpointedLog {
 
   #truncating(work: () => Promise<void>): Promise<void> {
     return this.#lane.whileOpen(async () => {
-      this.#state.checkOpen();
-      this.#state.truncating = true;
+      this.#state.beginTruncation();
       await work();
-      this.#state.truncating = false;
+      this.#state.finishTruncation();
       this.#services.checkpoints.changed(this);
     });
   }

@@ -226,7 +226,7 @@ test("a read of several MiB is verified even if a batch header spans two chunks"
   const valueBytes = 2 ** 20 - 10 - (sizeOf(1_000_000) - 1_000_000);
   for (const bytes of [valueBytes, 100, 100]) append(log, { valueBytes: bytes });
   await synced(log);
-  log.parts.state.checkedFrom = log.end;
+  log.parts.state.expireChecksBelow(log.end);
   const path = "data/t-0/00000000000000000000.log";
   expect(splitBatches(disk.file(path)).spans[1]?.position).toBe(2 ** 20 - 10);
   expect(readAll(log, 0, 1 << 22).equals(disk.file(path))).toBe(true);

@@ -201,7 +201,7 @@ test("checksums are verified for batches that may have left the page cache", asy
   const model = await logs.modelOf("plain", "clean stop");
   const { log } = await logs.opened(model, model.disk);
   await log.truncateTo(offset(0));
-  log.parts.state.checkedFrom = 0; // as in the process that has created it
+  expect(log.parts.state.checkedFrom).toBe(0); // as in the process that has created it
   await logs.repair(log, model);
   const last = model.batches.at(-1) as Batch;
   model.disk.damage(last.path, (bytes) => bytes.fill(0, last.position + 70, last.position + 71));

@@ -163,7 +163,7 @@ describe("a directory on a small disk", () => {
     await sim.until("they are gone", () => volume.freeBytes > MIB + 450 * KIB, 50);
 
     const search = log.findTimestamp(NOW, offset(30));
-    log.parts.state.start = 29; // as a raise does before its checkpoint
+    log.parts.state.raiseStart(29); // as a raise does before its checkpoint
     log.parts.logStart.dropSegments();
     const removed = log.parts.logStart.removeDropped();
     expect((await search)?.offset).toBe(29);

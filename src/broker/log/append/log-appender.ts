@@ -14,11 +14,12 @@ import { snapshotFiles, type DerivedFiles } from "../files/derived-files.js";
 import { segmentName } from "../files/file-names.js";
 import type { LogState } from "../log-state.js";
 import { LogError, type AppendResult, type FollowerAppend, type LeaderAppend, type TransactionEnd } from "../types.js";
-import { type Marker, readMarker } from "../producers/transactions.js";
+import type { Marker } from "../producers/transactions.js";
 import { Segment } from "../segment.js";
 import { decideBatch } from "../producers/batch-admission.js";
 import { checkFetched } from "./fetched-batches.js";
 import type { LogWriter } from "./log-writer.js";
+import { needsRoll } from "./segment-roll.js";
 
 /** A flush.ms at or above this value disables the timer, as Kafka's default does. */
 const NEVER = Number.MAX_SAFE_INTEGER;
@@ -40,7 +41,7 @@ export class LogAppender {
     const check = decideBatch(clientHeader, this.state.producers, options, this.state.settings.segmentBytes);
     if (check.kind === "retry")
       return { ok: false, error: check.error, message: check.message, isPrecaution: check.isPrecaution };
-    this.#checkAppendable();
+    this.state.checkAppendable();
     assert(clientHeader.bytes === batch.length, "the leader appends one whole batch at a time");
     assert(options.epoch >= this.state.epochs.last, "a batch is not of an epoch older than the one that has begun");
     if (check.kind === "refused") return { ok: false, error: check.error, message: check.message };
@@ -57,7 +58,7 @@ export class LogAppender {
   }
 
   appendEnd(end: TransactionEnd, options: Pick<LeaderAppend, "epoch" | "nowMs">): AppendResult {
-    this.#checkAppendable();
+    this.state.checkAppendable();
     const check = this.state.producers.judgeEnd(end);
     if (check.kind === "refused") return { ok: false, error: check.error, message: check.message };
     const batch = buildMarker(end, end.decidedMs ?? options.nowMs);
@@ -78,7 +79,8 @@ export class LogAppender {
       lastOffset: base + clientHeader.lastOffsetDelta,
       leaderEpoch: options.epoch,
     };
-    this.#accept(header, batch, options.nowMs, marker);
+    if (needsRoll(this.state, header)) this.roll();
+    this.writer.push(this.state.append(header, batch, options.nowMs, marker));
     this.services.pacer.onAppend(batch.length, options.awaitsSync === true);
     if (options.awaitsSync !== true) this.writer.writeThrough();
     this.#afterAccept();
@@ -92,9 +94,11 @@ export class LogAppender {
   }
 
   appendAsFollower(batches: Uint8Array, options: FollowerAppend): Offset {
-    this.#checkAppendable();
+    this.state.checkAppendable();
     const headers = checkFetched(batches, this.state, options.fetchEpoch);
-    if (options.isAllOrNothing === true && headers.reduce((sum, { bytes }) => sum + bytes, 0) < batches.length)
+    let validBytes = 0;
+    for (const header of headers) validBytes += header.bytes;
+    if (options.isAllOrNothing === true && validBytes < batches.length)
       throw new LogError("not-contiguous", "a fetched batch is incomplete or has a later epoch", this.state.end);
     const last = headers.at(-1);
     if (last === undefined) return offset(this.state.end);
@@ -105,7 +109,10 @@ export class LogAppender {
     let at = 0;
     for (const header of headers) {
       const isHistory = header.lastOffset < (options.highWatermark ?? 0);
-      this.#accept(header, bytes.subarray(at, at + header.bytes), options.nowMs, null, isHistory);
+      if (needsRoll(this.state, header)) this.roll();
+      this.writer.push(
+        this.state.append(header, bytes.subarray(at, at + header.bytes), options.nowMs, null, isHistory),
+      );
       at += header.bytes;
     }
     const isCatchingUp = this.state.end < (options.highWatermark ?? 0);
@@ -119,36 +126,11 @@ export class LogAppender {
   }
 
   beginEpoch(epoch: Epoch): void {
-    this.#checkAppendable();
-    if (!this.state.epochs.assign(epoch, this.state.end)) return;
+    this.state.checkAppendable();
+    if (!this.state.beginEpoch(epoch, this.state.end)) return;
     // The epoch's first batch records the epoch too, but recovery does not read batches below a checkpoint. The epoch
     // file must therefore be saved before the next checkpoint.
-    this.state.epochsDirty = true;
-    this.state.touched = true;
     this.services.checkpoints.changed(this.log);
-  }
-
-  #accept(header: BatchHeader, bytes: Uint8Array, nowMs: number, knownMarker: Marker | null, isHistory = false): void {
-    if (this.state.needsRoll(header)) this.roll();
-    const segment = this.state.active;
-    this.state.recent.onAppend(header.baseOffset, header.bytes);
-    const position = segment.bytes;
-    segment.firstAppendMs ??= nowMs;
-    segment.lastAppendMs = nowMs;
-    segment.accept(header, this.state.settings.indexIntervalBytes);
-    if (header.leaderEpoch > this.state.epochs.last && this.state.epochs.assign(header.leaderEpoch, header.baseOffset))
-      this.state.epochsDirty = true;
-    if (header.producerId >= 0n) {
-      const marker = knownMarker ?? (header.control ? readMarker(bytes, 0, bytes.length) : null);
-      const aborted = this.state.producers.apply(header, marker, nowMs, isHistory ? this.state.settings : null);
-      if (aborted !== null) this.services.indexes.addAborted(segment, aborted);
-    }
-    const { bytes: size, baseOffset: base, lastOffset: last, recordCount } = header;
-    this.state.tail.push({ segment, position, bytes: size, base, last, isEmpty: recordCount === 0 });
-    this.writer.push({ kind: "batch", segment, position, bytes, next: header.lastOffset + 1 });
-    this.state.end = header.lastOffset + 1;
-    this.state.unsavedBytes += header.bytes;
-    this.state.touched = true;
   }
 
   #afterAccept(): void {
@@ -165,15 +147,13 @@ export class LogAppender {
   /** Closes the active segment. The files change when the write queue reaches this point. */
   roll(): void {
     const sealed = this.state.active;
-    sealed.seal();
     const segment = new Segment(
       this.state.end,
       this.services.files.existing(this.files.path(segmentName(this.state.end, "log")), 0),
       { next: this.state.end, bytes: 0 },
     );
-    this.state.segments.push(segment);
+    this.state.roll(segment);
     this.writer.push({ kind: "roll", sealed, segment, files: snapshotFiles(this.state.end, this.state.producers) });
-    this.state.touched = true;
     this.writer.wake();
   }
 
@@ -181,10 +161,5 @@ export class LogAppender {
   stop(): void {
     this.#flushTimer?.cancel();
     this.#flushTimer = null;
-  }
-
-  #checkAppendable(): void {
-    this.state.checkOpen();
-    assert(!this.state.truncating, "no appends during a truncation");
   }
 }

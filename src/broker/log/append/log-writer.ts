@@ -150,7 +150,6 @@ export class LogWriter implements SyncTarget, JournalMember {
     if (canWriteMore(this.#machine, facts)) this.wake();
     if (this.#hasProgress) {
       this.#hasProgress = false;
-      this.state.check();
       this.#listener?.();
     }
     if (this.#settleWaiters.length > 0) this.#trySettle();
@@ -211,8 +210,7 @@ export class LogWriter implements SyncTarget, JournalMember {
     diskSpace.written(write.bytes);
     diskSpace.measureIfStale();
     if (write.next === null) return true;
-    write.segment.written = write.end;
-    this.state.writtenEnd = write.next;
+    this.state.markWritten(write.next, write.segment, write.end);
     this.copies.release(write.next);
     this.#hasProgress = true;
     return true;
@@ -274,7 +272,7 @@ export class LogWriter implements SyncTarget, JournalMember {
   beginJournaledSync(sync: Promise<void>): void {
     this.#on({ kind: "journal-sync-started", end: this.state.writtenEnd, position: this.#writing.written });
     this.#writeBehind.dirtyVersion++;
-    this.#latest.sync = sync.then(() => this.#onSynced());
+    this.#latest.sync = sync.then(this.#onSynced);
     if (isFlushDue(this.#machine)) this.services.world.own(this.syncSegment(), "syncing a segment behind the journal");
   }
 
@@ -288,7 +286,7 @@ export class LogWriter implements SyncTarget, JournalMember {
     const before = this.#machine;
     if (!this.#hasSyncToStart(this.#facts()) || isFileBusy(before)) return null;
     this.#on({ kind: "segment-sync-started", end: this.state.writtenEnd, position: this.#writing.written });
-    const sync = syncSegmentFiles(this, this.#writeBehind, before).then(() => this.#onSynced());
+    const sync = syncSegmentFiles(this, this.#writeBehind, before).then(this.#onSynced);
     return (this.#latest.sync = this.#latest.fileSync = sync);
   }
 
@@ -311,12 +309,12 @@ export class LogWriter implements SyncTarget, JournalMember {
     return !this.state.closed && mayStartSync(this.#machine) && needsSync(this.#machine, facts);
   }
 
-  #onSynced(): void {
+  readonly #onSynced = (): void => {
     this.#on({ kind: "sync-finished" });
-    this.state.durableEnd = this.#machine.syncEnd;
+    this.state.markDurable(this.#machine.syncEnd);
     this.notify();
     this.services.checkpoints.changed(this.log);
-  }
+  };
 
   /**
    * Resolves when everything accepted is written and synced, and none of it is in the journal.

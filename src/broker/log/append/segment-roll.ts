@@ -1,4 +1,6 @@
-/** The files of a roll: the next segment's, and what is derived from the sealed one. */
+/** When a log rolls its active segment, and the files that a roll writes. */
+import type { BatchHeader } from "../../../protocol/records/batch.js";
+import { segmentLimitBytes } from "../compact/compaction-room.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { CheckpointedLog } from "../directory/checkpoints.js";
 import type { DerivedFiles } from "../files/derived-files.js";
@@ -11,6 +13,17 @@ interface Parts {
   readonly state: LogState;
   readonly files: DerivedFiles;
   readonly log: CheckpointedLog;
+}
+
+/** Whether this batch has to begin a new segment. */
+export function needsRoll({ active: segment, settings, services }: LogState, header: BatchHeader): boolean {
+  if (segment.bytes === 0) return header.lastOffset - segment.base > 0x7fffffff;
+  return (
+    segment.bytes + header.bytes > segmentLimitBytes(settings, services.diskSpace) ||
+    header.lastOffset - segment.base > 0x7fffffff ||
+    !segment.indexHasRoom(settings.segmentIndexBytes) ||
+    (segment.firstTimestampMs >= 0 && header.maxTimestamp - segment.firstTimestampMs > settings.segmentMs)
+  );
 }
 
 /** After "full" it may be called again. @throws DiskFault */

@@ -161,7 +161,7 @@ export class CompactionPass {
     await checkRoom(services.diskSpace, 0);
     const cleaned = new CleanedSegment(services, files, old[0]?.base ?? 0, state.indexIntervalBytes);
     const open = { retire: () => cleaned.close() };
-    state.leaving.add(open);
+    state.trackFile(open);
     let changed = old.length > 1;
     try {
       const last = old.findLast((one) => one.written > 0);
@@ -186,7 +186,7 @@ export class CompactionPass {
       if (this.#endOf(error) !== null && !state.abandoned) await cleaned.discard();
       throw error;
     } finally {
-      state.leaving.delete(open);
+      state.untrackFile(open);
     }
     this.#report.bytesBefore += before;
     this.#report.bytesAfter += changed ? cleaned.segment.bytes : before;

@@ -7,7 +7,6 @@
  *
  * The old files are kept for `file.delete.delay.ms`, for reads in progress, unless room is short. Apache Kafka uses the same names in the same order.
  */
-import { assert } from "../../../platform/base/assert.js";
 import { INDEX_KINDS, segmentName } from "../files/file-names.js";
 import { Segment } from "../segment.js";
 import type { CleanedSegment } from "./cleaned-segment.js";
@@ -26,7 +25,7 @@ export async function swapIn(
   const { disk, reclaimer } = services;
   const move = ({ file }: Segment, to: string) => lane.patiently(() => file.moveTo(to, disk));
   const { base } = cleaned;
-  const unique = ++state.swaps;
+  const unique = state.beginSwap();
   const path = (kind: string, suffix = "") => files.path(`${segmentName(base, kind)}${suffix}`);
   // A segment without timestamps ages from its file's modification time after a restart.
   if (cleaned.segment.max == null) await disk.setModified?.(path("log", ".cleaned"), lastAppendOf(old));
@@ -35,18 +34,13 @@ export async function swapIn(
 
   // In memory within one turn.
   const fresh = segmentOf(services.files.existing(path("log", ".swap"), cleaned.segment.bytes), old, cleaned);
-  const at = state.segments.indexOf(old[0] as Segment);
-  assert(at >= 0 && state.segments[at + old.length - 1] === old.at(-1), "the replaced segments are in the log");
-  state.segments.splice(at, old.length, fresh);
-  state.layout++;
+  state.swap(old, fresh);
   for (const segment of old) services.indexes.forget(segment);
-  state.tail.clear(); // it may have positions in the old ones
-  state.touched = true;
 
   // Unlike the other indexes, the transaction index is read from its file during the renames.
   const txnFile = services.files.existing(path("txnindex", ".cleaned"), fresh.aborted?.savedBytes ?? 0);
   if (fresh.aborted !== null) fresh.aborted.renamedFile = txnFile;
-  state.leaving.add(txnFile);
+  state.trackFile(txnFile);
   const renameIndex = (kind: string, from: string, to: string) =>
     lane.patiently(() =>
       kind === "txnindex" ? txnFile.moveTo(path(kind, to), disk) : disk.rename(path(kind, from), path(kind, to)),
@@ -63,16 +57,15 @@ export async function swapIn(
   for (const kind of cleaned.indexKinds) await renameIndex(kind, ".swap", "");
   if (fresh.aborted !== null) fresh.aborted.renamedFile = null;
   txnFile.retire();
-  state.leaving.delete(txnFile);
-  state.layout++;
+  state.untrackFile(txnFile);
+  state.finishSwap(old);
   for (const index of [fresh.offsets, fresh.times]) index.markSaved(services.indexes.cache);
 
-  for (const { file } of old) state.leaving.add(file);
   const remove = async (mayPause: boolean) => {
     for (const { file } of old) {
       if (mayPause) await reclaimer.ready();
       file.retire();
-      state.leaving.delete(file);
+      state.untrackFile(file);
       if (!state.abandoned) await reclaimer.remove(file.path); // else the folder may belong to another log by now
     }
   };

@@ -66,12 +66,10 @@ export class LogStart {
   }
 
   async #raise(to: number): Promise<void> {
-    this.state.start = to;
-    if (this.state.epochs.truncateFromStart(to)) this.state.epochsDirty = true;
-    this.state.touched = true;
+    this.state.raiseStart(to);
     this.writer.notify();
     await this.services.checkpoints.saveLogStart(this.state.key, to);
-    this.state.durableStart = to;
+    this.state.markStartDurable(to);
     this.writer.notify();
     this.dropSegments();
   }
@@ -84,13 +82,11 @@ export class LogStart {
       segment.written < segment.bytes ||
       !segment.indexed ||
       segment === this.writer.writing;
-    const gone = segments.splice(0, segments.findIndex(stays)); // the newest always stays
+    const gone = this.state.dropOldest(segments.findIndex(stays)); // the newest always stays
     if (gone.length === 0) return;
-    this.state.layout++;
     for (const segment of gone) {
       this.services.indexes.forget(segment);
       this.#dropped.add(segment);
-      this.state.leaving.add(segment.file);
     }
     this.services.removeLater(() => this.#removePaced(gone), this.state.settings.fileDeleteDelayMs);
   }
@@ -142,7 +138,7 @@ export class LogStart {
     for (const segment of gone) {
       if (!this.#dropped.delete(segment)) continue;
       segment.file.retire();
-      this.state.leaving.delete(segment.file);
+      this.state.untrackFile(segment.file);
       if (this.state.abandoned) continue;
       await this.services.reclaimer.remove(segment.file.path, () => this.files.removeSegment(segment.base));
       // No checkpoint has it below the start: if it came back without the next one, the log would have a hole.

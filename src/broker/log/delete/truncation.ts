@@ -49,7 +49,7 @@ export class Truncation {
     }
     const copiesAgain = this.#mustCopyAgain(to);
     if (to < state.end) await (copiesAgain || point.end <= state.start ? this.#empty(state.start) : this.#cut(point));
-    if (state.epochs.truncateFromEnd(copiesAgain ? state.end : to)) state.epochsDirty = true; // also when nothing was cut (KAFKA-10706)
+    state.truncateEpochs(copiesAgain ? state.end : to); // also when nothing was cut (KAFKA-10706)
     await this.lane.patiently(() => this.files.saveEpochs(state));
   }
 
@@ -70,8 +70,7 @@ export class Truncation {
 
   async resetTo(start: number): Promise<void> {
     await this.lane.patiently(() => this.writer.settle());
-    this.state.epochs.clear();
-    this.state.epochsDirty = true;
+    this.state.clearEpochs();
     await this.#empty(start);
     await this.lane.patiently(() => this.files.saveEpochs(this.state));
   }
@@ -96,16 +95,19 @@ export class Truncation {
   }
 
   async #cut(point: CutPoint): Promise<void> {
-    const { to } = point;
+    const { to, segment } = point;
     const { indexes, disk } = this.services;
     const quarantined = this.#damagedFrom(to);
     // Even if none of it is cut: it takes the next batch.
-    if (point.segment.file.isLinked) await this.lane.patiently(() => replaceByCopy(this.services, point.segment.file));
-    await this.lane.patiently(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, point.segment.base));
+    if (segment.file.isLinked) await this.lane.patiently(() => replaceByCopy(this.services, segment.file));
+    await this.lane.patiently(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, segment.base));
     const place = { to, size: point.position, indexIntervalBytes: this.state.indexIntervalBytes };
-    const kept = await this.services.searches.later(truncatedSegment(indexes, point.segment, place));
+    const kept = await this.services.searches.later(truncatedSegment(indexes, segment, place));
     // In memory within one turn, so that no reader sees a part of the change.
-    const { segment, gone } = this.#cutMemory(point, kept);
+    assert(kept.bytes === point.position, "the walk ends where the cut is made");
+    indexes.releaseSparse(segment);
+    const gone = this.state.truncate(segment, kept);
+    this.writer.restart(segment);
     // On disk the newest segment first: a crash leaves a shorter log without holes.
     await this.files.removeSnapshots((at) => at > this.state.end);
     segment.file.removePlaceholders(segment.written);
@@ -130,28 +132,7 @@ export class Truncation {
       nowMs: this.services.world.clock.wallMs(),
     };
     const producers = await this.lane.patiently(() => rebuildProducers(this.services, at));
-    this.state.producers.release();
-    this.state.producers = producers;
-    this.state.touched = true;
-  }
-
-  /** Keeps complete batches below `to`. */
-  #cutMemory(
-    { segment, position: size }: CutPoint,
-    kept: Segment,
-  ): { readonly segment: Segment; readonly gone: Segment[] } {
-    assert(kept.bytes === size, "the walk ends where the cut is made");
-    const keep = this.state.segments.indexOf(segment);
-    this.services.indexes.releaseSparse(segment);
-    segment.resume(kept);
-    segment.replaceAborted(kept.aborted);
-    segment.sealed = false;
-    segment.indexed = true;
-    const gone = this.state.segments.splice(keep + 1);
-    assert(segment.next > this.state.start, "a cut that leaves nothing empties the log instead");
-    this.state.cutAt(segment.next);
-    this.writer.restart(segment);
-    return { segment, gone };
+    this.state.replaceProducers(producers);
   }
 
   /** Removes all batches; the next one begins at `start`. */
@@ -162,22 +143,17 @@ export class Truncation {
     await this.lane.patiently(() => this.services.checkpoints.saveLogStart(this.state.key, start));
     this.logStart.dropSegments(); // one that was still being sealed when the start passed it
     await this.logStart.removeDropped(); // without delay: after a crash they would seem to be part of the new log, with a hole between
-    const gone = this.state.segments.splice(0);
     const segment = new Segment(start, this.services.files.existing(this.files.path(segmentName(start, "log")), 0), {
       next: start,
       bytes: 0,
     });
-    this.state.segments.push(segment);
-    this.state.start = this.state.durableStart = start;
-    this.state.cutAt(start);
-    this.state.producers.clear();
-    this.state.touched = true;
+    const gone = this.state.reset(segment);
     this.writer.restart(segment);
     await this.files.removeSnapshots(() => true);
     await this.#removeSegments(gone, quarantined);
     await this.services.disk.syncDirectory(this.files.folder);
     await this.files.compacted.remove(); // when no compacted segment is left
-    this.state.compactedTo = 0;
+    this.state.forgetCompaction();
     if (this.services.checkpoints.cleanedTo(this.state.key) !== null)
       await this.lane.patiently(() => this.services.checkpoints.saveCleaned(this.state.key, 0));
     await this.lane.patiently(() => this.services.files.create(segment.file));

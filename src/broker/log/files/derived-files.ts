@@ -35,6 +35,8 @@ export class DerivedFiles {
   folder: string;
   compacted: CompactedMark;
   #snapshots: number[];
+  /** The `epochsVersion` that is saved or being saved. Null after a failed write. */
+  #savedEpochsVersion: number | null = 0;
 
   constructor(services: DirectoryServices, folder: string, snapshots: readonly number[]) {
     this.#services = services;
@@ -73,15 +75,15 @@ export class DerivedFiles {
 
   /** Durable when it resolves. */
   async saveEpochs(state: LogState): Promise<void> {
-    if (!state.epochsDirty) return;
+    if (this.#savedEpochsVersion === state.epochsVersion) return;
     const { checkpoints, disk, inTurn } = this.#services;
     // Epochs below the start are gone, and would be missed if the start fell back.
     if (state.durableStart < state.start) await checkpoints.saveLogStart(state.key, state.start);
-    state.epochsDirty = false;
+    this.#savedEpochsVersion = state.epochsVersion;
     try {
       await inTurn(() => writeFileAtomically(disk, this.path(EPOCH_CHECKPOINT), state.epochs.encode()));
     } catch (error) {
-      state.epochsDirty = true;
+      this.#savedEpochsVersion = null;
       throw error;
     }
   }

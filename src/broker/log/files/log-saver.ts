@@ -13,6 +13,9 @@ const SAVE_EVERY_BYTES = 1024 * 1024;
 const EXPIRED_MIN = 64;
 
 export class LogSaver {
+  /** The log's `appendedBytes` when a checkpoint last saved producers and indexes. */
+  #savedBytes = 0;
+
   constructor(
     readonly services: DirectoryServices,
     readonly state: LogState,
@@ -25,10 +28,10 @@ export class LogSaver {
     const { active, durableEnd, end, key, segments } = this.state;
     const unindexed = segments.find((segment) => segment.sealed && !segment.indexed);
     const point = Math.min(durableEnd, Math.max(unindexed?.base ?? Infinity, checkpoints.recoveryPoint(key) ?? 0));
-    if (this.state.unsavedBytes >= SAVE_EVERY_BYTES) {
+    if (this.state.appendedBytes - this.#savedBytes >= SAVE_EVERY_BYTES) {
       indexes.write(active);
       if (!this.files.hasSnapshot(end)) this.#writeSnapshot();
-      this.state.unsavedBytes = 0;
+      this.#savedBytes = this.state.appendedBytes;
     }
     await this.files.saveEpochs(this.state);
     await this.files.saveAborted(this.state);

@@ -202,9 +202,7 @@ export class LogMove {
     try {
       await source.wait(markFolder(source.services.disk, original, MOVING_OUT));
       target.check();
-      state.cuts++; // ends a pass of compaction, whose new segment lies in the original
-      for (const { file } of state.segments) file.close();
-      for (const file of state.leaving) file.retire();
+      state.prepareMove();
       source.check();
     } catch (error) {
       await unmark(source, `${original}/${MOVING_OUT}`);
@@ -220,11 +218,9 @@ export class LogMove {
     files.folder = target.path(log.key);
     files.compacted = new CompactedMark(target.services.disk, files.folder);
     files.compacted.raise(state.compactedTo); // queued batches may have raised it
-    state.durableStart = state.start;
-    state.layout++;
+    state.finishMove();
     for (const segment of state.segments)
       segment.file.relocate(target.services.files, files.path(segmentName(segment.base, "log")));
-    state.leaving.clear();
     appender.stop();
     source.services.diskSpace.written(writer.queuedBytes);
     target.services.diskSpace.take(writer.queuedBytes);

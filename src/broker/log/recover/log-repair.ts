@@ -25,7 +25,7 @@ export class LogRepair {
   /** Called periodically. Batches from before the last call may have left the page cache, so reads verify their checksums. */
   age(): void {
     const { state } = this.parts;
-    state.checkedFrom = Math.max(state.checkedFrom, this.#agedEnd);
+    state.expireChecksBelow(this.#agedEnd);
     this.#agedEnd = state.end;
   }
 
@@ -37,14 +37,13 @@ export class LogRepair {
     const { state } = this.parts;
     const wrong = state.epochs.entries.find(({ epoch }) => epoch > newest);
     if (wrong === undefined) return null;
-    state.epochs.truncateFromEnd(wrong.start);
-    state.epochsDirty = state.touched = true;
+    state.discardCorruptEpochs(wrong.start);
     if (wrong.start >= state.writtenEnd) return null;
     const search = placeIn(state, this.#segmentAt(wrong.start), wrong.start);
     const place = unlessDamaged(() => state.services.searches.now(search));
     if (place === null || place.epoch > newest || place.epoch < Math.max(0, state.epochs.last))
       return offset(wrong.start);
-    state.epochs.assign(place.epoch, wrong.start);
+    state.beginEpoch(place.epoch, wrong.start);
     return null;
   }
 

@@ -95,7 +95,7 @@ export async function salvage(parts: CompactionParts, segment: Segment, damage: 
   }
   cleaned.close();
   await swapIn(parts, [segment], cleaned);
-  state.damaged = state.damaged.filter(({ base }) => base < segment.base || base >= segment.next);
+  state.markRepaired(segment);
 }
 
 async function replacementOf({ epochs, start }: LogState, file: DiskFile, range: FoundDamage): Promise<Uint8Array[]> {

@@ -64,7 +64,7 @@ describe.each(["hot", "cold"])("with %s records", (temperature) => {
 test("a consumer whose log is truncated during the response is disconnected", async () => {
   const thaw = await freeze(1, (one) => one.fetch("a"));
   const log = [...broker.cluster.broker(1).manager.held].find(({ topic }) => topic === "a")?.log;
-  log?.parts.state.cutAt(log.end); // as after any truncation, other records could be at the same positions
+  Object.assign(log?.parts.state ?? {}, { cuts: Infinity }); // as a truncation does, which a leader never performs
   expect(await thaw()).toEqual([null]);
 });
 

@@ -1,0 +1,108 @@
+/** Executes a read plan: returns its records and aborted transactions, unless the log changes during the read. */
+import { bytesTotal } from "../../../platform/base/bytes.js";
+import type { Offset } from "../../../platform/base/ids.js";
+import { isPromise } from "../../../platform/base/realm.js";
+import { DiskFault } from "../../../platform/world/disk.js";
+import type { Lease } from "../../../platform/world/memory-pool.js";
+import type { PartitionLog } from "../partition-log.js";
+import type { AbortedTransaction } from "../producers/transactions.js";
+import { LogError, type LentBytes, type ReadPlan } from "../types.js";
+import { findAborted } from "./find-aborted.js";
+import { StaleSearch } from "./search.js";
+import { StoredRead } from "./stored-bytes.js";
+
+type Read = ReadRecords | typeof INTERRUPTED;
+
+export interface ReadRecords extends LentBytes, Pick<ReadPlan, "begin" | "next"> {
+  /** The aborted transactions that overlap the records; empty unless the read is `isolated`. */
+  readonly aborted: readonly AbortedTransaction[];
+  /** Where the records are in the log; null unless a client reads. */
+  readonly stored: StoredRead | null;
+}
+
+export interface ReadOptions {
+  /** The offset that the plan was made for. */
+  readonly from: Offset;
+  readonly isolated?: boolean;
+  /** Set if a client reads. Its cold reads wait for memory; those of followers and coordinators never do. */
+  readonly client?: {
+    /** See `ReadMemory`. */
+    readonly storedFromBytes: number;
+    /** See `StoredRead`. */
+    readonly onFault: (error: unknown) => void;
+  } | null;
+}
+
+/** The log was truncated, compacted, moved or closed during a cold read. An empty result would pass for a compaction gap. */
+export const INTERRUPTED = "NOT_LEADER_OR_FOLLOWER";
+
+/** More blocks of transaction indexes are not read on the event loop. */
+const HOT_READS_MAX = 4;
+const NONE: readonly never[] = [];
+const nothing = (): void => undefined;
+
+/** Reads hot ranges immediately, and cold ones through the thread pool. @throws LogError "corrupt-batch" */
+export function readRecords(log: PartitionLog, plan: ReadPlan, options: ReadOptions): Read | Promise<Read> {
+  if (plan.deferred !== undefined)
+    return plan.deferred((exact) => readRecords(log, exact, options)).then((read) => read ?? INTERRUPTED);
+  if (options.isolated !== true || plan.bytes === 0) return readRanges(log, plan, options, NONE);
+  // Given a transaction that ended before `begin`, a consumer would drop what its producer has written since.
+  const { state, services } = log.parts;
+  const search = () => findAborted(state.segments, plan.begin, plan.next);
+  const aborted = services.searches.within(state.isHot(plan.begin) ? HOT_READS_MAX : 0, search());
+  if (aborted !== undefined) return readRanges(log, plan, options, aborted);
+  // Compaction removes records and their entries together, so both must come from the same segments.
+  const { layout } = state;
+  const isCurrent = () => !state.closed && state.layout === layout;
+  return services.searches.later(search(), isCurrent).then(
+    (found) => (isCurrent() ? readRanges(log, plan, options, found) : INTERRUPTED),
+    (error: unknown) => {
+      if (error instanceof StaleSearch) return INTERRUPTED;
+      throw error;
+    },
+  );
+}
+
+function readRanges(
+  log: PartitionLog,
+  plan: ReadPlan,
+  options: ReadOptions,
+  aborted: ReadRecords["aborted"],
+): Read | Promise<Read> {
+  const { begin, next } = plan;
+  const { state, services } = log.parts;
+  const { cuts, layout } = state;
+  const { client = null } = options;
+  const stored = client === null ? null : new StoredRead(state, plan, client.onFault);
+  const isLeftInLog = stored !== null && plan.bytes >= (client?.storedFromBytes ?? Infinity);
+  const result = (parts: ReadRecords["parts"], release = nothing) => ({ parts, release, begin, next, aborted, stored });
+  const done = (lent: LentBytes): ReadRecords =>
+    isLeftInLog ? result(stored.parts(0, bytesTotal(lent.parts)), stored.keep(lent)) : result(lent.parts, lent.release);
+  if (plan.ranges.every((range) => range.hot))
+    return isLeftInLog && !plan.fromDisk ? result(stored.parts(0, plan.bytes)) : done(log.readNow(plan));
+  const readCold = (lease?: Lease): Promise<Read> =>
+    log.read(plan).then(
+      (lent) => {
+        lease?.release(); // `done` counts the records itself
+        if (state.cuts === cuts) return done(lent);
+        lent.release();
+        return INTERRUPTED;
+      },
+      (error: unknown) => {
+        if (error instanceof DiskFault && error.code === "closed") return INTERRUPTED; // while it waited for a descriptor
+        const isCorrupt = error instanceof LogError && error.code === "corrupt-batch";
+        if (state.cuts === cuts || !isCorrupt) throw error;
+        return INTERRUPTED;
+      },
+    );
+  if (client === null) return readCold();
+  const readWithin = async (lease: Lease) => {
+    try {
+      return state.closed || state.layout !== layout ? INTERRUPTED : await readCold(lease);
+    } finally {
+      lease.release();
+    }
+  };
+  const lease = services.coldReads.take(plan.bytes);
+  return isPromise(lease) ? lease.then(readWithin) : readWithin(lease);
+}
