@@ -1,3 +1,4 @@
+import ts from "typescript";
 import tseslint from "typescript-eslint";
 
 const UNUSED = { argsIgnorePattern: "^_", varsIgnorePattern: "^_", destructuredArrayIgnorePattern: "^_" };
@@ -13,6 +14,24 @@ const ERRORS = `constructor-super for-direction getter-return no-async-promise-e
   no-useless-backreference use-isnan valid-typeof`.split(/\s+/);
 
 const readonly = (names) => Object.fromEntries(names.map((name) => [name, "readonly"]));
+
+/** TypeScript has no package-private members. This rule uses types, because many other classes also have `parts`. */
+const privateLogParts = {
+  create(context) {
+    const check = (node, object) => {
+      const type = context.sourceCode.parserServices.getTypeAtLocation(object).getNonNullableType();
+      const field = type
+        .getProperty("parts")
+        ?.declarations?.find((one) => ts.isPropertyDeclaration(one) || ts.isParameter(one));
+      if (field?.getSourceFile().fileName.includes("/src/broker/log/"))
+        context.report({ node, message: "`parts` is internal to src/broker/log: add a method to PartitionLog" });
+    };
+    return {
+      'MemberExpression[property.name="parts"]': (node) => check(node, node.object),
+      'ObjectPattern > Property[key.name="parts"]': (node) => check(node, node.parent),
+    };
+  },
+};
 
 export default tseslint.config(
   { ignores: ["dist/", "data/", "release/", "coverage/", "site/", ".installing/", "test/harness/runners/**/*.ts"] },
@@ -55,6 +74,12 @@ export default tseslint.config(
       "@typescript-eslint/await-thenable": "error",
       "@typescript-eslint/no-unused-vars": ["error", UNUSED],
     },
+  },
+  {
+    files: ["src/**/*.ts"],
+    ignores: ["src/broker/log/**"],
+    plugins: { kontiki: { rules: { "private-log-parts": privateLogParts } } },
+    rules: { "kontiki/private-log-parts": "error" },
   },
   {
     files: ["src/console/page/**/*.{ts,tsx}"],

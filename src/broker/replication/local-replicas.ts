@@ -169,7 +169,7 @@ export class LocalReplicas {
     for (const log of logs.filter(({ segments }) => segments.length > 1))
       await this.parts.directories.attend(
         log,
-        log.parts.checks.preload(() => !this.#closed),
+        log.preloadTimestamps(() => !this.#closed),
       );
   }
 

@@ -27,8 +27,8 @@ export function markersFit(
   const fillMax = memory.has(producerKey(producerId)) ? 1 : NEW_PRODUCER_FILL;
   return partitions.every(({ topic, partition }) => {
     const topicId = image.topic(topic)?.id;
-    const producers = topicId && replicas.replica(topicId, partition)?.log.parts.state.producers;
-    if (!producers || producers.size < PARTITION_ENTRIES_MIN || producers.has(producerId)) return true;
-    return Math.max(fill, producers.size / PARTITION_ENTRIES_MAX) < fillMax;
+    const log = topicId && replicas.replica(topicId, partition)?.log;
+    if (!log || log.producerCount < PARTITION_ENTRIES_MIN || log.hasProducer(producerId)) return true;
+    return Math.max(fill, log.producerCount / PARTITION_ENTRIES_MAX) < fillMax;
   });
 }

@@ -91,7 +91,7 @@ export class CatchUpPace {
       const now = { atMs: this.parts.world.clock.nowMs(), end: log.end, leaderEnd: highWatermark };
       this.#progress.set(one, nextProgress(this.#progress.get(one), now));
       if (!this.#startedMs.has(one)) this.#startedMs.set(one, now.atMs);
-      const { pacer } = log.parts.services;
+      const { pacer } = log;
       if (!pacer.isPacing) continue;
       const job = this.#jobs.get(pacer) ?? new PacedJob(pacer, "catch-up");
       this.#jobs.set(pacer, job);

@@ -189,7 +189,7 @@ export class Appender {
    */
   #lacksMemory(replica: Replica, header: BatchHeader | null, { sender }: ProduceOptions) {
     if (sender === undefined || header === null || header.producerId < 0n) return null;
-    if (replica.log.parts.state.producers.has(header.producerId)) return null;
+    if (replica.log.hasProducer(header.producerId)) return null;
     return this.#producers.check(replica, header, sender.memoryClient);
   }
 
@@ -261,8 +261,7 @@ export class Appender {
     const { batch, header } = validated;
     const memoryError = this.#lacksMemory(replica, header, options);
     if (memoryError !== null) return rejected("NOT_ENOUGH_REPLICAS", memoryError);
-    const { producers } = replica.log.parts.state;
-    const countBefore = producers.size;
+    const countBefore = replica.log.producerCount;
     const nowMs = this.world.clock.wallMs();
     const result = replica.log.appendAsLeader(batch, {
       epoch: role.view.epoch as Replica["log"]["lastEpoch"],
@@ -278,7 +277,8 @@ export class Appender {
     if (!result.ok && (result.error === "OUT_OF_ORDER_SEQUENCE_NUMBER" || result.error === "INVALID_TXN_STATE"))
       return { ...rejected(result.error, result.message), conflict: { replica, role } };
     if (!result.ok) return rejected(result.error, result.message);
-    if (producers.size > countBefore && options.sender) this.#producers.charge(replica, options.sender.memoryClient);
+    if (replica.log.producerCount > countBefore && options.sender)
+      this.#producers.charge(replica, options.sender.memoryClient);
     this.#isolation.onAppend(replica);
     if (options.acks === 1) role.view.acknowledgedEnd = replica.log.end;
     traffic.messagesIn += result.last - result.base + 1;

@@ -3,58 +3,26 @@
  * the corruption is reported to the controller, which elects one of them. This replica fetches the batches again once the new leader has shown that it has them
  * (follower-steps.ts). If it has the only copy, the log stays as it is and readers get an error, until an operator gives the batches up.
  */
-import { bytesTotal } from "../../../platform/base/bytes.js";
 import { offset as toOffset, type Offset } from "../../../platform/base/ids.js";
 import { isPromise } from "../../../platform/base/realm.js";
-import type { AbortedTransaction } from "../../log/producers/transactions.js";
-import { LogError, type LentBytes, type ReadPlan } from "../../log/partition-log.js";
+import { LogError, type ReadPlan } from "../../log/partition-log.js";
 import type { LostRange } from "../../log/recover/log-repair.js";
 import { DiskFault, isFull } from "../../../platform/world/disk.js";
-import type { Lease } from "../../../platform/world/memory-pool.js";
 import type { World } from "../../../platform/world/world.js";
 import type { Replica } from "../replica.js";
-import { findAborted } from "../../log/read/find-aborted.js";
-import { StaleSearch } from "../../log/read/search.js";
-import { StoredRead } from "../../log/read/stored-bytes.js";
+import { readRecords } from "../../log/read/read-records.js";
+import type { INTERRUPTED, ReadOptions, ReadRecords } from "../../log/read/read-records.js";
 
 /** What was read, up to `next`; or the reader's error. KAFKA_STORAGE_ERROR: another leader will serve it. CORRUPT_MESSAGE: no replica can. */
 export type Read = ReadRecords | CorruptionError | typeof INTERRUPTED;
 export type CorruptionError = "KAFKA_STORAGE_ERROR" | "CORRUPT_MESSAGE";
-
-export interface ReadRecords extends LentBytes, Pick<ReadPlan, "begin" | "next"> {
-  /** The aborted transactions that overlap the records; empty unless the read is `isolated`. */
-  readonly aborted: readonly AbortedTransaction[];
-  /** Where the records are in the log; null unless a client reads. */
-  readonly stored: StoredRead | null;
-}
-
-export interface ReadOptions {
-  /** The offset that the plan was made for. */
-  readonly from: Offset;
-  readonly isolated?: boolean;
-  /** Set if a client reads. Its cold reads wait for memory; those of followers and coordinators never do. */
-  readonly client?: {
-    /** See `ReadMemory`. */
-    readonly storedFromBytes: number;
-    /** See `StoredRead`. */
-    readonly onFault: (error: unknown) => void;
-  } | null;
-}
-
-/** The log was truncated, compacted, moved or closed during a cold read. An empty result would pass for a compaction gap. */
-export const INTERRUPTED = "NOT_LEADER_OR_FOLLOWER";
-
-/** More blocks of transaction indexes are not read on the event loop. */
-const HOT_READS_MAX = 4;
-const NONE: readonly never[] = [];
-const nothing = (): void => undefined;
 
 /** Reads hot ranges immediately, and cold ones through the thread pool. */
 export function readIntact(world: World, replica: Replica, plan: ReadPlan, options: ReadOptions): Read | Promise<Read> {
   const { log } = replica;
   const { from } = options;
   return attempt(
-    () => readPlan(log, plan, options),
+    () => readRecords(log, plan, options),
     (error) => {
       const damage = onCorruption(world, replica, error, from);
       const { at } = error;
@@ -62,7 +30,7 @@ export function readIntact(world: World, replica: Replica, plan: ReadPlan, optio
       const before = { maxBytes: plan.bytes, upTo: at as Offset, wholeFirstBatch: true, defersCold: true };
       const orDamage = (read: Read) => (typeof read === "string" || read.parts.length > 0 ? read : damage);
       const read = attempt(
-        () => readPlan(log, log.plan(from, before), options),
+        () => readRecords(log, log.plan(from, before), options),
         () => damage, // the next read reports the offset
       );
       return isPromise(read) ? read.then(orDamage) : orDamage(read);
@@ -81,70 +49,6 @@ function attempt(read: () => Read | Promise<Read>, onCorrupt: (error: LogError) 
   } catch (error) {
     return failed(error);
   }
-}
-
-function readPlan(log: Replica["log"], plan: ReadPlan, options: ReadOptions): Read | Promise<Read> {
-  if (plan.deferred !== undefined)
-    return plan.deferred((exact) => readPlan(log, exact, options)).then((read) => read ?? INTERRUPTED);
-  if (options.isolated !== true || plan.bytes === 0) return readRanges(log, plan, options, NONE);
-  // Given a transaction that ended before `begin`, a consumer would drop what its producer has written since.
-  const { state, services } = log.parts;
-  const search = () => findAborted(state.segments, plan.begin, plan.next);
-  const aborted = services.searches.within(state.isHot(plan.begin) ? HOT_READS_MAX : 0, search());
-  if (aborted !== undefined) return readRanges(log, plan, options, aborted);
-  // Compaction removes records and their entries together, so both must come from the same segments.
-  const { layout } = state;
-  const isCurrent = () => !state.closed && state.layout === layout;
-  return services.searches.later(search(), isCurrent).then(
-    (found) => (isCurrent() ? readRanges(log, plan, options, found) : INTERRUPTED),
-    (error: unknown) => {
-      if (error instanceof StaleSearch) return INTERRUPTED;
-      throw error;
-    },
-  );
-}
-
-function readRanges(
-  log: Replica["log"],
-  plan: ReadPlan,
-  options: ReadOptions,
-  aborted: ReadRecords["aborted"],
-): Read | Promise<Read> {
-  const { begin, next } = plan;
-  const { state, services } = log.parts;
-  const { cuts, layout } = state;
-  const { client = null } = options;
-  const stored = client === null ? null : new StoredRead(state, plan, client.onFault);
-  const isLeftInLog = stored !== null && plan.bytes >= (client?.storedFromBytes ?? Infinity);
-  const result = (parts: ReadRecords["parts"], release = nothing) => ({ parts, release, begin, next, aborted, stored });
-  const done = (lent: LentBytes): ReadRecords =>
-    isLeftInLog ? result(stored.parts(0, bytesTotal(lent.parts)), stored.keep(lent)) : result(lent.parts, lent.release);
-  if (plan.ranges.every((range) => range.hot))
-    return isLeftInLog && !plan.fromDisk ? result(stored.parts(0, plan.bytes)) : done(log.readNow(plan));
-  const readCold = (lease?: Lease): Promise<Read> =>
-    log.read(plan).then(
-      (lent) => {
-        lease?.release(); // `done` counts the records itself
-        if (state.cuts === cuts) return done(lent);
-        lent.release();
-        return INTERRUPTED;
-      },
-      (error: unknown) => {
-        if (error instanceof DiskFault && error.code === "closed") return INTERRUPTED; // while it waited for a descriptor
-        if (state.cuts === cuts || !isCorruption(error)) throw error;
-        return INTERRUPTED;
-      },
-    );
-  if (client === null) return readCold();
-  const readWithin = async (lease: Lease) => {
-    try {
-      return state.closed || state.layout !== layout ? INTERRUPTED : await readCold(lease);
-    } finally {
-      lease.release();
-    }
-  };
-  const lease = services.coldReads.take(plan.bytes);
-  return isPromise(lease) ? lease.then(readWithin) : readWithin(lease);
 }
 
 export function isCorruption(error: unknown): error is LogError {

@@ -19,7 +19,8 @@ import type { Replica } from "../replica.js";
 import type { Outcome } from "../replicas.js";
 import type { Purgatory } from "../purgatory.js";
 import type { TransactionalProducer, TransactionVerifier } from "../transaction-verifier.js";
-import { INTERRUPTED, isCorruption, onCorruption, readIntact } from "./corruption.js";
+import { INTERRUPTED } from "../../log/read/read-records.js";
+import { isCorruption, onCorruption, readIntact } from "./corruption.js";
 import { verifyTransaction } from "./transaction-gate.js";
 
 /** How long a coordinator's batch waits to be committed. It is long, since to give up leadership costs more than a client's timeout. */
