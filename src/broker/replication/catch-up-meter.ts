@@ -5,8 +5,8 @@
 import type { CatchUp } from "../../protocol/wire/internal/describe-replication.js";
 
 /**
- * Rates are averages over this many samples with progress. The window begins at such a sample: otherwise a large
- * response would count in full, but the time that it took only in part.
+ * Rates are averaged over this many samples in which the follower made progress. The window starts at such a sample.
+ * Otherwise, a large response would count in full but its transfer time only in part.
  */
 const WINDOW = 30;
 
@@ -18,7 +18,7 @@ export interface MeteredLog {
 type Positions = Map<MeteredLog, { readonly followerEnd: number; readonly leaderEnd: number }>;
 
 export class CatchUpMeter {
-  /** As of the last complete sample. */
+  /** The progress as of the last complete sample. */
   report: Omit<CatchUp, "follower"> = { partitions: 0, lagBytes: 0, bytesPerSecond: 0, remainingMs: -1, idleMs: 0 };
   #previous: Positions = new Map();
   #current: Positions = new Map();
@@ -43,7 +43,10 @@ export class CatchUpMeter {
     this.#totals.appended += bytesBetween(log, before.leaderEnd, log.end);
   }
 
-  /** A partition has joined the ISR. Small partitions do so between two samples, without any other sign of progress. */
+  /**
+   * Records that a partition has joined the ISR. A small partition can join between two samples, without showing any
+   * other progress.
+   */
   joined(log: MeteredLog): void {
     const before = this.#previous.get(log);
     if (before === undefined) return;
@@ -74,7 +77,7 @@ export class CatchUpMeter {
   }
 }
 
-/** An estimate without I/O: it assumes that the records of a segment have equal sizes. */
+/** Estimates the bytes between two offsets without I/O, assuming that all records of a segment have the same size. */
 function bytesBetween({ segments }: MeteredLog, from: number, end: number): number {
   let sum = 0;
   for (let i = segments.length - 1; from < end; i--) {

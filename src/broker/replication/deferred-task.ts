@@ -1,15 +1,15 @@
-/** A task that runs a while after it was requested. Without a request it has no timer, so an idle broker does nothing. */
+/** A task that runs after a delay when requested. It has no timer until then, so an idle broker does no work. */
 import { boundedDelayMs } from "../../platform/base/bounded-delay.js";
 import type { Clock, Timer } from "../../platform/world/clock.js";
 import type { World } from "../../platform/world/world.js";
 
-/** The least delay between two runs, whatever the setting says. */
+/** The minimum delay between two runs, regardless of the configured delay. */
 const REST_MS = 10;
 
 export class DeferredTask {
   #timer: Timer | null = null;
   #running: Promise<void> | null = null;
-  /** Requested while it was running: it runs once more. */
+  /** Whether another run was requested during the current run. */
   #rerun = false;
   #closed = false;
 
@@ -21,7 +21,7 @@ export class DeferredTask {
     readonly clock: Pick<Clock, "after"> = world.clock,
   ) {}
 
-  /** Cheap if it is requested already. */
+  /** Schedules a run. Cheap if a run is already scheduled. */
   ask(): void {
     if (this.#timer !== null || this.#rerun || this.#closed) return;
     if (this.#running === null)
@@ -29,14 +29,14 @@ export class DeferredTask {
     else this.#rerun = true;
   }
 
-  /** Without the delay. While it runs, it is only asked again. */
+  /** Runs the task immediately. If it is already running, schedules another run with the normal delay. */
   hurry(): void {
     if (this.#running !== null || this.#closed) return this.ask();
     this.#timer?.cancel();
     this.#begin();
   }
 
-  /** Resolves when it is not running. */
+  /** Cancels the scheduled run and waits for the current run to finish. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#timer?.cancel();

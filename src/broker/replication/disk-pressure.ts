@@ -1,6 +1,8 @@
 /**
- * Keeps the disks from filling up. When one comes near its reserve, ordinary retention and compaction run at once. If that is not enough, the oldest segments of topics with
- * `kontiki.retention.under.pressure=delete` are deleted: log/delete/under-pressure.ts chooses them. Leaders and followers do it alike, each for its own disk.
+ * Prevents disks from filling up. When free space approaches the reserve, normal retention and compaction run
+ * immediately. If that is not enough, the oldest segments of topics with `kontiki.retention.under.pressure=delete` are
+ * deleted, as chosen by log/delete/under-pressure.ts. Leaders and followers do this independently, each for its own
+ * disk.
  */
 import { offset } from "../../platform/base/ids.js";
 import { brokerLayers, UNDER_PRESSURE } from "../../controller/metadata/setting-layers.js";
@@ -28,12 +30,12 @@ import type { ReplicaManagerParts } from "./parts.js";
 import type { ReplicaSignal } from "./replica-signal.js";
 import type { Replica } from "./replica.js";
 
-/** While room stays short: a change of a topic's retention takes effect so soon. */
+/** The interval between cleanup rounds while disk space is low. A change of retention applies in the next round. */
 const RETRY_MS = 250;
-/** With very many logs the pause is so many times as long as a round took. */
+/** With very many logs, the pause between rounds is this multiple of a round's duration. */
 const REST_FACTOR = 20;
 const REST_MAX_MS = 10_000;
-/** Active segments are looked at before a producer of this speed could fill their share of the disk. */
+/** The assumed write rate: active segments are checked before it could fill their allowed fraction of the disk. */
 const FAST_BYTES_PER_MS = 500_000;
 const CLOSE_CHECK_MAX_MS = 30_000;
 
@@ -43,14 +45,14 @@ export interface PressureParts extends Pick<ReplicaManagerParts, "coordination" 
   readonly compaction: Pick<ReplicaCompaction, "hurry">;
 }
 
-/** What was deleted before its time in one folder of `log.dirs`. */
+/** Totals of the segments that one log directory deleted before their retention expired. */
 export interface PressureCounts {
   segments: number;
   bytes: number;
 }
 
 export class DiskPressure {
-  /** By path. */
+  /** The early deletion totals, by log directory path. */
   readonly deleted = new Map<string, PressureCounts>();
   readonly #disks = new Map<Room, PressedDisk>();
 
@@ -66,7 +68,10 @@ export class DiskPressure {
     parts.signal.onAny((replica) => this.#disks.get(replica.log.room)?.onMove());
   }
 
-  /** Called at each start, once the metadata is up to date: the operator of such a cluster may never have heard of the setting. */
+  /**
+   * Warns if early deletion is stored as the cluster's default, because the operator may be unaware of the setting.
+   * Called at each startup, once the metadata is up to date.
+   */
   warnOfStoredDefault(): void {
     const { coordination, defaults } = this.parts;
     const layer = brokerLayers(coordination.image, defaults).find(({ value }) => value(UNDER_PRESSURE) != null);
@@ -77,7 +82,7 @@ export class DiskPressure {
     );
   }
 
-  /** Within the last day, of topics that still exist. @param path of one folder */
+  /** Returns the last day's early deletions in the log directory at `path`, for topics that still exist. */
   deletedEarly(path: string): readonly (EarlyDeletion & { readonly topic: string })[] {
     const { directories, coordination } = this.parts;
     const room = directories.byPath(path)?.room;
@@ -95,7 +100,7 @@ export class DiskPressure {
 
 type Yielding = PressedLog & { readonly replica: Replica };
 
-/** A roll writes several files synchronously, so only a few share a turn of the event loop. */
+/** The maximum segment rolls per event loop iteration, because each roll writes several files synchronously. */
 const ROLLS_MAX = 16;
 
 async function closeAll(logs: readonly Yielding[]): Promise<void> {
@@ -112,7 +117,10 @@ class PressedDisk {
   readonly #relieveLater: DeferredTask;
   #isRelieving = false;
   #roundMs = 0;
-  /** The largest size that the disk has had while room was short. On ZFS it shrinks with each deleted file whose room goes elsewhere, and the floor must not follow. */
+  /**
+   * The largest total disk size measured while space was low. On ZFS, the reported size shrinks when a deleted file's
+   * space is used elsewhere, and the minimum amount of retained data must not shrink with it.
+   */
   #sizeBytes = 0;
   #hasWarned = false;
   #wasFull = false;
@@ -159,7 +167,10 @@ class PressedDisk {
     events.note({ kind: isFull ? "disk-full" : "disk-has-room", ...facts });
   }
 
-  /** A replica has got records, settings or a role. Without that, and without a change of the level, no timer runs. */
+  /**
+   * Called when a replica's records, settings or role change. No timer runs until this happens or the disk space level
+   * changes.
+   */
   onMove(): void {
     this.#closeLater.ask();
     if (this.#room.level !== "ample") this.#relieveLater.ask();
@@ -173,11 +184,12 @@ class PressedDisk {
   async #closeSegments(): Promise<void> {
     const { reserveBytes, totalBytes } = this.#room;
     if (reserveBytes === 0) return;
-    const deleting = this.#pressed(({ rules }) => rules.log.cleanupDelete); // also for a `retention.bytes` that is set once the disk is full
+    // This includes topics without a size limit, because `retention.bytes` may be set after the disk has filled up.
+    const deleting = this.#pressed(({ rules }) => rules.log.cleanupDelete);
     await closeAll(segmentsToClose(deleting, totalBytes * ACTIVE_SHARE));
   }
 
-  /** Only closed segments can be compacted or pruned. */
+  /** Rolls active segments and starts compaction. Only closed segments can be compacted or pruned. */
   async #shrink(): Promise<void> {
     const { level, reserveBytes, totalBytes } = this.#room;
     const logs = this.#pressed(({ rules, topic }) => rules.log.cleanupCompact || isInternalTopic(topic));
@@ -190,7 +202,7 @@ class PressedDisk {
 
   async #relieve(): Promise<void> {
     if (this.#room.level === "ample") return;
-    // Without its lease a broker may not know yet that a topic is to be kept.
+    // Without a lease, the metadata may be stale: early deletion may have been disabled for a topic.
     if (this.#isRelieving || !this.parts.coordination.leased) return this.#relieveLater.ask();
     this.#isRelieving = true;
     const { clock } = this.world;
@@ -211,7 +223,7 @@ class PressedDisk {
     else this.#relieveLater.ask();
   }
 
-  /** @returns true if more room is wanted, and nothing more may be deleted */
+  /** @returns true if more disk space is needed but no more segments may be deleted */
   async #deleteOldest(): Promise<boolean> {
     for (;;) {
       await this.#measure();
@@ -233,7 +245,7 @@ class PressedDisk {
 
   async #delete({ log: { replica }, segment }: Doomed<Yielding>): Promise<void> {
     const { log } = replica;
-    // The segment before it took a while: settings and logs may have changed.
+    // Settings and logs may have changed while the previous segment was being deleted.
     if (!this.#isIdle(replica) || !this.#yields(replica) || log.segments[0] !== segment) return;
     const from = log.start;
     await log.deleteBelow(offset(segment.next));
@@ -268,7 +280,7 @@ class PressedDisk {
     );
   }
 
-  /** Files that are about to be removed anyway are no reason to delete records. */
+  /** Measures free space after finishing pending file removals, so that those files cause no early deletion. */
   async #measure(): Promise<void> {
     await this.directory.finishRemovals();
     await this.#room.measure();
@@ -304,7 +316,7 @@ class PressedDisk {
     );
   }
 
-  /** Still here, and not being truncated, moved or removed. */
+  /** Whether the replica is still on this disk and is not being truncated, moved or removed. */
   #isIdle(replica: Replica): boolean {
     const { replicas } = this.parts;
     const isHere = !this.#closed && replicas.get(replica.key) === replica && replica.log.room === this.#room;

@@ -1,16 +1,19 @@
-/** Runs the work on each partition in order, one piece at a time. Lanes go by topic id and folders by topic name, so it also tracks which folders are being left. */
+/**
+ * Runs each partition's tasks in a serial queue. Queues are keyed by topic id but partition directories by topic name,
+ * so this also tracks which directories are still being vacated.
+ */
 import type { World } from "../../platform/world/world.js";
 
-/** What it takes to begin opening or deleting a log. */
+/** The estimated cost, in time slice steps, of starting to open or delete a log. */
 const LOG_STEPS = 200;
-/** The partitions of a small topic open together: if only some are ready, kafkajs sends its whole request again. */
+/** Up to this many partitions open without pacing: if only some are ready, kafkajs resends its whole request. */
 const UNPACED_MAX = 50;
 
 export class Lanes {
   #paced: Promise<void> = Promise.resolve();
-  /** By `topic id/partition`. */
+  /** The last task in each queue, by `topic id/partition`. */
   readonly #lanes = new Map<string, Promise<void>>();
-  /** By folder: resolves when the replica that used it last has left it. */
+  /** By partition directory name: resolves when the previous replica has vacated the directory. */
   readonly #leaving = new Map<string, Promise<void>>();
 
   constructor(readonly world: World) {}
@@ -19,7 +22,7 @@ export class Lanes {
     return this.#lanes.has(key);
   }
 
-  /** Lets lanes continue in slices, since one change of the metadata can start thousands. */
+  /** Spreads the tasks over time slices, because one metadata change can start thousands of them. */
   pace(): Promise<void> {
     if (this.#lanes.size <= UNPACED_MAX) return Promise.resolve();
     const slice = this.world.slices.task("opening and deleting logs");
@@ -39,10 +42,10 @@ export class Lanes {
     return next;
   }
 
-  /** Runs work after which the replica has left its folder. */
+  /** Queues a task that vacates the replica's partition directory. */
   leave(key: string, topic: string, work: () => Promise<void>): void {
     const name = `${topic}-${key.slice(key.lastIndexOf("/") + 1)}`;
-    // An earlier topic of this name may still be leaving, if this one never got to open the directory.
+    // An earlier topic with this name may still be vacating the directory, if this topic never opened it.
     const gone: Promise<void> = Promise.all([this.#leaving.get(name), this.run(key, work)]).then(() => {
       if (this.#leaving.get(name) === gone) this.#leaving.delete(name);
     });
@@ -50,7 +53,7 @@ export class Lanes {
     this.world.own(gone, `leaving ${name}`);
   }
 
-  /** Resolves when the folder is free: a deleted topic of the same name may still use it. */
+  /** Resolves when the partition directory is free. A deleted topic with the same name may still be using it. */
   async left(topic: string, partition: number): Promise<void> {
     await this.#leaving.get(`${topic}-${partition}`);
   }

@@ -1,5 +1,6 @@
 /**
- * The replicas on this broker and their logs: opens, configures, maintains and removes them. replica-assignments.ts decides which there are, and their roles.
+ * Opens, configures, maintains and removes this broker's replicas and their logs. replica-assignments.ts decides which
+ * replicas exist and what their roles are.
  */
 import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
 import type { MetadataImage, PartitionImage } from "../../controller/metadata/image.js";
@@ -31,7 +32,7 @@ import { Traffic } from "./traffic.js";
 const firstCheckMs = (initialMs: number, intervalMs: number): number =>
   initialMs > 30_000 || intervalMs > 300_000 ? Math.max(initialMs, intervalMs) : Math.min(initialMs, intervalMs);
 
-/** The replica that leads a partition here, or why there is none and who leads instead. */
+/** The local leader replica of a partition, or an error with the current leader. */
 export type FoundLeader =
   | { readonly ok: true; readonly replica: Replica }
   | {
@@ -48,25 +49,25 @@ type NewLog = Parameters<LogDirectory["openLog"]>[0];
 
 export class LocalReplicas {
   readonly traffic: Traffic;
-  /** Orders the work on each partition. */
+  /** The serial task queue of each partition. */
   readonly lanes: Lanes;
   readonly nonDurable: NonDurableReplicas;
-  /** Called when a replica begins or ceases to wait for room for its log. */
+  /** Called when a replica's log cannot be created because the disk is full. */
   onWaitForRoom: (which: LostLog) => void = () => undefined;
   onOpened: (replica: Replica) => void = () => undefined;
   readonly #held = new Map<string, Replica>();
-  /** Logs that were found on the disk at the start, until the metadata assigns them. */
+  /** Logs found on disk at startup that have not been matched to an assignment yet. */
   readonly #found = new Map<string, PartitionLog>();
-  /** Second copies of those, in other directories. */
+  /** Older copies of logs in `#found`, from other log directories. */
   readonly #duplicates: PartitionLog[] = [];
   readonly #withoutId: FoldersWithoutId;
-  /** Keys of replicas whose log cannot be created for lack of room. */
+  /** Keys of replicas whose log cannot be created for lack of disk space. */
   readonly #waitingForRoom = new Set<string>();
-  /** Writes the high watermarks some time after a replica has moved. */
+  /** Checkpoints the high watermarks some time after a replica's offsets change. */
   readonly #checkpointLater: DeferredTask;
-  /** Retention and time-based rolling, while there are logs. */
+  /** Runs retention and time-based segment rolling for as long as the broker has logs. */
   readonly #maintainLater: DeferredTask;
-  /** The partitions of a topic are opened and configured together. */
+  /** Caches the last topic's rules, because the partitions of a topic are opened and configured together. */
   #lastRules: { readonly image: MetadataImage; readonly topic: string; readonly rules: TopicRules } | null = null;
   #isUpdatingDirectories = false;
   #closed = false;
@@ -116,10 +117,10 @@ export class LocalReplicas {
     return this.#held.get(key);
   }
 
-  /** The replica that leads a partition here. */
+  /** Looks up the local leader replica of a partition. */
   findLeader(ref: PartitionRef): FoundLeader {
     if ("topicId" in ref) {
-      // The usual case does not need the image.
+      // Fast path: no metadata lookup is needed.
       const led = this.#held.get(keyOf(ref.topicId, ref.partition));
       if (led !== undefined && led.role.name === "leader") return { ok: true, replica: led };
     }
@@ -136,13 +137,13 @@ export class LocalReplicas {
     return noLeader("NOT_LEADER_OR_FOLLOWER", topic.id, { id: partition.leader ?? -1, epoch: partition.leaderEpoch });
   }
 
-  /** Keys of one topic's partitions that are here, or are being opened. */
+  /** Returns the keys of a topic's partitions that exist on this broker or are being opened. */
   keysOf(topicId: Uuid, partitionCount: number): ReadonlySet<string> {
     const keys = Array.from({ length: partitionCount }, (_, partition) => keyOf(topicId, partition));
     return new Set(keys.filter((key) => this.#held.has(key) || this.#found.has(key) || this.lanes.has(key)));
   }
 
-  /** Opens all logs on the disk. @returns those that have lost synced records */
+  /** Opens all logs on disk. @returns the logs that may have lost synced records */
   async openLogs(): Promise<readonly LostLog[]> {
     await this.nonDurable.load();
     const lost: LostLog[] = [];
@@ -164,7 +165,7 @@ export class LocalReplicas {
     return lost;
   }
 
-  /** One segment at a time, to leave the disks to clients. */
+  /** Loads segment timestamps one segment at a time, to leave disk bandwidth for clients. */
   async #preloadTimestamps(logs: readonly PartitionLog[]): Promise<void> {
     for (const log of logs.filter(({ segments }) => segments.length > 1))
       await this.parts.directories.attend(
@@ -173,7 +174,11 @@ export class LocalReplicas {
       );
   }
 
-  /** A directory that was offline, or not in `log.dirs`, may have an older copy of a log. Neither copy is relied on then. @returns whether there are two */
+  /**
+   * Keeps the newer of two copies of a log. A directory that was offline or missing from `log.dirs` may hold an older
+   * copy, and then neither copy is trusted to be complete.
+   * @returns whether there are two copies
+   */
   #keepNewer(log: PartitionLog): boolean {
     const key = keyOf(log.topicId, log.partition);
     const other = this.#found.get(key);
@@ -183,7 +188,7 @@ export class LocalReplicas {
     return other !== undefined;
   }
 
-  /** Stops the logs of a directory that has failed. @returns them */
+  /** Stops and returns the logs of a failed directory. */
   abandonLogsOf(slot: DirectorySlot): readonly PartitionLog[] {
     const logs = [...[...this.all].map(({ log }) => log), ...this.#found.values()];
     const failed = logs.filter((log) => this.parts.directories.slotOf(log) === slot);
@@ -214,7 +219,7 @@ export class LocalReplicas {
     return log === undefined ? null : this.parts.directories.of(log).directoryId;
   }
 
-  /** Moves logs aside that the metadata does not assign to this broker. They are not deleted, since the metadata could be wrong. */
+  /** Renames logs that are not assigned to this broker. They are not deleted, because the metadata could be wrong. */
   moveStrays(image: MetadataImage, self: NodeId): void {
     for (const [key, log] of [...this.#found]) {
       const partition = image.topicById(log.topicId)?.partition(log.partition);
@@ -238,7 +243,7 @@ export class LocalReplicas {
     });
   }
 
-  /** Called in the partition's lane. @returns null if the replica is no longer wanted */
+  /** Must run in the partition's serial queue. @returns null if the replica is no longer needed */
   async open(topic: string, partition: PartitionImage, isWanted: () => boolean): Promise<Replica | null> {
     const { topicId, index } = partition;
     const key = keyOf(topicId, index);
@@ -273,7 +278,7 @@ export class LocalReplicas {
     return replica;
   }
 
-  /** A log that has never held a record here may as well be created on the next disk, if the chosen one fails. */
+  /** Creates a log. If the chosen disk fails, it retries on another, which is safe because the log has no records. */
   async #create(key: string, which: NewLog, isWanted: () => boolean): Promise<PartitionLog | null> {
     const { directories } = this.parts;
     const slot = await directories.place(folderName(which.topic, which.partition));
@@ -281,7 +286,8 @@ export class LocalReplicas {
       this.#waitingForRoom.add(key);
       this.onWaitForRoom(which);
     };
-    const opening = openWithRetries(this.world, slot.directory as LogDirectory, which, isWanted, onFull); // it is online
+    // The cast is safe, because `place` returns an online slot.
+    const opening = openWithRetries(this.world, slot.directory as LogDirectory, which, isWanted, onFull);
     const log = await directories.attend(slot, opening);
     slot.opening--;
     this.#waitingForRoom.delete(key);
@@ -290,7 +296,7 @@ export class LocalReplicas {
     return isWanted() ? this.#create(key, which, isWanted) : null;
   }
 
-  /** Called in the partition's lane, for a replica that is no longer assigned to this broker. */
+  /** Deletes a replica that is no longer assigned to this broker. Must run in the partition's serial queue. */
   async remove(replica: Replica): Promise<void> {
     const { directories } = this.parts;
     const { log } = replica;
@@ -323,7 +329,10 @@ export class LocalReplicas {
     if (directories.slotOf(log).failure !== null) this.onLeftBehind();
   }
 
-  /** A failed disk may still have a log that was to be removed. It must leave the registration, or that log could count as current. */
+  /**
+   * Called when a failed disk may still contain a log that should have been removed. Registers the broker again without
+   * that directory, because the stale log could otherwise count as current.
+   */
   onLeftBehind(): void {
     const { coordination, directories, nodeId } = this.parts;
     const registered = coordination.image.broker(nodeId)?.directories ?? [];
@@ -336,7 +345,10 @@ export class LocalReplicas {
     });
   }
 
-  /** Applies the topic's settings. Unsynced records are acknowledged only once the replica is listed in non-durable-replicas.ts. */
+  /**
+   * Applies the topic's settings. Unsynced records are acknowledged only once the replica is listed in
+   * non-durable-replicas.ts.
+   */
   configure(replica: Replica): void {
     const rules = this.#rules(replica.topic);
     if (rules.durable || this.nonDurable.has(replica.key)) return replica.configure(rules);
@@ -369,12 +381,12 @@ export class LocalReplicas {
           replica.log,
           replica.log.maintain({ nowMs: this.world.clock.wallMs(), upTo: replica.highWatermark }),
         );
-      // The files of a roll are written at the end of the turn, outside this slice.
+      // A segment roll writes its files at the end of the tick, so the time slice does not account for that work.
       if (replica.log.segments.at(-1) !== active) await slice.next();
     }
   }
 
-  /** Each directory gets all, since logs move between them. */
+  /** Writes all high watermarks to every directory, because logs can move between directories. */
   #writeHighWatermarks(): Promise<void> {
     const marks = marksOf(this.all);
     return this.parts.directories.each((directory) => directory.writeHighWatermarks(marks));
@@ -389,7 +401,7 @@ export class LocalReplicas {
     await this.#writeHighWatermarks();
   }
 
-  /** After `settle`. */
+  /** Closes all logs. Call `settle` first. */
   async close(): Promise<void> {
     for (const replica of this.all) replica.goOffline(replica.epoch as Epoch);
     const logs = [...[...this.all].map(({ log }) => log), ...this.#found.values(), ...this.#duplicates];

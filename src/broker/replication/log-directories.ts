@@ -1,4 +1,7 @@
-/** The directories of `log.dirs`: which are online, where a new log goes, and an empty disk in place of a failed one (KIP-112). The last one that fails halts the broker. */
+/**
+ * Manages the directories in `log.dirs`: tracks which are online, places new logs, and replaces failed disks (KIP-112).
+ * The broker halts when the last directory fails.
+ */
 import { assert } from "../../platform/base/assert.js";
 import { Coalesced } from "../../platform/base/coalesced.js";
 import type { Uuid } from "../../platform/base/ids.js";
@@ -28,13 +31,13 @@ import {
 import { DirectorySlot, place, type SlotOptions } from "./disks/directory-slot.js";
 import { noteFailure, takeNotes } from "./disks/failure-notes.js";
 
-/** A log knows its directory by the room that they share. */
+/** A log's directory is identified by the `Room` object that the two share. */
 type OnDisk = Pick<PartitionLog, "room">;
 
-/** Folders of a disk without logs. */
+/** Subdirectories that a disk may contain and still count as empty. */
 const NO_LOGS: ReadonlySet<string> = new Set(["lost+found", "quorum"]);
 
-/** @throws LogDirectoryRefused if one is in use, or belongs to another node or cluster */
+/** @throws LogDirectoryRefused if a directory is in use, or belongs to another node or cluster */
 export async function openLogDirectories(world: World, options: SlotOptions): Promise<LogDirectories> {
   const directories = new LogDirectories(world, { ...options, caches: nodeCaches(world) });
   await directories.open();
@@ -42,7 +45,7 @@ export async function openLogDirectories(world: World, options: SlotOptions): Pr
 }
 
 export class LogDirectories {
-  /** Paths that were asked for before their logs exist, by folder name. */
+  /** The requested log directory for logs that do not exist yet, by partition directory name. */
   readonly preferred = new Map<string, string>();
   readonly #slots: DirectorySlot[];
   readonly #byRoom = new WeakMap<Room, DirectorySlot>();
@@ -57,7 +60,7 @@ export class LogDirectories {
   readonly #replacing = new Set<string>();
   #list = NO_LIST;
   #removed: readonly string[] = [];
-  /** Of `attend`: each is called after a failure. */
+  /** The callbacks of pending `attend` calls, which run after every disk failure. */
   readonly #attending = new Set<() => void>();
 
   constructor(
@@ -86,12 +89,12 @@ export class LogDirectories {
     return this.#removed;
   }
 
-  /** Null while no directory belongs to one. */
+  /** The cluster id, or null if no directory belongs to a cluster yet. */
   get clusterId(): string | null {
     return this.online.find(({ clusterId }) => clusterId !== null)?.clusterId ?? null;
   }
 
-  /** Progress of the start: open logs, of those that were found. */
+  /** Startup progress: the numbers of logs opened and found. */
   get recovery(): { readonly open: number; readonly found: number } {
     const sum = (of: "open" | "found") => this.online.reduce((count, { recovery }) => count + recovery[of], 0);
     return { open: sum("open"), found: sum("found") };
@@ -119,12 +122,12 @@ export class LogDirectories {
     this.#removed = [];
   }
 
-  /** Was the log's directory in use when the broker last ran? */
+  /** Whether the log's directory was in use when the broker last ran. */
   isKnown(log: OnDisk): boolean {
     return isListed(this.#list, this.of(log).directoryId);
   }
 
-  /** Makes the present directories the known ones, once the controller knows what was lost. */
+  /** Persists the current directory list. Call only after the controller has learned which replicas were lost. */
   async saveList(): Promise<void> {
     const list = listWith(this.#list, this.#ids(), this.#removed);
     if (list === NO_LIST) return;
@@ -138,33 +141,36 @@ export class LogDirectories {
     return slot;
   }
 
-  /** Also if that is offline by now. */
+  /** Returns the log's directory, even if it has gone offline. */
   of(log: OnDisk): LogDirectory {
-    return this.slotOf(log).directory as LogDirectory; // it has opened the log
+    return this.slotOf(log).directory as LogDirectory; // not null, because this directory opened the log
   }
 
-  /** A path as people type it, spelled as in `log.dirs`; null if it is not there. */
+  /** Resolves a user-supplied path to its spelling in `log.dirs`, or null if it is not listed. */
   pathOf(text: string): string | null {
     return this.options.paths.find((path) => isSamePath(path, text)) ?? null;
   }
 
-  /** Null if it is not in `log.dirs`, or is offline. */
+  /** Returns the directory at this path, or null if it is offline or not in `log.dirs`. */
   byPath(text: string): LogDirectory | null {
     const path = this.pathOf(text);
     return this.#slots.find((slot) => slot.path === path)?.online ?? null;
   }
 
-  /** By `cordoned.log.dirs`: it gets no new logs. */
+  /** Whether `cordoned.log.dirs` excludes the directory from receiving new logs. */
   isCordoned(path: string): boolean {
     return isDirectoryCordoned(this.options.cordoned?.() ?? [], path);
   }
 
-  /** Is this error the failure of the log's disk, or a consequence of it? That directory is offline then, and the caller goes on without it. */
+  /**
+   * Whether the error is a failure of the log's disk or a consequence of one. If so, that directory is now offline and
+   * the caller continues without it.
+   */
   absorbs(log: OnDisk, error: unknown): boolean {
     return this.slotOf(log).absorbs(error);
   }
 
-  /** Awaits work on a log or a directory. Null if its disk fails first: the work may never end then. */
+  /** Awaits work on a log or directory. Resolves to null if the disk fails first, because the work may never finish. */
   attend<T>(on: OnDisk | DirectorySlot, work: Promise<T>): Promise<T | null> {
     if (this.options.paths.length === 1) return work;
     const slot = () => (on instanceof DirectorySlot ? on : this.slotOf(on)); // a log may move meanwhile
@@ -178,7 +184,7 @@ export class LogDirectories {
     });
   }
 
-  /** The slot for a new log, which counts as `opening` there. @param name of its folder */
+  /** Chooses the slot for a new log and increments its `opening` count. @param name the partition directory name */
   async place(name: string): Promise<DirectorySlot> {
     if (this.#slots.length > 1) await this.#measure.run();
     const slot = this.#choose(name);
@@ -202,25 +208,28 @@ export class LogDirectories {
     return chosen.slot;
   }
 
-  /** Called from within the call that has failed. */
+  /** Registers a listener that is called synchronously from the failed disk operation. */
   onFailure(listener: (slot: DirectorySlot) => void): void {
     this.#failureListeners.push(listener);
   }
 
-  /** Called for each directory that is online now, and for each that replaces a failed one. */
+  /** Calls the listener for each directory that is online now, and later for each replacement directory. */
   onOnline(listener: (directory: LogDirectory) => void): void {
     this.#onlineListeners.push(listener);
     for (const directory of this.online) listener(directory);
   }
 
-  /** Runs work on each directory that is online. One that fails meanwhile is left out. */
+  /** Runs `work` on all online directories concurrently, and stops waiting for any directory that fails. */
   async each(work: (directory: LogDirectory, slot: DirectorySlot) => Promise<unknown>): Promise<void> {
     await Promise.all(
       this.#slots.flatMap((slot) => (slot.online === null ? [] : this.attend(slot, work(slot.online, slot)))),
     );
   }
 
-  /** Opens an empty disk in place of a failed one. A disk that has failed once is trusted again only after the recovery of a restart. */
+  /**
+   * Opens an empty disk in place of a failed one. The failed disk itself is trusted again only after a restart has
+   * recovered its logs.
+   */
   async replace(text: string): Promise<{ readonly ok: true; readonly path: string } | Refusal> {
     const path = this.pathOf(text);
     if (path === null)
@@ -269,7 +278,7 @@ export class LogDirectories {
         { event: "disk-failed", path, detail: errorMessage(cause) },
         'log directory is offline: leadership of its partitions moves to other brokers. If the disk is unmounted or can be repaired, mount it and restart this node. Otherwise mount an empty disk and run "kontiki disks replace"',
       );
-      this.world.events.note({ kind: "disk-failed", path }); // without the error, which may name a topic
+      this.world.events.note({ kind: "disk-failed", path }); // omits the error message, which may contain a topic name
       if (slot.directory !== null) this.world.own(noteFailure(this, slot), "noting the failure of a disk");
       for (const listener of this.#failureListeners) listener(slot);
     });

@@ -1,4 +1,7 @@
-/** Moves replicas between the log directories of this broker, one at a time, in the order in which that was asked for (KIP-113). log/move does the work. */
+/**
+ * Moves replicas between this broker's log directories, one at a time and in request order (KIP-113). The copying is
+ * implemented in log/move.
+ */
 import type { NodeId, Uuid } from "../../platform/base/ids.js";
 import type { MetadataImage } from "../../controller/metadata/image.js";
 import { lacksAwaitedDirectory } from "../../controller/metadata/replica-condition.js";
@@ -17,11 +20,11 @@ import type { LogDirectories } from "./log-directories.js";
 import { keyOf, type Replica } from "./replica.js";
 
 const RATE = "replica.alter.log.dirs.io.max.bytes.per.second";
-/** Directories that are remembered for replicas that do not exist yet. Beyond it the oldest is forgotten. */
+/** The limit on directory preferences stored for replicas that do not exist yet. The oldest is evicted first. */
 const PREFERRED_MAX = 100_000;
-/** A topic's name and a partition's number. */
+/** The maximum length of a partition directory name: a topic name plus a partition number. */
 const NAME_MAX = 260;
-/** The longest single sleep: a move that is cancelled ends after it. */
+/** The maximum duration of one throttling sleep, because a cancelled move stops only after the current sleep. */
 const SLEEP_MAX_MS = 100;
 
 export interface LogMovesParts {
@@ -30,18 +33,18 @@ export interface LogMovesParts {
   readonly nodeId: NodeId;
   readonly settings: SettingsReader<"number">;
   readonly image: () => MetadataImage;
-  /** Its disk has failed. */
+  /** Whether the replica's disk has failed. */
   readonly isOffline: (topicId: Uuid, partition: number) => boolean;
-  /** The replica is in another directory now. */
+  /** Called when the replica has switched to its new directory. */
   readonly onMoved: (replica: Replica) => void;
 }
 
 export interface MoveRequest {
   readonly topic: string;
   readonly partition: number;
-  /** As in `log.dirs`. That of the replica cancels its move. */
+  /** The target, a path in `log.dirs`. Specifying the replica's current directory cancels its move. */
   readonly path: string;
-  /** Bytes a second, if the broker's setting allows as many. */
+  /** The rate limit in bytes per second. The broker's limit applies if it is lower. */
   readonly rate?: number;
 }
 
@@ -50,13 +53,13 @@ export interface MoveOutcome {
   readonly message: string | null;
 }
 
-/** The copy of a replica that will replace it. */
+/** The copy in the target directory that will replace a replica. */
 export interface FutureReplica {
   readonly path: string;
   readonly topic: string;
   readonly partition: number;
   readonly bytes: number;
-  /** About how many offsets it lacks. */
+  /** The approximate number of offsets that remain to be copied. */
   readonly lag: number;
 }
 
@@ -65,16 +68,16 @@ interface Move {
   readonly work: LogMove;
   rate: number;
   isCancelled: boolean;
-  /** Its folder is made, or could not be. */
+  /** Resolves when the future replica's directory has been created, or its creation has failed. */
   begun: Promise<MoveOutcome>;
-  /** Null while it waits for its turn. */
+  /** Resolves when the move has ended. Null while the move is queued. */
   ended: Promise<void> | null;
 }
 
 const DONE: MoveOutcome = { error: "NONE", message: null };
 
 export class LogMoves {
-  /** By the replica's key, in the order of their turns. */
+  /** The moves by replica key, in execution order. */
   readonly #moves = new Map<string, Move>();
   readonly #failures = new WeakMap<Replica, string>();
   readonly #sides = new WeakMap<LogDirectory, Side>();
@@ -88,7 +91,7 @@ export class LogMoves {
     parts.directories.onFailure(({ directory }) => directory !== null && this.#side(directory).onOffline());
   }
 
-  /** Before any log is opened. Moves that were interrupted begin again once their replicas are open. */
+  /** Recovers interrupted moves, which restart once their replicas are open. Call before any log is opened. */
   async start(): Promise<void> {
     const { directories } = this.parts;
     const sides = directories.online.map((directory) => this.#side(directory));
@@ -101,14 +104,14 @@ export class LogMoves {
     }
   }
 
-  /** A directory may have been asked for since the log was placed. */
+  /** Starts a move if a directory was requested after the log had been placed. */
   onOpened(replica: Replica): void {
     const { topic, partition, log } = replica;
     const path = this.parts.directories.preferred.get(log.key);
     if (path !== undefined) this.world.own(this.move({ topic, partition, path }), "moving a replica between disks");
   }
 
-  /** Resolves once the move has its place in the queue, which a restart keeps. The errors are Kafka's. */
+  /** Resolves once the move is queued. The move survives a restart. The error codes match Kafka's. */
   async move(request: MoveRequest): Promise<MoveOutcome> {
     const { topic, partition, rate = Infinity } = request;
     const { directories, replicas, image, isOffline } = this.parts;
@@ -124,7 +127,8 @@ export class LogMoves {
     const replica = exists ? replicas.get(keyOf(known.id, partition)) : undefined;
     const source = replica === undefined ? null : directories.of(replica.log);
     const p = source === null || source === target ? null : (known?.partition(partition) ?? null);
-    // In an awaited directory, the log would count as the last complete replica.
+    // Moved into a directory that the controller is waiting for, an outdated log would count as the last complete
+    // replica.
     if (p !== null && lacksAwaitedDirectory(image(), p, this.parts.nodeId, source?.directoryId))
       return refuse("KAFKA_STORAGE_ERROR", 'the log may be outdated: see "kontiki explain partition"');
     if (source !== target && directories.isCordoned(path))
@@ -148,7 +152,7 @@ export class LogMoves {
     before.isCancelled = true;
     before.work.interrupt();
     await this.#run(before);
-    return this.move(request); // it may have been too late to cancel
+    return this.move(request); // the previous move may have completed despite the cancellation
   }
 
   *futures(): Iterable<FutureReplica> {
@@ -158,12 +162,12 @@ export class LogMoves {
     }
   }
 
-  /** Why the replica's last move has failed; null if it has not. */
+  /** The reason that the replica's last move failed, or null. */
   failureOf(replica: Replica): string | null {
     return this.#failures.get(replica) ?? null;
   }
 
-  /** Moves that are not complete keep their folders, and begin again after the next start. */
+  /** Stops all moves. Incomplete moves keep their directories and restart at the next startup. */
   async close(): Promise<void> {
     this.#closed = true;
     for (const { work } of this.#moves.values()) work.interrupt();
@@ -198,7 +202,7 @@ export class LogMoves {
     for (const move of this.#moves.values()) if (move.ended === null) return void this.#run((this.#running = move));
   }
 
-  /** Out of turn for a move that can only end. */
+  /** Runs a move once. A cancelled or failed move bypasses the queue, because it only has to clean up. */
   #run(move: Move): Promise<void> {
     if (move.ended === null) this.world.own((move.ended = this.#carryOut(move)), "moving a replica between disks");
     return move.ended;
@@ -218,7 +222,7 @@ export class LogMoves {
       if (isFailure) this.#failures.set(replica, failure);
       if (isFailure) this.world.logger.warn({ ...fields, detail: failure }, "failed to move replica to another disk");
       move.isCancelled = true;
-      await this.world.clock.yield(); // a disk that has just failed is offline by then
+      await this.world.clock.yield(); // lets a disk that has just failed go offline
       await attempt(() => work.discard());
     }
     this.#moves.delete(replica.key);
@@ -240,7 +244,7 @@ export class LogMoves {
       await attempt(async () => void (remove = await work.vacate()));
     });
     await attempt(remove);
-    if (failure !== null) await this.world.clock.yield(); // a disk that has just failed is offline by then
+    if (failure !== null) await this.world.clock.yield(); // lets a disk that has just failed go offline
     const left = work.isSwitched ? work.source : work.target;
     if (this.parts.directories.byPath(left.directory.path) === null) this.parts.replicas.onLeftBehind();
     if (failure !== null) throw new MoveEnded(failure);
@@ -277,12 +281,12 @@ function refuse(error: ErrorName, message: string): MoveOutcome {
   return { error, message };
 }
 
-/** @returns why it failed, or null */
+/** @returns the failure message, or null on success */
 function attempt(work: () => Promise<void>): Promise<string | null> {
   return work().then(() => null, reasonOf);
 }
 
-/** @throws what is no reason to end only a move */
+/** Returns the message of an error that only fails the move. @throws any other error */
 function reasonOf(error: unknown): string {
   if (error instanceof MoveEnded || error instanceof DiskFault) return error.message;
   throw error;

@@ -1,19 +1,20 @@
 /**
- * A list of the replicas that acknowledge records before they are synced (kontiki.acks.durable=false). After a power failure such a replica may have lost
- * acknowledged records without a trace, and at the next start its topic's settings are not known before the broker registers. So a replica is in the list on
- * the disk before it acknowledges anything like that, and is never removed: an extra entry costs a refetch after a power failure, a missing one would cost records.
- * Each log directory has the whole list, since logs move between them.
+ * A persistent list of the replicas that acknowledge records before syncing them (kontiki.acks.durable=false). After a
+ * power failure, such a replica may have silently lost acknowledged records, and topic settings are unknown at startup
+ * until the broker registers. A replica is therefore listed on disk before it acknowledges unsynced records, and is
+ * never removed: an extra entry costs a refetch after a power failure, whereas a missing entry would lose records.
+ * Every log directory stores the whole list, because logs can move between directories.
  */
 import { writeFileAtomically } from "../../platform/world/atomic-file.js";
 import { ifRoom } from "../../platform/world/full-disk.js";
 import type { LogDirectories } from "./log-directories.js";
 
-/** Released with this name. */
+/** Released versions use this file name, so it must not change. */
 const FILE = "kontiki-lax-replicas";
 const RETRY_MS = 1_000;
 
 export class NonDurableReplicas {
-  readonly #listed = new Set<string>(); // on the disk
+  readonly #listed = new Set<string>(); // the keys that have been persisted
   readonly #wanted = new Set<string>();
   #writing: Promise<void> | null = null;
 
@@ -35,13 +36,16 @@ export class NonDurableReplicas {
     return this.#listed.has(key);
   }
 
-  /** Resolves when it is listed on the disk, which may wait for room. One write at a time, which includes everything added meanwhile. */
+  /**
+   * Resolves once the replica is listed on disk, which may require waiting for disk space. Only one write runs at a
+   * time, and it includes all pending additions.
+   */
   async add(key: string): Promise<void> {
     this.#wanted.add(key);
     while (!this.#listed.has(key)) await (this.#writing ??= this.#write());
   }
 
-  /** Writes the list to directories that may be new. */
+  /** Rewrites the list in all directories, so that newly added directories have it. */
   async spread(): Promise<void> {
     if (this.#listed.size === 0) return;
     await this.#writing;

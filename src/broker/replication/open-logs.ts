@@ -1,4 +1,4 @@
-/** Opens a broker's logs: all on the disk when it starts, and later one by one as they are assigned to it. */
+/** Opens a broker's logs: all existing logs at startup, and individual logs later as they are assigned. */
 import type { Uuid } from "../../platform/base/ids.js";
 import { isCrowded, isFull } from "../../platform/world/disk.js";
 import type { World } from "../../platform/world/world.js";
@@ -9,7 +9,7 @@ const PARALLEL = 16;
 const RETRY_MS = 1_000;
 const FULL_RETRY_MS = 250;
 
-/** Opens a few logs at a time. Folders without a topic id are left as they are. */
+/** Opens a log directory's logs a few at a time. Partition directories without a topic id are only reported. */
 export async function openLogs(
   directory: LogDirectory,
   settings: LogSettings,
@@ -29,7 +29,10 @@ export async function openLogs(
   }
 }
 
-/** Retries while the process has too many open files, the disk is full, or another log uses the folder; the node serves its other logs meanwhile. Null once the log is not wanted any more. */
+/**
+ * Opens a log, retrying while there are too many open files, the disk is full, or another log uses the partition
+ * directory. The node serves its other logs meanwhile. Returns null if the log is no longer needed.
+ */
 export async function openWithRetries(
   world: World,
   directory: LogDirectory,

@@ -1,4 +1,4 @@
-/** What the replica manager is given, and hands on to the parts that it is made of. */
+/** The dependencies of the replica manager, which it passes on to its components. */
 import type { NodeId, Uuid } from "../../platform/base/ids.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
 import type { BrokerDefaults } from "../../controller/metadata/setting-layers.js";
@@ -19,10 +19,10 @@ export interface ReplicaManagerParts {
   readonly defaults: BrokerDefaults;
   /** The inter-broker listener. */
   readonly listener: string;
-  /** For an inter-broker listener with TLS. */
+  /** The certificates to use if the inter-broker listener has TLS. */
   readonly tls?: PeerTls;
-  /** Left out if there are no transactions. */
+  /** Omitted if transactions are unsupported. */
   readonly verifier?: TransactionVerifier;
-  /** Left out if there is no registry: then a topic that demands schemas takes no records. */
+  /** Omitted if there is no schema registry. Topics that require schemas then reject all records. */
   readonly schemas?: SchemaVerifier;
 }

@@ -1,6 +1,6 @@
 /**
- * Detects stalled partitions and measures catch-ups, for `kontiki status` and metrics. It samples the partitions led
- * here on a timer: appends pay nothing, and a log whose disk hangs raises no event that could be waited for.
+ * Detects stalled partitions and measures follower catch-up, for `kontiki status` and metrics. It samples this broker's
+ * leaders on a timer, because that adds no cost to appends and a hung disk produces no event.
  */
 import type { NodeId } from "../../platform/base/ids.js";
 import type { MetadataImage } from "../../controller/metadata/image.js";
@@ -12,13 +12,16 @@ import { CatchUpMeter } from "./catch-up-meter.js";
 import { type LeaderView, maximalIsr } from "./leader/leader-view.js";
 import type { Replica } from "./replica.js";
 
-/** Longer than a failover, or a commit with several slow fsyncs; shorter than a producer's request timeout. */
+/**
+ * A partition is stalled after this long without a commit. This is longer than a failover or several slow fsyncs, but
+ * shorter than a producer's request timeout.
+ */
 const STALLED_MS = 10_000;
 const SAMPLE_MS = 1_000;
 /** Beyond 10,000 replicas the interval grows, so that the share of CPU time stays constant. */
 const SAMPLE_MS_PER_REPLICA = 0.1;
 const YIELD_AFTER = 2_000;
-/** Responses that arrive faster are not reported. */
+/** A fetch response is reported as slow once its transfer has taken this long. */
 const SLOW_RESPONSE_MS = 2_000;
 
 export interface ProgressParts {
@@ -54,7 +57,7 @@ export class ReplicationProgress {
     this.#timer?.cancel();
   }
 
-  /** False if all three lists below are empty. Its cost does not depend on the number of partitions. */
+  /** Whether `stalled`, `catchUps` or `incoming` has any entries. The cost is independent of the partition count. */
   get hasReport(): boolean {
     return this.#stalled.length > 0 || this.#meters.size > 0 || this.incoming().length > 0;
   }
@@ -114,8 +117,8 @@ export class ReplicationProgress {
   }
 
   /**
-   * Followers that are down, or whose disk is full or has failed, are not expected to catch up. One on a slow disk
-   * counts only while it does not keep up.
+   * Samples the out-of-sync followers. A follower that is down, or whose disk is full or failed, is not expected to
+   * catch up. A follower on a slow disk is included only while it is lagging.
    */
   #sampleFollowers(replica: Replica, view: LeaderView, nowMs: number): void {
     const image = this.parts.image();

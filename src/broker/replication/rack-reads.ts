@@ -1,9 +1,10 @@
 /**
- * Consumers read from a follower in their own rack (KIP-392). The leader sends a consumer to such a follower, and a follower that cannot serve it sends it back. Both do so
- * by naming a preferred read replica: after an error some clients would stay where they are for minutes.
+ * Lets consumers fetch from a follower in their own rack (KIP-392). The leader redirects a consumer to such a follower,
+ * and a follower that cannot serve the consumer redirects it back. Both use the preferred read replica field, because
+ * after an error some clients would keep using the same broker for minutes.
  *
- * The leader asks more of a follower than the follower does of itself, so that the two do not keep sending a consumer to each other. For the same reason only the leader's
- * value of the setting counts.
+ * To prevent redirect loops, the leader applies stricter conditions to a follower than the follower applies to itself,
+ * and only the leader's value of the setting is used.
  */
 import type { NodeId } from "../../platform/base/ids.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
@@ -18,13 +19,16 @@ import type { ConsumerRack, PartitionRef } from "./replicas.js";
 
 export const FROM_FOLLOWERS = "kontiki.fetch.from.followers";
 
-/** Builds that support this feature level serve consumers as followers. */
+/** The feature level from which a follower can serve consumers. */
 const SERVING_LEVEL = 4;
-/** How much longer than an idle fetch waits a follower may be silent, for the leader; and a leader, for the follower. */
+/** How long a follower or leader may be silent, beyond replica.fetch.wait.max.ms, before follower reads stop. */
 const FOLLOWER_SILENCE_MS = 1_000;
 const LEADER_SILENCE_MS = 3_000;
 
-/** The first follower in the ISR that has this offset, and that `isNear`. The order is that of the replicas, which spreads partitions over the brokers of a rack. */
+/**
+ * Returns the first in-sync follower that has this offset and satisfies `isNear`. Using the assignment order spreads
+ * partitions over the brokers of a rack.
+ */
 export function preferredFollower(
   view: Pick<LeaderView, "isr" | "proposed" | "followers">,
   offset: number,
@@ -37,7 +41,7 @@ export function preferredFollower(
   return null;
 }
 
-/** Is the broker in the consumer's rack, and can the consumer read there? */
+/** Whether the broker is in the consumer's rack and can serve that consumer. */
 export function servesRack(broker: BrokerState | null, { rack, listener }: ConsumerRack): boolean {
   if (broker?.rack !== rack || broker.fenced || broker.stopping) return false;
   return broker.features.max >= SERVING_LEVEL && broker.listeners.some(({ name }) => name === listener);
@@ -52,7 +56,7 @@ export interface RackReadsParts {
 }
 
 export class RackReads {
-  /** The last fetch of each follower, of any partition: an idle partition is not listed in it. */
+  /** The time of each follower's last fetch. It is tracked per broker, because fetches do not list idle partitions. */
   readonly #fetchedMs = new Map<NodeId, number>();
   readonly #idleFetchMs: number;
 
@@ -67,7 +71,7 @@ export class RackReads {
     this.#fetchedMs.set(follower, this.clock.nowMs());
   }
 
-  /** On the leader: where this consumer should read; null for here. */
+  /** On the leader: returns the consumer's preferred read replica, or null to keep it on this broker. */
   preferred(view: LeaderView, offset: number, consumer: ConsumerRack): NodeId | null {
     if (!consumer.mayRedirect || this.#isHere(consumer)) return null;
     const { image } = this.parts.coordination;
@@ -85,7 +89,10 @@ export class RackReads {
     return this.parts.replicas.get(keyOf(topicId, partition)) ?? null;
   }
 
-  /** On a follower: does it have this offset, and everything that is committed, as far as a leader that still responds has said? */
+  /**
+   * On a follower: whether it may serve this offset. It must have the offset and all committed records, according to a
+   * leader that has responded recently.
+   */
   serves(replica: Replica, offset: number): boolean {
     const { log } = replica;
     if (replica.busy || replica.isCorrupt || !replica.isCaughtUp || offset < log.start || offset > log.end)
@@ -94,13 +101,15 @@ export class RackReads {
     return this.clock.nowMs() - this.parts.fetchers.respondedMs(replica) <= this.#idleFetchMs + LEADER_SILENCE_MS;
   }
 
-  /** While its disk hangs a follower leaves the partition out of its fetches, and so learns of no newer high watermark. */
+  /** ISR membership matters because a follower with a hung disk stops fetching, so its high watermark becomes stale. */
   #isInSync({ topicId, partition }: Replica): boolean {
     const { coordination, nodeId } = this.parts;
     return coordination.image.topicById(topicId)?.partition(partition)?.isr.includes(nodeId) === true;
   }
 
-  /** As far as the metadata says: what the leader was started with is unknown here. */
+  /**
+   * Whether the leader's dynamic configuration disables follower reads. Its static configuration is not visible here.
+   */
   #leaderKeepsConsumers({ role }: Replica): boolean {
     if (role.name !== "follower") return false;
     const valueOf = (broker: string) => this.parts.coordination.image.config("broker", broker).get(FROM_FOLLOWERS);

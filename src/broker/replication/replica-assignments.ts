@@ -24,7 +24,7 @@ import type { LocalReplicas } from "./local-replicas.js";
 import type { ReplicaManagerParts } from "./parts.js";
 import { keyOf, type Replica } from "./replica.js";
 
-/** Called for each leader epoch. @param leadership null when this broker leads the partition no longer */
+/** Called for each leader epoch. @param leadership null if this broker is no longer the partition's leader */
 export type LeadershipListener = (partition: number, leadership: { readonly epoch: Epoch } | null) => void;
 
 export class ReplicaAssignments {
@@ -107,7 +107,7 @@ export class ReplicaAssignments {
     const own = image.broker(nodeId);
     // In metadata from before this incarnation registered, no leader epoch is ours.
     if (own === null || own.incarnation !== incarnation) return;
-    if (own.epoch === this.#reportedMissingIn) return; // the registration that reports the loss is on its way
+    if (own.epoch === this.#reportedMissingIn) return; // the registration that reports the loss is in flight
     const missing = missingLogs(image, nodeId, (topicId, partition) =>
       this.replicas.hasFound(topicId, partition)
         ? !this.disks.mayBeOutdated(image, { topicId, partition })
@@ -123,7 +123,8 @@ export class ReplicaAssignments {
     }
     this.#registered = true;
     this.disks.begin(image);
-    this.replicas.moveStrays(image, nodeId); // first: a topic that was deleted and created again needs their folders
+    // This runs first, because a recreated topic needs the directory names of the stray logs.
+    this.replicas.moveStrays(image, nodeId);
     for (const topic of image.topics())
       for (let i = 0; i < topic.partitionCount; i++) this.#consider(topic.partition(i));
   }
@@ -154,7 +155,7 @@ export class ReplicaAssignments {
     return effectiveMinIsr(this.parts.coordination.image, topic, replicas, this.parts.defaults);
   }
 
-  /** Applies one partition's newest state, in its lane. */
+  /** Applies a partition's latest metadata, ordered after the other tasks in its serial queue. */
   #consider(partition: PartitionImage | null): void {
     if (partition === null) return;
     const { nodeId, coordination } = this.parts;
@@ -176,7 +177,7 @@ export class ReplicaAssignments {
       return now?.replicas.includes(nodeId) === true && !this.disks.isOffline(now.topicId, now.index) ? now : null;
     };
     void lanes.run(key, async () => {
-      // A partition that has left the image meanwhile is not opened: it would wait for a folder that stays in use.
+      // Skip a partition that was deleted meanwhile: opening it would wait for a directory that stays in use.
       const replica =
         newest() === null ? null : await this.replicas.open(topic.name, partition, () => newest() !== null);
       if (replica === null) return;
@@ -280,10 +281,11 @@ export class ReplicaAssignments {
 }
 
 /**
- * Finds replicas of this broker whose logs are not on its disk: the folder is missing, or its topic id cannot be read.
+ * Finds this broker's replicas that have no log on disk, because the partition directory is missing or its topic id is
+ * unreadable.
  *
- * Only those in the ISR or the ELR are returned: they could be elected, and would lead with an empty log. Others fetch
- * everything first, as for a topic that was created while this broker was down. `has` is asked for each replica.
+ * Only ISR and ELR members are returned, because they could be elected with an empty log. Other replicas must first
+ * catch up anyway, as for a topic that was created while this broker was down. `has` is called for every replica.
  */
 export function missingLogs(
   image: MetadataImage,

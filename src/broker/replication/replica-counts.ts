@@ -1,4 +1,4 @@
-/** Counts this broker's replicas, without an object for each: a scrape may count ten thousand. */
+/** Counts this broker's replicas without allocating per replica, because a metrics scrape may cover ten thousand. */
 import type { Replica } from "./replica.js";
 
 export type ReplicaCounts = Readonly<ReturnType<typeof countReplicas>>;
@@ -8,9 +8,12 @@ export function countReplicas(replicas: Iterable<Replica>) {
     leaders: 0,
     followers: 0,
     offline: 0,
-    /** Partitions led here whose ISR is smaller than the replication factor. Replicas that a reassignment adds are not counted as missing. */
+    /**
+     * Partitions led here whose ISR is smaller than the replication factor. Replicas that a reassignment adds are not
+     * counted as missing.
+     */
     underReplicated: 0,
-    /** The same, with replicas that a reassignment adds. */
+    /** Like `underReplicated`, but replicas that a reassignment adds count as missing. */
     incomplete: 0,
     atMinIsr: 0,
     underMinIsr: 0,

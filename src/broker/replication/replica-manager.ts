@@ -1,9 +1,9 @@
 /**
- * Every replica that this broker holds, as leader or follower: follows the metadata image, runs the fetchers, proposes ISR changes, and serves API handlers and
- * coordinators.
+ * Manages all leader and follower replicas on this broker: applies the metadata image, runs the fetchers, proposes ISR
+ * changes, and serves API handlers and coordinators.
  *
  *   metadata image ──▶ ReplicaAssignments ──▶ LocalReplicas (logs)   FetcherManager (follower/)
- *   requests ────────▶ this ──▶ Appender, Reader and others in leader/
+ *   requests ────────▶ ReplicaManager ──▶ Appender, Reader and others in leader/
  */
 import { assert } from "../../platform/base/assert.js";
 import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
@@ -70,7 +70,7 @@ export class ReplicaManager {
   readonly compaction: ReplicaCompaction;
   /** Moves replicas between the log directories. */
   readonly moves: LogMoves;
-  /** Makes room on disks that are near their reserve. */
+  /** Frees disk space when it approaches the reserve. */
   readonly pressure: DiskPressure;
   readonly progress: ReplicationProgress;
   readonly #signal = new ReplicaSignal();
@@ -157,7 +157,10 @@ export class ReplicaManager {
     );
   }
 
-  /** Opens the logs on the disk before the broker registers, so that the registration reports lost ones. Then applies the metadata. */
+  /**
+   * Opens the logs on the disk before the broker registers, so that the registration reports lost ones. Then applies
+   * the metadata.
+   */
   async start(): Promise<void> {
     const { coordination } = this.parts;
     await this.moves.start();
@@ -176,7 +179,7 @@ export class ReplicaManager {
     coordination.onImage((image, previous, changes) => this.#assignments.onImage(image, previous, changes));
   }
 
-  /** Appends what a client, or a coordinator, sent to partitions led here. */
+  /** Appends a client's or coordinator's records to partitions that this broker leads. */
   produce(items: readonly ProduceItem[], options: ProduceOptions): Appended {
     return this.#appender.append(items, options);
   }
@@ -189,7 +192,7 @@ export class ReplicaManager {
     return syncMs;
   }
 
-  /** AppendCopied of one partition. */
+  /** Handles AppendCopied for one partition. */
   appendCopied(item: ProduceItem, timeoutMs: number): Promise<CopyOutcome> {
     const refused = (message: string | null) =>
       ({ error: "KAFKA_STORAGE_ERROR", message, start: -1, end: -1 }) as const;
@@ -200,41 +203,42 @@ export class ReplicaManager {
   }
 
   /**
-   * Reads from partitions in the given order under KIP-74's limits and waits for `minBytes`. An error, a divergence or a full response ends the wait. For followers
-   * the fetch offset is taken as their durable end. Sessions are resolved before (broker/server/fetch/sessions.ts).
-   * `release` of the result must be called when its bytes are sent or dropped.
+   * Reads the partitions in the given order within the KIP-74 size limits, and waits for `minBytes`. An error, a
+   * divergence or a full response ends the wait. A follower's fetch offset is recorded as its durable end offset. The
+   * caller resolves fetch sessions (broker/server/fetch/sessions.ts), and must call the result's `release` once its
+   * bytes are sent or dropped.
    */
   read(items: readonly FetchItem[], options: FetchOptions): Eventually<FetchOutcome> {
     return this.#reader.read(items, options);
   }
 
-  /** The same, for callers that await it anyway. */
+  /** Like `read`, but always returns a promise. */
   async fetch(items: readonly FetchItem[], options: FetchOptions): Promise<FetchOutcome> {
     return await this.#reader.read(items, options);
   }
 
-  /** Serves the tail of a follower's connection. */
+  /** Creates the leader's side of tail replication for a follower's connection. */
   feedTail(link: TailLink): TailFeed {
     return new TailFeed(this.#feeding, link);
   }
 
-  /** Calls back each time that the replica moves; returns how to unsubscribe. */
+  /** Calls `onMove` whenever the replica's offsets or role change. @returns a function that unsubscribes */
   watch(topicId: Uuid, partition: number, onMove: () => void): () => void {
     return this.#signal.on(keyOf(topicId, partition), onMove);
   }
 
-  /** ListOffsets of one partition. */
+  /** Handles ListOffsets for one partition. */
   listOffset(which: PartitionRef, options: ListOffsetOptions): Promise<ListOffsetOutcome> {
     const found = this.#replicas.findLeader(which);
     return this.#onDisk(found, listOffset(this.world, found, options), { error: "KAFKA_STORAGE_ERROR" });
   }
 
-  /** OffsetForLeaderEpoch of one partition. */
+  /** Handles OffsetForLeaderEpoch for one partition. */
   endOfEpoch(which: PartitionRef, options: { readonly currentEpoch: number; readonly epoch: number }): EpochEnd {
     return endOfEpoch(this.#replicas.findLeader(which), options);
   }
 
-  /** DeleteRecords: waits until every live replica's start has moved, or the deadline. */
+  /** Handles DeleteRecords: waits until every live replica has advanced its log start offset, or until the timeout. */
   deleteRecords(which: PartitionRef, options: DeleteOptions): Promise<DeleteOutcome> {
     const found = this.#replicas.findLeader(which);
     const deleting = deleteRecords(found, options, this.purgatory, this.parts.coordination);
@@ -262,22 +266,25 @@ export class ReplicaManager {
     );
   }
 
-  /** Followers here that are in sync, and need no Fetch. */
+  /** The number of local follower replicas that use tail replication instead of Fetch. */
   get tailingCount(): number {
     return this.#fetchers.tailing;
   }
 
-  /** Replicas whose disk has failed. */
+  /** The number of replicas whose disk has failed. */
   get offlineCount(): number {
     return this.#assignments.disks.offlineCount;
   }
 
-  /** Each directory of `log.dirs` with its logs, for DescribeLogDirs. @param only these, and no strays */
+  /**
+   * Describes each log directory and its logs, for DescribeLogDirs.
+   * @param only restricts the result to these replicas, and omits stray logs
+   */
   describeDirectories(only?: () => Iterable<Replica>): Promise<readonly DirectoryDescription[]> {
     return describeDirectories(this.directories, only ?? (() => this.held), { withStrays: only === undefined });
   }
 
-  /** Takes an empty disk in place of a failed one, and fetches its replicas again. */
+  /** Replaces a failed disk with an empty one, and fetches its replicas again. */
   replaceDirectory(path: string): Promise<Replaced | Refusal> {
     return this.#assignments.disks.replace(path);
   }
@@ -304,9 +311,10 @@ export class ReplicaManager {
   }
 
   /**
-   * Ends a producer's transaction in a partition led here. Resolves once the marker is committed.
-   * @param linkedMs when the connection that brings the marker was opened, by the World's clock. If this broker became leader later, the marker is refused: another
-   * leader may have written it already, and the producer's next transaction may be open.
+   * Writes a transaction marker to a partition that this broker leads. Resolves once the marker is committed.
+   * @param linkedMs the `World` clock time at which the marker's connection was opened. If this broker became leader
+   *   later, the marker is rejected: another leader may have already written it, and the producer's next transaction
+   *   may be open.
    */
   async endTransaction(
     which: PartitionRef,
@@ -326,14 +334,14 @@ export class ReplicaManager {
   }
 
   /**
-   * Markers for this topic's partitions go through its coordinators, whose state they change: `write` appends them (LeaderLog.appendEnd) and resolves as
-   * `endTransaction` does.
+   * Routes this topic's transaction markers through its coordinators, because markers change their state. `write`
+   * appends the marker (`LeaderLog.appendEnd`) and resolves like `endTransaction`.
    */
   onTransactionEnd(topic: string, write: (partition: number, end: TransactionEnd) => Promise<ErrorName>): void {
     this.#enders.set(topic, write);
   }
 
-  /** DescribeProducers of one partition, led or followed here. */
+  /** Handles DescribeProducers for one partition, on its leader or a follower. */
   describeProducers(which: PartitionRef, max?: number): Outcome<readonly ProducerState[]> {
     const found = this.#replicas.findLeader(which);
     if (found.ok) return { ok: true, value: [...found.replica.log.producers(max)] };

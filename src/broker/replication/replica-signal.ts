@@ -1,11 +1,13 @@
 /**
- * Notifies listeners that a replica has moved: its log's start or end, its high watermark, its role, or its followers' offsets.
+ * Notifies listeners of a replica "move": a change of its log start or end offset, high watermark, role or follower
+ * offsets.
  *
- *   log written or synced ─┐                           ┌─▶ purgatory: waiting requests check again
- *   follower has fetched ──┼─▶ Replica.notifyMoved() ──┼─▶ ISR proposals, checkpoint of high watermarks
- *   role or ISR changed ───┘                           └─▶ listeners of one partition: followers' fetch sessions, the fetcher
+ *   log written or synced ─┐                           ┌─▶ purgatory: rechecks delayed requests
+ *   follower has fetched ──┼─▶ Replica.notifyMoved() ──┼─▶ ISR proposals, high watermark checkpoint
+ *   role or ISR changed ───┘                           └─▶ per-partition listeners: fetch sessions, the fetcher
  *
- * This runs for every append: `emit` allocates nothing, and a listener only notes that there is work. It may unsubscribe while it is called.
+ * This runs for every append, so `emit` allocates nothing and listeners only schedule work. A listener may unsubscribe
+ * during its own call.
  */
 import type { Replica } from "./replica.js";
 
@@ -13,15 +15,15 @@ type Listener = () => void;
 
 export class ReplicaSignal {
   readonly #all: ((replica: Replica) => void)[] = [];
-  /** By key of the partition, not by replica: a subscription outlives a replica that is closed and opened again. */
+  /** Keyed by partition, not by replica object, so that a subscription survives the reopening of a replica. */
   readonly #byPartition = new Map<string, Set<Listener>>();
 
-  /** Calls back after each move of any replica, for as long as this broker lives. */
+  /** Permanently subscribes to offset and role changes of all replicas. */
   onAny(listener: (replica: Replica) => void): void {
     this.#all.push(listener);
   }
 
-  /** Calls back after each move of one partition's replica. @returns how to unsubscribe */
+  /** Subscribes to offset and role changes of one partition's replica. @returns a function that unsubscribes */
   on(key: string, listener: Listener): () => void {
     let listeners = this.#byPartition.get(key);
     if (listeners === undefined) this.#byPartition.set(key, (listeners = new Set()));

@@ -1,4 +1,4 @@
-/** One replica on this broker: its log, its role, its high watermark. Decisions are in leader-view.ts; this joins them with the log. */
+/** One replica on this broker: its log, role and high watermark. It applies the rules in leader-view.ts to the log. */
 import { assert } from "../../platform/base/assert.js";
 import {
   epoch as toEpoch,
@@ -37,7 +37,10 @@ export interface TopicRules {
 }
 
 export type Role =
-  /** `since`: the first of the consecutive leader epochs that this broker has led, which began at `sinceMs`. The log was not truncated during them. */
+  /**
+   * `since`: the first of the consecutive leader epochs that this broker has led, which began at `sinceMs`. The log was
+   * not truncated during them.
+   */
   | { readonly name: "leader"; readonly view: LeaderView; readonly since: Epoch; readonly sinceMs: number }
   | { readonly name: "follower"; readonly leader: NodeId; readonly epoch: Epoch }
   | { readonly name: "offline"; readonly epoch: Epoch };
@@ -47,7 +50,7 @@ export interface ReplicaInspection {
   readonly partition: number;
   readonly role: "leader" | "follower" | "offline";
   readonly epoch: number;
-  /** Of a leader; -1 otherwise. It rises with each change of the ISR. */
+  /** The partition epoch, which increases with each ISR change. -1 unless this replica is the leader. */
   readonly partitionEpoch: number;
   readonly start: number;
   readonly highWatermark: number;
@@ -63,7 +66,7 @@ export interface ReplicaParts {
   /** Reports to the controller that the disk has lost or corrupted a part of this log. */
   readonly onLost: () => void;
   readonly nowMs: () => number;
-  /** Awaits work on the log; null if its disk fails and the broker goes on. */
+  /** Awaits work on the log. Resolves to null if the disk fails and the broker continues without it. */
   readonly onDisk: (work: Promise<void>) => Promise<void | null>;
   readonly knowsConditions: () => boolean;
   readonly traffic: TopicTraffic;
@@ -74,15 +77,17 @@ export class Replica {
   readonly traffic: TopicTraffic;
 
   role: Role = { name: "offline", epoch: toEpoch(-1) };
-  /** Another member of the ISR, which has no room and cannot be done without. */
+  /** A follower whose disk is full but that must stay in the ISR, or null. */
   markedFull: NodeId | null = null;
   /** A follower's high watermark; a leader's is in its view. */
   #mark: number;
-  /** The latest that the leader sent in this leader epoch; -1 before the first. It may lie above the end of our disk. */
+  /** The leader's latest high watermark in this epoch, or -1 if none has arrived. It may exceed our synced end. */
   #leaderHighWatermark = -1;
   #writtenEnd: number; // at the last call of `progressed`
   #busy: Promise<void> | null = null;
-  /** Leader epoch in which the corruption was reported to the controller; -1 once it is truncated. */
+  /**
+   * The leader epoch in which corruption was reported to the controller. Reset to -1 when the corruption is removed.
+   */
   #reportedInEpoch = -1;
   #corruptAt: number | null = null;
   #corruptionLoggedMs = -Infinity;
@@ -107,7 +112,7 @@ export class Replica {
     this.parts.signal.emit(this);
   }
 
-  /** `markedFull`, while the controller keeps that up to date. */
+  /** Returns `markedFull`, or null if the controller does not keep replica conditions up to date. */
   get fullFollower(): NodeId | null {
     return this.markedFull !== null && this.parts.knowsConditions() ? this.markedFull : null;
   }
@@ -125,7 +130,8 @@ export class Replica {
   }
 
   get highWatermark(): Offset {
-    return (this.role.name === "leader" ? this.role.view.highWatermark : this.#mark) as Offset; // one of the logs' ends
+    // The cast is safe, because a high watermark is always some replica's log end offset.
+    return (this.role.name === "leader" ? this.role.view.highWatermark : this.#mark) as Offset;
   }
 
   /** The last stable offset: the end of what read_committed consumers receive. */
@@ -138,7 +144,7 @@ export class Replica {
     return this.role.name === "leader" ? this.role.view.epoch : this.role.epoch;
   }
 
-  /** The end of what this broker acknowledges: the synced end, or the written end on non-durable topics. */
+  /** The offset up to which this replica acknowledges: the synced end, or the written end on non-durable topics. */
   get countedEnd(): Offset {
     return this.rules.durable ? this.log.durableEnd : this.log.keptEnd;
   }
@@ -150,7 +156,7 @@ export class Replica {
     return { offset: end, lastEpoch };
   }
 
-  /** Of a follower: it has everything up to the leader's latest high watermark. */
+  /** Whether this follower has all records up to the leader's latest high watermark. */
   get isCaughtUp(): boolean {
     return this.#leaderHighWatermark >= 0 && this.#leaderHighWatermark <= this.log.end;
   }
@@ -160,7 +166,7 @@ export class Replica {
     return this.role.name === "follower" && this.log.end < this.#leaderHighWatermark;
   }
 
-  /** The log has a corrupt range with more records behind it. */
+  /** Whether the log has a corrupt range with more records after it. */
   get isCorrupt(): boolean {
     return this.log.isDamaged && this.log.intact.end < this.log.end;
   }
@@ -173,18 +179,18 @@ export class Replica {
     return first < end ? toOffset(first) : null;
   }
 
-  /** A read has found a wrong checksum. */
+  /** Records that a read found an invalid checksum at this offset. */
   noteCorruption(at: Offset): void {
     if (this.#corruptAt === null || this.#corruptAt < this.log.start || at < this.#corruptAt) this.#corruptAt = at;
   }
 
-  /** The damaged records were given up. */
+  /** Clears the corruption state after the corrupt records were discarded. */
   forgetCorruption(): void {
     this.#corruptAt = null;
     this.#reportedInEpoch = -1;
   }
 
-  /** True once in an interval: clients retry the same corrupt batch 20 times a second. */
+  /** Rate-limits logging, because clients retry the same corrupt batch 20 times per second. */
   shouldLogCorruption(): boolean {
     const nowMs = this.parts.nowMs();
     if (nowMs - this.#corruptionLoggedMs < CORRUPTION_LOG_INTERVAL_MS) return false;
@@ -192,14 +198,17 @@ export class Replica {
     return true;
   }
 
-  /** Reports it to the controller, once in a leader epoch. It is marked on the disk first, so that after a crash the next start reports it. */
+  /**
+   * Reports corruption to the controller, once per leader epoch. A marker is written to disk first, so that the next
+   * startup reports the corruption after a crash.
+   */
   async reportCorruption(at: Offset): Promise<void> {
     if (this.#reportedInEpoch === this.epoch) return;
     this.#reportedInEpoch = this.epoch;
     if ((await this.parts.onDisk(this.log.markDamaged(at))) !== null) this.parts.onLost();
   }
 
-  /** True while the log is truncated or reset. Meanwhile there are no appends and fetches, and this replica cannot become leader. */
+  /** True while the log is being truncated or reset. The replica then cannot append, fetch or become leader. */
   get busy(): boolean {
     return this.#busy !== null;
   }
@@ -221,7 +230,7 @@ export class Replica {
     while (this.#busy !== null) await this.#busy;
   }
 
-  /** Applies new settings. A topic that becomes durable is so once everything committed is synced. */
+  /** Applies new settings. A switch to durable mode takes effect once all committed records are synced. */
   configure(rules: TopicRules): void {
     const wait = rules.durable && !this.rules.durable && this.highWatermark > this.log.durableEnd;
     this.#stricter = wait ? rules : null;
@@ -235,7 +244,8 @@ export class Replica {
     if (this.#stricter !== null && this.highWatermark <= this.log.durableEnd) {
       this.rules = this.#stricter;
       this.#stricter = null;
-      if (this.log.durableEnd < this.log.end) this.log.requestSync(); // appended under the old rules
+      // Sync the records that were appended in non-durable mode.
+      if (this.log.durableEnd < this.log.end) this.log.requestSync();
     }
     if (this.role.name === "leader") {
       if (this.log.writtenEnd > this.#writtenEnd) onOwnAppend(this.role.view, this.#writtenEnd, this.parts.nowMs());
@@ -274,7 +284,8 @@ export class Replica {
     this.#mark = this.highWatermark;
     this.#leaderHighWatermark = -1;
     this.role = { name: "follower", leader, epoch };
-    if (this.log.durableEnd < this.log.end) this.log.requestSync(); // the fetch offset is the synced end, so that has to reach the end
+    // The fetch offset is the synced end, so the whole log must be synced before fetching.
+    if (this.log.durableEnd < this.log.end) this.log.requestSync();
     this.notifyMoved();
   }
 
@@ -285,10 +296,13 @@ export class Replica {
     this.notifyMoved();
   }
 
-  /** Takes the leader's high watermark. Ours never passes our synced end and rises with it, since the leader may not send the same one again. */
+  /**
+   * Stores the leader's high watermark, which the leader may not resend. The local high watermark is capped at the
+   * synced end and advances with it.
+   */
   onLeaderHighWatermark(mark: number): void {
     assert(this.role.name === "follower", "only a follower takes a leader's high watermark");
-    const isFirst = this.#leaderHighWatermark < 0; // from now on consumers may read here
+    const isFirst = this.#leaderHighWatermark < 0; // consumers can now read from this follower
     this.#leaderHighWatermark = mark;
     if (this.#advanceFollower() || isFirst) this.notifyMoved();
   }
@@ -306,11 +320,11 @@ export class Replica {
     this.#leaderHighWatermark = -1;
     this.#mark = Math.max(this.log.start, Math.min(this.#mark, this.log.end));
     if (this.#corruptAt === null || this.#corruptAt < this.log.end) return;
-    this.#corruptAt = null; // truncated, and fetched again
+    this.#corruptAt = null; // the corrupt records were truncated and will be fetched again
     this.#reportedInEpoch = -1;
   }
 
-  /** Takes the ISR that the controller has decided on. */
+  /** Applies an ISR that the controller has committed. */
   onIsr(image: PartitionImage): void {
     assert(this.role.name === "leader", "only a leader has an ISR");
     const before = this.role.view.isr.length;
@@ -346,7 +360,7 @@ export function keyOf(topicId: Uuid, partition: number): string {
   return `${topicId}/${partition}`;
 }
 
-/** @param settings in force for the topic */
+/** Converts a topic's effective settings into the rules for its replicas. */
 export function topicRules(settings: EffectiveTopicSettings, producerExpirationMs: number): TopicRules {
   const cleanup = settings.list("cleanup.policy");
   const compression = settings.text("compression.type") ?? "producer";
@@ -357,7 +371,8 @@ export function topicRules(settings: EffectiveTopicSettings, producerExpirationM
       ), // below 1 MiB only for tests, as in Kafka
       segmentMs: Math.min(
         settings.number("segment.ms"),
-        cleanup.includes("compact") ? settings.number("max.compaction.lag.ms") : Infinity, // only closed segments are compacted
+        // Only closed segments are compacted.
+        cleanup.includes("compact") ? settings.number("max.compaction.lag.ms") : Infinity,
       ),
       segmentIndexBytes: settings.number("segment.index.bytes"),
       indexIntervalBytes: settings.number("index.interval.bytes"),
@@ -382,7 +397,8 @@ export function topicRules(settings: EffectiveTopicSettings, producerExpirationM
     logAppendTime: settings.text("message.timestamp.type") === "LogAppendTime",
     timestampBeforeMaxMs: settings.number("message.timestamp.before.max.ms"),
     timestampAfterMaxMs: settings.number("message.timestamp.after.max.ms"),
+    // Validated when it was set.
     compression:
-      compression === "producer" ? "producer" : compression === "uncompressed" ? "none" : (compression as CodecName), // validated when it was set
+      compression === "producer" ? "producer" : compression === "uncompressed" ? "none" : (compression as CodecName),
   };
 }

@@ -1,4 +1,7 @@
-/** Requests to the replicas on this broker, and their results, as plain data. API handlers turn these into Kafka's messages; replica-manager.ts serves them. */
+/**
+ * Request and result types for this broker's replicas. API handlers convert them to and from Kafka's messages, and
+ * replica-manager.ts serves the requests.
+ */
 import type { NodeId, Uuid } from "../../platform/base/ids.js";
 import type { MemoryClient } from "../../platform/world/memory.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
@@ -7,13 +10,13 @@ import type { AppendTrace } from "./leader/append-trace.js";
 import type { StoredRead } from "../log/read/stored-bytes.js";
 import type { ReplicaInspection, Replica, Role } from "./replica.js";
 
-/** By topic id in later versions of an API, by name in earlier ones. */
+/** Identifies a partition by topic id in newer API versions, or by topic name in older ones. */
 export type PartitionRef =
   { readonly topic: string; readonly partition: number } | { readonly topicId: Uuid; readonly partition: number };
 
 export interface ProduceItem {
   readonly ref: PartitionRef;
-  /** As received. The log uses these bytes until `Appended.written` is true. */
+  /** The records as received. The log uses these bytes until `Appended.written` returns true. */
   readonly records: Uint8Array | null;
 }
 
@@ -33,7 +36,7 @@ export interface ProduceOptions {
   readonly connectedMs?: number;
   /** The client may write to internal topics. */
   readonly internalTopics: boolean;
-  /** Who is charged for new producer state. The broker's own writes have no sender, and are never rejected for it. */
+  /** The client that is charged for new producer state. Omitted for the broker's own writes, which are exempt. */
   readonly sender?: { readonly memoryClient: MemoryClient };
   /** Set if the request is traced. */
   readonly trace?: AppendTrace | null;
@@ -57,35 +60,41 @@ export interface FetchItem {
   readonly fetchOffset: bigint;
   readonly currentEpoch: number; // -1: not checked
   readonly lastFetchedEpoch: number; // -1: no divergence check
-  readonly logStart: bigint; // follower's; -1 from consumers
+  readonly logStart: bigint; // the follower's log start offset; -1 from consumers
   readonly maxBytes: number;
-  readonly knownHighWatermark: bigint | null; // v18, of followers
-  /** Left out unless the item outlives its request. Then it is what the item found at the end of the log, which may still hold; whoever changes the item sets it to null. */
+  readonly knownHighWatermark: bigint | null; // sent by followers from Fetch v18
+  /**
+   * The cached lookup from when the reader reached the log end. Omitted unless the item is reused across requests. Any
+   * code that changes the item must reset this to null.
+   */
   lastLookup?: Lookup | null;
-  /** Batches that begin at or after it are left out. On the leader only. */
+  /** Batches that begin at or after this offset are excluded. Only leaders apply this limit. */
   readonly upTo?: number;
 }
 
-/** Where a consumer is, and the listener that it uses. */
+/** A consumer's rack and the listener that it uses. */
 export interface ConsumerRack {
   readonly rack: string;
   readonly listener: string;
-  /** May this broker, as a leader, send it to a follower? */
+  /** Whether this broker, as leader, may redirect the consumer to a follower. */
   readonly mayRedirect: boolean;
 }
 
 /** Limits the records that one connection's responses have in memory. */
 export interface ReadMemory {
-  /** The size that a response should have at most now. */
+  /** The current size limit for a response. */
   readonly maxBytes: number;
-  /** In a response of this size, partitions with at least the returned size are left in the log (`DeferredBytes`). */
+  /**
+   * For a response of `totalBytes`, returns the size from which a partition's records are streamed from the log
+   * (`DeferredBytes`) instead of being read into memory.
+   */
   storedFromBytes(totalBytes: number): number;
-  /** Counts a response while it waits for a disk; a negative size ends that. */
+  /** Accounts for a response while it waits for a disk read. Call again with the negated size afterwards. */
   countColdRead(bytes: number): void;
 }
 
 export interface FetchOptions {
-  /** With it, a response may be shorter than `maxBytes` even though there are more records. */
+  /** If set, a response may be smaller than `maxBytes` even though more records are available. */
   readonly memory?: ReadMemory | undefined;
   readonly maxWaitMs: number;
   readonly minBytes: number;
@@ -93,15 +102,15 @@ export interface FetchOptions {
   readonly isolation: Isolation;
   /** The follower that fetches, once its session token is verified; null for consumers. */
   readonly replica: { readonly id: NodeId; readonly brokerEpoch: bigint } | null;
-  /** Of a consumer that may read from a follower. */
+  /** Set for a consumer that may fetch from a follower. */
   readonly rack?: ConsumerRack | null;
-  /** Receives a function that ends the wait early, when the connection has ended. */
+  /** Receives a function to call when the connection closes, which ends the wait early. */
   readonly onCancel: (cancel: () => void) => void;
   /** Called when a wait for records begins and ends. */
   readonly trace?: { waits(): void; found(): void } | null;
 }
 
-/** What one partition has for the reader. Its records are not read yet. */
+/** The result of looking up one partition for a fetch, before its records are read. */
 export interface Lookup {
   readonly error: ErrorName;
   readonly replica: Replica | null;
@@ -110,13 +119,19 @@ export interface Lookup {
   readonly currentLeader: { readonly id: number; readonly epoch: number } | null;
   readonly highWatermark: number;
   readonly lastStable: number;
-  /** The fetch offset is not in our log. The reader is sent that error only once the controller has confirmed that this broker leads. */
+  /**
+   * True if the fetch offset is not in this log, but that error must wait until the controller has confirmed that this
+   * broker is still the leader.
+   */
   readonly unconfirmed: boolean;
-  /** A throttle withholds the records, or counts them. */
+  /** Whether a replication throttle withholds the records or counts them against its quota. */
   readonly throttled: "no" | "held" | "counted";
-  /** The broker at which the consumer should read instead: see rack-reads.ts. */
+  /** The preferred read replica, to which the consumer is redirected (rack-reads.ts). */
   readonly preferred: NodeId | null;
-  /** Set for a consumer that has everything committed. Most partitions of a fetch are so, again and again: `stillHolds`. */
+  /**
+   * Set if the consumer has read all committed records. That holds for most partitions in fetch after fetch, so the
+   * result is reused: see `stillHolds`.
+   */
   readonly atEnd: AtEnd | null;
 }
 
@@ -136,8 +151,8 @@ export interface FetchedPartition {
   readonly error: ErrorName;
   readonly highWatermark: number; // -1 on error
   readonly lastStable: number; // -1 on error
-  readonly logStart: number; // -1 on error
-  /** The end of what a follower may fetch; -1 on error, and for consumers. */
+  readonly logStart: number; // -1 on error, except for a follower that is out of range
+  /** The offset up to which a follower may fetch; -1 on error and for consumers. */
   readonly writtenEnd: number;
   readonly diverging: { readonly epoch: number; readonly end: number } | null;
   readonly currentLeader: { readonly id: number; readonly epoch: number } | null;
@@ -147,7 +162,7 @@ export interface FetchedPartition {
   readonly bytes: number;
   /** How long a throttle withholds this follower's records; 0 if it does not. */
   readonly heldMs: number;
-  /** The broker at which the consumer should read instead (KIP-392). */
+  /** The preferred read replica, to which the consumer is redirected (KIP-392). */
   readonly preferred: NodeId | null;
 }
 

@@ -1,9 +1,11 @@
-/** What a leader asks before it appends to a topic that demands registered schemas. */
+/** The check that a leader runs before appending to a topic that requires registered schemas. */
 import type { SchemaUse } from "../../protocol/records/schema-uses.js";
 import type { Refused } from "../../protocol/records/validate.js";
 
 export interface SchemaVerifier {
-  /** @returns null if all are registered under the topic's subjects. It settles within seconds, and never rejects. */
+  /**
+   * @returns null if all schemas are registered under the topic's subjects. Resolves within seconds and never rejects.
+   */
   verify(topic: string, uses: readonly SchemaUse[]): Promise<Refused | null>;
 }
 

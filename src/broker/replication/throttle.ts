@@ -1,11 +1,14 @@
 /**
- * Limits how fast replicas catch up, so that a reassignment leaves clients their share of disks and networks (KIP-73). There is a rate for each broker and side, and
- * for each topic a list of the throttled replicas:
+ * Limits how fast replicas catch up, so that a reassignment leaves disk and network bandwidth for clients (KIP-73).
+ * Each broker has a leader rate and a follower rate, and each topic lists its throttled replicas:
  *
- *     leader.replication.throttled.rate       bytes a second that a broker sends   leader.replication.throttled.replicas     partition:leader, or *
- *     follower.replication.throttled.rate     bytes a second that it fetches       follower.replication.throttled.replicas   partition:follower, or *
+ *     leader.replication.throttled.rate         bytes per second that a broker sends
+ *     follower.replication.throttled.rate       bytes per second that a broker fetches
+ *     leader.replication.throttled.replicas     partition:leader, or *
+ *     follower.replication.throttled.replicas   partition:follower, or *
  *
- * Only replicas outside the ISR are throttled and counted. Kafka counts the ISR's traffic too: with a rate below what clients write, no replica would ever catch up.
+ * Only replicas outside the ISR are throttled and counted. Kafka also counts ISR traffic, so no replica can catch up
+ * there if the limit is below the produce rate.
  */
 import type { NodeId } from "../../platform/base/ids.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
@@ -15,11 +18,11 @@ import type { SettingsReader, BrokerNumberName } from "../../controller/metadata
 import { isElectable } from "./follower/eligibility.js";
 import type { Replica } from "./replica.js";
 
-/** As Kafka's replication.quota.window.num and .size.seconds. */
+/** These match Kafka's replication.quota.window.num and replication.quota.window.size.seconds. */
 const SAMPLES = 11;
 const SAMPLE_MS = 1_000;
 
-/** Bytes moved in the last seconds, in a few samples. */
+/** A sliding window of the bytes transferred in the last few seconds. */
 export class RateWindow {
   #samples: { readonly sinceMs: number; bytes: number }[] = [];
 
@@ -30,19 +33,22 @@ export class RateWindow {
     else this.#samples.push({ sinceMs: nowMs, bytes });
   }
 
-  /** Bytes that may be moved now within the rate; zero or less where it is exhausted. At most a second's worth, to avoid bursts. */
+  /**
+   * The bytes that may be transferred now; zero or less if the quota is exhausted. Capped at one second's quota to
+   * avoid bursts.
+   */
   left(rate: number, nowMs: number): number {
     this.#forget(nowMs);
     const spanMs = Math.max(SAMPLE_MS, nowMs - (this.#samples[0]?.sinceMs ?? nowMs));
     return Math.min(rate, (rate * spanMs) / 1_000 - this.#total());
   }
 
-  /** An estimate of the time until `bytes` may be moved. */
+  /** Estimates the time until `bytes` may be transferred. */
   waitMs(rate: number, bytes: number, nowMs: number): number {
     if (rate <= 0) return SAMPLE_MS;
     if (this.left(rate, nowMs) >= bytes) return 0;
     const dueMs = (this.#samples[0]?.sinceMs ?? nowMs) + ((this.#total() + bytes) / rate) * 1_000;
-    return Math.min(SAMPLE_MS, Math.max(1, dueMs - nowMs)); // samples are forgotten meanwhile
+    return Math.min(SAMPLE_MS, Math.max(1, dueMs - nowMs)); // capped, because old samples expire meanwhile
   }
 
   #total(): number {
@@ -63,12 +69,12 @@ export interface ThrottleParts {
   readonly settings: SettingsReader<"number">;
 }
 
-/** Rates from here on mean no throttle. This is the default. */
+/** A rate at or above this value, which is the default, disables the throttle. */
 const UNLIMITED = Number.MAX_SAFE_INTEGER;
-/** A smaller share of a second's worth counts as nothing left: a fetch and a sync for a handful of bytes are not worth it. */
+/** Less than this fraction of one second's quota counts as zero, to avoid a fetch and a sync for only a few bytes. */
 const PORTION = 0.1;
 
-/** One side of one broker. */
+/** A broker's leader-side or follower-side replication throttle. */
 export class Throttle {
   readonly #window = new RateWindow();
   readonly #rate: BrokerNumberName;
@@ -95,13 +101,13 @@ export class Throttle {
     return Infinity;
   }
 
-  /** Time until something is left; 0 if something is. */
+  /** The time until quota is available, or 0 if it is available now. */
   waitMs(): number {
     const rate = this.parts.settings.number(this.#rate);
     return rate < UNLIMITED ? this.#window.waitMs(rate, rate * PORTION, this.parts.nowMs()) : 0;
   }
 
-  /** Is this replica in the topic's list of throttled replicas? */
+  /** Whether this replica is in the topic's list of throttled replicas. */
   slows(topic: string, partition: number): boolean {
     const text = this.parts.image().config("topic", topic).get(this.#replicas) ?? "";
     if (text === "") return false;
@@ -124,7 +130,7 @@ function readList(text: string, self: NodeId): (partition: number) => boolean {
   return (partition) => own.has(partition);
 }
 
-/** The follower's side: throttled replicas take turns within what is left, and all others fetch as usual. */
+/** The follower's throttle. Throttled replicas take turns using the quota, and other replicas fetch normally. */
 export class FollowerThrottle extends Throttle {
   constructor(
     parts: ThrottleParts,

@@ -1,6 +1,6 @@
 /**
- * Counts clients' traffic by topic, in the partitions led here. Plain numbers: a batch costs an addition for each, and
- * a scrape reads them. The last hour of it is kept as a history.
+ * Counts client traffic by topic for the partitions that this broker leads, and keeps a one-hour history. The counters
+ * are plain numbers, so a batch costs one addition per counter and a metrics scrape only reads them.
  */
 import { History } from "../../platform/base/history.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
@@ -18,7 +18,7 @@ function noCounts() {
     messagesIn: 0,
     bytesIn: 0,
     bytesOut: 0,
-    /** Requests are counted by partition, as in Kafka: one for three partitions of a topic counts three times. */
+    /** Requests are counted per partition, as in Kafka: a request for three partitions counts three times. */
     produceRequests: 0,
     failedProduceRequests: 0,
     fetchRequests: 0,
@@ -29,13 +29,13 @@ function noCounts() {
 }
 
 export class Traffic {
-  /** The history of all topics, deleted ones too. */
+  /** The combined history of all topics, including deleted ones. */
   readonly history = new TrafficHistory();
   readonly #topics = new Map<string, TopicTraffic>();
   /** Totals of deleted topics, so that the broker's totals never fall. */
   readonly #gone = noCounts();
 
-  /** @param sinceMs wall time from which it counts */
+  /** @param sinceMs the wall-clock time at which counting started */
   constructor(readonly sinceMs = 0) {}
 
   /** Returns the same object until the topic is deleted: replicas hold on to it. */
@@ -63,7 +63,7 @@ export class Traffic {
 }
 
 function add(sum: TrafficCounts, more: Readonly<TrafficCounts>): void {
-  for (const name of Object.keys(sum) as (keyof TrafficCounts)[]) sum[name] += more[name]; // its own keys
+  for (const name of Object.keys(sum) as (keyof TrafficCounts)[]) sum[name] += more[name];
 }
 
 /** Errors that clients recover from by themselves. Kafka does not count these as failures either. */
@@ -88,16 +88,16 @@ export function countIsrChange(traffic: TopicTraffic, before: number, after: num
   if (after > before) traffic.isrExpands++;
 }
 
-/** `markers`: offsets that transactions' markers have taken. */
+/** The column indexes of a traffic history. `markers` counts the offsets used by transaction markers. */
 export const TRAFFIC_COLUMNS = { bytesIn: 0, bytesOut: 1, recordsIn: 2, recordsOut: 3, markers: 4 } as const;
 export const TRAFFIC_WIDTH = Object.keys(TRAFFIC_COLUMNS).length;
 
-/** The last hour of clients' traffic in the partitions led here: of one topic, or of all. */
+/** The last hour of client traffic to this broker's leaders, for one topic or for all topics. */
 export class TrafficHistory {
   /** Null until there is traffic. */
   amounts: History | null = null;
 
-  /** @param total counts everything too */
+  /** @param total a combined history that also receives every count */
   constructor(readonly total: TrafficHistory | null = null) {}
 
   countIn(wallMs: number, records: number, bytes: number): void {

@@ -1,4 +1,7 @@
-/** Lets a partition's leader ask the transaction coordinator, on any broker, whether a producer's transaction may begin in the partition (KIP-890). */
+/**
+ * Lets a partition's leader ask the transaction coordinator, on any broker, whether a producer's transaction may begin
+ * in the partition (KIP-890).
+ */
 import type { ErrorName } from "../../protocol/wire/errors.js";
 
 export interface TransactionalProducer {
@@ -9,9 +12,10 @@ export interface TransactionalProducer {
 
 export interface TransactionVerifier {
   /**
-   * Is the partition in the producer's open transaction? With `add` it is added first. Partitions that are verified in one turn may share a request.
-   * The producer's connection waits meanwhile, so this settles in bounded time: with COORDINATOR_NOT_AVAILABLE if there is no response.
-   * @returns NONE, or why the producer may not write there; TRANSACTION_ABORTABLE where the partition is not in its transaction
+   * Checks that the partition is in the producer's open transaction. With `add`, the partition is added first.
+   * Verifications in the same tick may share a request. The producer's connection is blocked meanwhile, so the call
+   * times out with COORDINATOR_NOT_AVAILABLE.
+   * @returns NONE or an error code; TRANSACTION_ABORTABLE if the partition is not in the transaction
    */
   verify(
     producer: TransactionalProducer,

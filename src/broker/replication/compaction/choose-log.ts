@@ -3,16 +3,22 @@ import type { CompactionBacklog } from "../../log/compact/log-compaction.js";
 import type { RoomLevel } from "../../log/directory/room.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
 
-/** A disk may stay near its reserve for months, and each pass reads a whole log: that has to pay. */
+/**
+ * The dirty ratio that triggers compaction when free disk space is near the reserve. It is not zero, because a disk may
+ * stay in that state for months and each pass reads a whole log.
+ */
 const NEAR_RATIO = 0.1;
 
 export interface Candidate {
   readonly dirt: CompactionBacklog;
-  /** By `leastRatioOf`. */
+  /** The dirty ratio above which the log is compacted; see `leastRatioOf`. */
   readonly leastRatio: number;
 }
 
-/** Internal topics go on below the reserve, and would use it up. Others are urgent once their producers wait. */
+/**
+ * Whether low disk space makes compaction urgent. Internal topics are urgent as soon as space is low, because they
+ * accept writes below the reserve and would exhaust it. Other topics are urgent once their producers are blocked.
+ */
 export function isUrgent(topic: string, level: RoomLevel): boolean {
   return level !== "ample" && (level !== "near" || isInternalTopic(topic));
 }
@@ -23,14 +29,15 @@ export function leastRatioOf(topic: string, level: RoomLevel, configured: number
   return level === "near" ? Math.min(configured, NEAR_RATIO) : configured;
 }
 
-/** The dirty share of the bytes that can be compacted, from 0 to 1. */
+/** The dirty fraction of the cleanable bytes, from 0 to 1. */
 export function dirtyRatio({ cleanBytes, dirtyBytes }: Pick<CompactionBacklog, "cleanBytes" | "dirtyBytes">): number {
   return dirtyBytes === 0 ? 0 : dirtyBytes / (cleanBytes + dirtyBytes);
 }
 
 /**
- * Logs beyond max.compaction.lag.ms come first, the most overdue of them first. Then comes the dirtiest log above min.cleanable.dirty.ratio, then logs with expired
- * tombstones. Null if none is due.
+ * Returns the next log to compact, or null if none is due. Logs that exceed max.compaction.lag.ms have priority, most
+ * overdue first. Otherwise, it chooses the dirtiest of the logs that exceed min.cleanable.dirty.ratio or have expired
+ * tombstones.
  */
 export function chooseLog<One extends Candidate>(candidates: Iterable<One>): One | null {
   let chosen: One | null = null;

@@ -1,9 +1,10 @@
 /**
- * Compacts the logs of this broker, one at a time, the dirtiest first. Each replica compacts its own copy, leader or follower.
+ * Compacts this broker's logs one at a time, dirtiest first. Leaders and followers compact their own copies.
  *
- * Only records below the last stable offset are compacted. A tombstone or a marker is removed only once every replica has it: this broker reads its high watermark, has the
- * controller confirm its registration, which brings the metadata up to date, and then checks that all replicas are in sync. So a replica that was down for long never keeps
- * a deleted key, or a transaction that has ended.
+ * Only records below the last stable offset are compacted. A tombstone or transaction marker is removed only after
+ * every replica has received it. To verify that, the broker reads its high watermark, confirms its registration with
+ * the controller (which brings the metadata up to date), and then checks that all replicas are in sync. A replica that
+ * was down for a long time therefore never misses the deletion of a key or the end of a transaction.
  */
 import type { CompactionBacklog } from "../../log/compact/log-compaction.js";
 import type { CompactionLimits, PassReport } from "../../log/compact/types.js";
@@ -20,11 +21,11 @@ import { IoRate } from "./io-rate.js";
 /** The first feature level at which every node can read a log with gaps. */
 const FEATURE_LEVEL = 2;
 const CONFIRM_MS = 5_000;
-/** The delay after a failed pass: each pass reads everything before the place where it fails. */
+/** The delay after a failed pass. It is long because each retry rereads the log up to the point of failure. */
 const RETRY_MS = 10 * 60_000;
-/** Of the reserve: so much more room is worth another attempt. */
+/** A pass that ran out of disk space is retried early once free space has grown by this fraction of the reserve. */
 const RETRY_SHARE = 1 / 16;
-/** The longest single sleep: a broker that shuts down waits for its end. */
+/** The maximum duration of one throttling sleep, because shutdown waits for the current sleep. */
 const SLEEP_MAX_MS = 100;
 
 export interface LastPass extends PassReport {
@@ -41,14 +42,14 @@ export interface CompactionState extends Omit<CompactionBacklog, "heldBy"> {
   /** Why the oldest uncompacted bytes may not be compacted yet. */
   readonly heldBy:
     Exclude<CompactionBacklog["heldBy"], "transaction or replica"> | "open transaction" | "replica behind";
-  /** Why the last pass failed, in a sentence. */
+  /** A description of why the last pass failed, or null. */
   readonly failed: string | null;
 }
 
 interface Failure {
   readonly atMs: number;
   readonly why: string;
-  /** With so much free room the next pass does not wait. */
+  /** The free disk space at which the pass is retried without waiting for `RETRY_MS`. */
   readonly retryAtBytes: number;
 }
 
@@ -76,12 +77,12 @@ export class ReplicaCompaction {
     );
   }
 
-  /** Called when there may be something to compact, now or later. Cheap if a run is requested already. */
+  /** Schedules a run, because a log may need compaction now or later. Cheap if a run is already scheduled. */
   consider(): void {
     this.#later.ask();
   }
 
-  /** A disk is short of room: what can be compacted there does not wait for `log.cleaner.backoff.ms`. */
+  /** Starts compaction without waiting for `log.cleaner.backoff.ms`. Called when disk space is low. */
   hurry(): void {
     this.#later.hurry();
   }
@@ -97,7 +98,7 @@ export class ReplicaCompaction {
     }
   }
 
-  /** Has the last pass over some log failed? */
+  /** Whether the last pass failed for any log. */
   get hasFailures(): boolean {
     return this.#failed.size > 0;
   }
@@ -147,7 +148,7 @@ export class ReplicaCompaction {
     return { nowMs: this.world.clock.wallMs(), upTo: replica.lastStable, forgetBelow };
   }
 
-  /** @returns whether the log may be chosen again at once, since the pass made progress */
+  /** @returns whether the pass finished and made progress, so that the log may be chosen again immediately */
   async #compact(replica: Replica, dirt: CompactionBacklog): Promise<boolean> {
     const { world } = this;
     const sinceMs = world.clock.nowMs();
@@ -156,7 +157,7 @@ export class ReplicaCompaction {
       keysMaxBytes: this.parts.settings.number("log.cleaner.dedupe.buffer.size"),
       pace: (bytes) => this.#pace(bytes),
     });
-    const { level, freeBytes, reserveBytes } = replica.log.room; // without the pass's own files
+    const { level, freeBytes, reserveBytes } = replica.log.room; // before the pass writes its temporary files
     const report = await this.parts.directories.attend(replica.log, pass);
     if (report === null) return false;
     const { topic, partition, key } = replica;

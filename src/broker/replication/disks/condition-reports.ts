@@ -19,19 +19,19 @@ import type { ReplicaManagerParts } from "../parts.js";
 import { keyOf } from "../replica.js";
 
 const REPORTS_MAX = 1_000;
-/** A report is repeated after so long without news. */
+/** A report is resent after this long without a metadata update. */
 const RETRY_MS = 200;
 
 export class ConditionReports {
-  /** Replicas of which the metadata may say something else, by key. */
+  /** Replicas whose condition may differ from the one in the metadata, by key. */
   readonly #doubtful = new Map<string, TopicIdPartition>();
   readonly #news: Signal;
   #running = false;
   #closed = false;
 
   /**
-   * @param actual the condition of a replica on this broker, by key
-   * @param directoryOf the directory of its log; null if it has none
+   * @param actual returns the current condition of a local replica
+   * @param directoryOf returns the id of the replica's log directory, or null if it has no log
    */
   constructor(
     readonly world: World,
@@ -81,7 +81,7 @@ export class ConditionReports {
 
   async #run(): Promise<void> {
     const { coordination } = this.parts;
-    await this.world.clock.yield(); // all replicas of a disk change in one turn
+    await this.world.clock.yield(); // batches the reports: all replicas of a disk change in the same tick
     for (let reports = this.#take(); reports.length > 0 && !this.#closed; reports = this.#take()) {
       const { position } = coordination.image;
       await coordination.reportConditions(reports);

@@ -1,4 +1,4 @@
-/** The directories of `log.dirs` with their room and their logs, as plain data. */
+/** Describes each log directory, including its disk space and its logs, as plain data. */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { RoomLevel } from "../../log/directory/room.js";
 import type { LogDirectories } from "../log-directories.js";
@@ -7,9 +7,11 @@ import type { DirectorySlot } from "./directory-slot.js";
 
 export interface DirectoryDescription {
   readonly path: string;
-  /** Null if it could not be read. */
+  /** Null if the directory could not be read. */
   readonly directoryId: Uuid | null;
-  /** Why it is offline. Then it has no replicas, and its bytes are -1. */
+  /**
+   * The reason that the directory is offline, or null. An offline directory lists no replicas, and its sizes are -1.
+   */
   readonly failure: string | null;
   readonly level: RoomLevel;
   readonly freeBytes: number;
@@ -31,7 +33,7 @@ export async function describeDirectories(
     await directory.room.measure();
     if (withStrays) strays.set(slot, (await directory.usage()).strays);
   });
-  const all = [...held()]; // in one turn, since they may move
+  const all = [...held()]; // no await after this, because replicas may move between directories
   return directories.slots.map((slot) => {
     const { path, online, failure } = slot;
     const known = { path, directoryId: slot.directory?.directoryId ?? null, failure };

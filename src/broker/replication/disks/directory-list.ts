@@ -1,24 +1,28 @@
 /**
- * Each of a broker's several directories lists the ids of all, by path. So a start tells a disk that is not mounted from a new one, and a disk that was replaced from its
- * successor: the first would begin its partitions anew, the second would lead with what it had long ago.
+ * With JBOD, each log directory stores the paths and ids of all the broker's log directories. At startup, this list
+ * distinguishes an unmounted disk from a new disk, and a replaced disk from its replacement. Without the list, an
+ * unmounted disk's partitions would be recreated empty, and a replaced disk's stale logs could become leaders.
  */
 import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { Disk } from "../../../platform/world/disk.js";
 
 const FILE = "kontiki-directories";
-/** Prefixes the path of a removed directory. Its entry has no id, so its logs count as outdated, and older builds ignore it. */
+/**
+ * Prefixes the path of a removed directory. Its entry has no id, so its logs count as outdated, and older builds ignore
+ * it.
+ */
 const REMOVED = "removed:";
 
 export interface DirectoryList {
-  /** Rises with each change; the highest counts. */
+  /** Incremented on each change. The list with the highest generation is authoritative. */
   readonly generation: number;
   readonly ids: ReadonlyMap<string, string>;
 }
 
 export const NO_LIST: DirectoryList = { generation: 0, ids: new Map() };
 
-/** A file that is damaged counts as missing: the other directories have it too. */
+/** Reads a directory's copy of the list. A corrupt file counts as missing, because other directories have copies. */
 export async function readList(disk: Disk, path: string): Promise<DirectoryList> {
   const [first = "", ...lines] = Buffer.from((await disk.readFile(`${path}/${FILE}`)) ?? [])
     .toString("utf8")
@@ -33,12 +37,15 @@ export function writeList(disk: Disk, path: string, { generation, ids }: Directo
   return writeFileAtomically(disk, `${path}/${FILE}`, Buffer.from(`${lines.join("\n")}\n`));
 }
 
-/** Is this one of the broker's directories, under whichever path? The logs of any other may be out of date. */
+/** Whether this directory id is listed under any path. The logs of an unlisted directory may be outdated. */
 export function isListed({ ids }: DirectoryList, id: Uuid): boolean {
   return ids.size === 0 || [...ids.values()].includes(id);
 }
 
-/** Why a path must stay offline; null if it may be opened. @param found the id of each path of `log.dirs` that could be read; null where it is empty */
+/**
+ * Returns the reason that a path must stay offline, or null if it may be opened.
+ * @param found the directory id of each readable path in `log.dirs`; null for an empty directory
+ */
 export function mountProblem(
   list: DirectoryList,
   path: string,
@@ -54,7 +61,7 @@ export function mountProblem(
 
 /**
  * The former paths of listed directories that are no longer in `log.dirs` under any path.
- * @param now the id of each path of `log.dirs`; null for one that is offline
+ * @param now the directory id of each path in `log.dirs`; null for an offline directory
  */
 export function removedPaths(list: DirectoryList, now: ReadonlyMap<string, Uuid | null>): readonly string[] {
   const present = new Set<string | null>(now.values());
@@ -63,9 +70,9 @@ export function removedPaths(list: DirectoryList, now: ReadonlyMap<string, Uuid 
 }
 
 /**
- * The list with these directories; the same object if nothing changes.
- * @param now null for one that is offline, which keeps its entry
- * @param removed paths that `removedPaths` must return at the next start
+ * Returns the list updated with the current directories, or the same object if nothing changes.
+ * @param now the directory id of each path; null for an offline directory, which keeps its entry
+ * @param removed paths that `removedPaths` must return at the next startup
  */
 export function listWith(
   list: DirectoryList,

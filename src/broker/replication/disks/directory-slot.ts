@@ -1,4 +1,4 @@
-/** The entries of `log.dirs` with their disks, and the choice of one for a new replica. */
+/** The state of each entry in `log.dirs`, and the choice of a log directory for a new replica. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { World } from "../../../platform/world/world.js";
 import { LogDirectoryRefused } from "../../log/directory/folder-owner.js";
@@ -21,19 +21,19 @@ export interface SlotOptions {
   readonly paths: readonly string[];
 }
 
-/** One entry of `log.dirs` with the disk that is in it: open, or offline. A disk that replaces it gets a new slot. */
+/** One entry in `log.dirs` and the disk mounted there, either open or offline. A replacement disk gets a new slot. */
 export class DirectorySlot {
-  /** Null if it could not be opened. */
+  /** Null if the directory could not be opened. */
   directory: LogDirectory | null = null;
-  /** The World for everything that is read or written there. */
+  /** The `World` to use for all I/O in this directory. */
   readonly world: World;
-  /** The high watermarks as they were checkpointed before the start, by folder name. */
+  /** The high watermarks read from the checkpoint at startup, by partition directory name. */
   highWatermarks: ReadonlyMap<string, number> = new Map();
-  /** Logs that are being opened. */
+  /** The number of logs that are being opened. */
   opening = 0;
   readonly #guard: DiskGuard | null;
 
-  /** @param onFailure called from within the call that has failed */
+  /** @param onFailure called synchronously from the failed disk operation */
   constructor(
     world: World,
     readonly path: string,
@@ -41,19 +41,19 @@ export class DirectorySlot {
     onFailure: (slot: DirectorySlot, cause: unknown) => void,
   ) {
     const failed = (cause: unknown) => {
-      if (this.directory !== null) markUnsynced(world.disk, path); // the slot's own Disk takes nothing any more
+      if (this.directory !== null) markUnsynced(world.disk, path); // the slot's own `Disk` now rejects all calls
       onFailure(this, cause);
     };
     this.#guard = options.paths.length === 1 ? null : new DiskGuard(world, path, options.paths.length, failed);
     this.world = this.#guard?.world ?? world;
   }
 
-  /** Why it is offline; null while it is not. */
+  /** The reason that the directory is offline, or null if it is online. */
   get failure(): string | null {
     return this.#guard?.failure ?? null;
   }
 
-  /** Null while it is offline. */
+  /** The directory, or null if it is offline. */
   get online(): LogDirectory | null {
     return this.failure === null ? this.directory : null;
   }
@@ -65,13 +65,14 @@ export class DirectorySlot {
     this.directory = directory;
   }
 
-  /** Takes it offline before it is opened. */
+  /** Marks the directory as offline before it is opened. */
   refuse(why: string): void {
     this.#guard?.fail(new LogDirectoryRefused(why));
   }
 
   /**
-   * Is this error the failure of the disk, or a consequence of it? The slot is offline then, and the broker goes on.
+   * Whether the error is a failure of this disk or a consequence of one. If so, the directory is now offline and the
+   * broker continues without it.
    */
   absorbs(error: unknown): boolean {
     return this.#guard?.absorbs(error) ?? false;
@@ -79,7 +80,7 @@ export class DirectorySlot {
 }
 
 export interface Candidate {
-  /** How many logs are open there, or being opened. */
+  /** The number of logs that are open or being opened in the directory. */
   readonly logs: number;
   readonly freeBytes: number;
   readonly level: RoomLevel;
@@ -89,8 +90,9 @@ export interface Candidate {
 /**
  * Chooses the log directory of a new replica.
  *
- * Directories get logs in proportion to their free room. The one with most room alone would get all partitions of a
- * new topic, which are empty at first. One that is cordoned or has no room is taken only if all are.
+ * Logs are distributed in proportion to free disk space. Always choosing the emptiest directory would put all
+ * partitions of a new topic there, because they start empty. A cordoned or full directory is chosen only as a last
+ * resort.
  */
 export function place<One extends Candidate>(candidates: readonly One[]): One | null {
   const rank = ({ level, isCordoned }: One) =>

@@ -21,7 +21,7 @@ export interface SyncWindow {
   readonly syncMs: number | null;
   /** The delay of the event loop, which is part of every measured fsync. */
   readonly loopDelayMs: number;
-  /** The other brokers that have synced lately. */
+  /** The fsync times of the other brokers that have synced recently. */
   readonly peers: readonly { readonly id: NodeId; readonly syncMs: number }[];
 }
 
@@ -35,7 +35,7 @@ export interface NormalDisk {
 
 export interface SlowDisk {
   readonly name: "slow";
-  /** Fast windows so far, and the number that ends this state. */
+  /** The number of fast windows so far. The disk is normal again when this reaches `windowsNeeded`. */
   readonly windows: number;
   readonly windowsNeeded: number;
   /** The latest slow fsync time, and the latest median of the other brokers. */

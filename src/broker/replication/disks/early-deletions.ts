@@ -1,4 +1,7 @@
-/** What one folder of `log.dirs` has deleted under pressure, kept for a day and across restarts, so that the commands and the console can say so. */
+/**
+ * Records the offsets that a log directory deleted early because of disk pressure. Entries are kept for a day, across
+ * restarts, so that the CLI and the console can report them.
+ */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { Clock } from "../../../platform/world/clock.js";
@@ -9,11 +12,11 @@ import type { LogDirectory } from "../../log/directory/log-directory.js";
 const FILE = "deleted-early.json";
 const KEPT_MS = 86_400_000;
 
-/** Of one partition: all its deletions that were less than a day apart. Times are wall times. */
+/** The combined early deletions of one partition that were less than a day apart. Times are wall-clock times. */
 export interface EarlyDeletion {
   readonly topicId: Uuid;
   readonly partition: number;
-  /** Offsets; `to` is exclusive. Ordinary retention may have taken some in between. */
+  /** The deleted offset range; `to` is exclusive. Normal retention may have deleted part of the range. */
   readonly from: number;
   readonly to: number;
   readonly records: number;
@@ -55,7 +58,7 @@ export class EarlyDeletions {
     });
   }
 
-  /** Without room the file follows with the next deletion. */
+  /** Writes the file. If the disk is full, the write is retried after the next deletion. */
   async save(): Promise<void> {
     const { recent } = this;
     this.#byPartition.clear();
@@ -69,7 +72,7 @@ const keyOf = ({ topicId, partition }: Pick<EarlyDeletion, "topicId" | "partitio
 
 const NUMBERS = ["partition", "from", "to", "records", "bytes", "firstMs", "lastMs"] as const;
 
-/** Nothing depends on the file, so what is corrupt in it is left out. */
+/** Skips corrupt entries, because the file is only informational. */
 function decode(bytes: Uint8Array | null): readonly EarlyDeletion[] {
   const isWhole = (one: Partial<EarlyDeletion> | null): one is EarlyDeletion =>
     typeof one?.topicId === "string" && NUMBERS.every((name) => Number.isFinite(one[name]));

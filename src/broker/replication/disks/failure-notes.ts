@@ -1,6 +1,8 @@
 /**
- * After a failed sync the page cache has pages that are on no disk, and a marker makes the next start write them again. A disk that has failed may not take that marker, so the
- * other directories keep a note of it. The note has no offsets: its own directory may be away for some starts, and then it must do no harm.
+ * After a failed fsync, the page cache holds pages that never reached the disk, so a marker file makes the next startup
+ * rewrite them. A failed disk may be unable to store that marker, so the other log directories store a note of the
+ * failure. The note contains no offsets: its directory may be unavailable for several startups, so a stale note must be
+ * harmless.
  */
 import { crc32c } from "../../../platform/base/crc32c.js";
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
@@ -10,7 +12,7 @@ import { SYNC_FAILED } from "../../log/files/file-names.js";
 import type { LogDirectory } from "../../log/directory/log-directory.js";
 import type { DirectorySlot } from "./directory-slot.js";
 
-/** What this needs of log-directories.ts. */
+/** The part of `LogDirectories` that this module uses. */
 interface Directories {
   readonly slots: readonly DirectorySlot[];
   each(work: (directory: LogDirectory) => Promise<unknown>): Promise<void>;
@@ -31,7 +33,7 @@ export function noteFailure(directories: Directories, failed: DirectorySlot): Pr
   );
 }
 
-/** Before the slot is opened: turns notes of its failure into its own marker. */
+/** Converts other directories' notes of this slot's failure into its own marker file. Call before opening the slot. */
 export async function takeNotes(directories: Directories, slot: DirectorySlot): Promise<void> {
   const { disk } = slot.world;
   for (const other of directories.slots.filter(({ path, failure }) => path !== slot.path && failure === null)) {

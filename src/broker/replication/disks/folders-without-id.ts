@@ -1,6 +1,7 @@
 /**
- * Folders that have a partition's name and no topic id: a disk has failed while they were created, or has damaged the id. A directory deals with one when it gets that log.
- * Where there are several, the log may be in another, and the folder would stay for ever.
+ * Cleans up partition directories that have no topic id, because a disk failed during their creation or corrupted the
+ * id. A log directory normally handles such a directory when it opens that partition. With JBOD, however, the partition
+ * may be placed in another log directory, and the leftover would never be removed.
  */
 import type { Logger } from "../../../platform/world/logger.js";
 import { hasRecords } from "../../log/directory/partition-folder.js";
@@ -9,7 +10,7 @@ import type { LogDirectory } from "../../log/directory/log-directory.js";
 import type { LogDirectories } from "../log-directories.js";
 
 export class FoldersWithoutId {
-  /** By name. */
+  /** The log directories that contain such a leftover, by partition directory name. */
   readonly #found = new Map<string, LogDirectory[]>();
 
   constructor(
@@ -17,14 +18,17 @@ export class FoldersWithoutId {
     readonly logger: Logger,
   ) {}
 
-  /** Called at the start. */
+  /** Records a partition directory that was found without a topic id at startup. */
   note(directory: LogDirectory, topic: string, partition: number): void {
     if (this.directories.slots.length === 1) return;
     const name = folderName(topic, partition);
     this.#found.set(name, [...(this.#found.get(name) ?? []), directory]);
   }
 
-  /** Called before a replica is opened: only then is it certain that such a folder is ours. */
+  /**
+   * Removes the partition's leftover directories, or renames them if they contain records. Called before the replica is
+   * opened, because only then is it certain that they belong to this broker.
+   */
   async clear(topic: string, partition: number): Promise<void> {
     const name = folderName(topic, partition);
     const holders = this.#found.get(name);

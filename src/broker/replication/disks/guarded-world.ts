@@ -1,6 +1,7 @@
 /**
- * The World of one log directory among several. What would halt the broker cuts this directory off instead: its files are closed, its timers no longer fire, and each call of
- * its Disk throws a DiskFault. So a disk can be unmounted, and nothing is written to the one that takes its place.
+ * Wraps the `World` for one of several log directories. A disk error that would halt the broker takes only this
+ * directory offline: its files are closed, its timers stop firing, and every `Disk` call throws a `DiskFault`. The disk
+ * can then be unmounted, and no stale write reaches its replacement.
  */
 import { errorMessage } from "../../../platform/base/realm.js";
 import {
@@ -15,12 +16,15 @@ import type { World } from "../../../platform/world/world.js";
 
 export class DiskGuard {
   readonly world: World;
-  /** Why it was cut off; null while it works. */
+  /** The reason that the directory went offline, or null while it is online. */
   failure: string | null = null;
   readonly #files = new Set<DiskFile>();
   readonly #locks = new Set<DiskLock>();
 
-  /** @param shares how many directories share the limit of open files @param onFailure called once, from within the call that has failed */
+  /**
+   * @param shares the number of directories that share the open file limit
+   * @param onFailure called once, synchronously from the failed disk operation
+   */
   constructor(
     readonly parent: World,
     readonly path: string,
@@ -68,11 +72,14 @@ export class DiskGuard {
     this.failure = errorMessage(cause);
     for (const file of this.#files) file.close();
     this.#files.clear();
-    for (const lock of this.#locks) lock.release().catch(() => undefined); // it may fail like all else there
+    for (const lock of this.#locks) lock.release().catch(() => undefined); // may fail on a failed disk
     this.onFailure(cause);
   }
 
-  /** Is this error the failure of the disk, or a consequence of it? The directory is cut off then, and the caller goes on without it. */
+  /**
+   * Whether the error is a failure of this disk or a consequence of one. If so, the directory is now offline and the
+   * caller continues without it.
+   */
   absorbs(error: unknown): boolean {
     if (isBroken(error)) this.fail(error);
     return this.failure !== null;
@@ -100,7 +107,10 @@ export class DiskGuard {
     }
   }
 
-  /** It is cut off at the end of the tick: after a failed sync the log first leaves a marker for the next start, if it still can. */
+  /**
+   * Guards an asynchronous disk call. On failure, the directory goes offline only at the end of the tick, so that the
+   * log can first try to write the marker that reports a failed fsync to the next startup.
+   */
   async #await<T>(call: () => Promise<T>): Promise<T> {
     try {
       return await this.#call(call);
@@ -140,7 +150,7 @@ export class DiskGuard {
     };
   }
 
-  /** The owner releases a file that does not shrink, so a failed disk can be unmounted. */
+  /** After a disk failure, `shrink` returns false. The owner then closes the file, so the disk can be unmounted. */
   #pinned(file: PinnedFile | null): PinnedFile | null {
     return file && { ...file, shrink: async (bytes) => this.failure === null && file.shrink(bytes) };
   }
@@ -172,7 +182,7 @@ function hasFailed(error: unknown): boolean {
   return error instanceof DiskFault && error.code === "failed";
 }
 
-/** Of an error that no caller has handled: a file that has vanished, or a sync without room, is the disk's fault too. */
+/** Whether an unhandled error counts as a disk failure. This includes a missing file and an fsync on a full disk. */
 function isBroken(error: unknown): boolean {
   return error instanceof DiskFault && error.code !== "closed" && error.code !== "crowded";
 }

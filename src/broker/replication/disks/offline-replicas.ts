@@ -1,6 +1,8 @@
 /**
- * The replicas whose logs are on a failed disk. They are not created again on another one, which would fill it, until the disk is replaced. Then each is reported as lost, and gets
- * a new log once the controller has taken note: the registration that reports it has a new broker epoch, so no leader takes the empty log for the old one (KIP-903).
+ * Rules for replicas whose logs are on a failed disk. They are not recreated until the disk is replaced, because they
+ * could fill another disk. Each replica is then reported as lost, and gets a new log once the controller has recorded
+ * the loss. The report is a registration with a new broker epoch, so no leader mistakes the empty log for the old one
+ * (KIP-903).
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { TopicIdPartition } from "../../../controller/coordination/coordination.js";
@@ -10,17 +12,21 @@ import { conditionOf } from "../../../controller/metadata/replica-condition.js";
 
 export interface OfflineReplica extends TopicIdPartition {
   /**
-   * Directories that may have its log, and are not replaced yet. Several, if they have failed before their logs were listed.
-   * Empty without a `replacement` if the log is in none of the broker's directories: see `mustAwaitLog`.
+   * The failed directories that may contain the log and have not been replaced. There are several if they failed before
+   * their logs were listed. Empty with no `replacement` if the log is in none of the broker's directories: see
+   * `mustAwaitLog`.
    */
   paths: readonly string[];
-  /** The directory that has replaced the last of them. */
+  /** The directory that replaced the last entry of `paths`, or null. */
   replacement: string | null;
-  /** The broker epoch in which it was reported as lost. */
+  /** The broker epoch in which the replica was reported as lost. */
   reportedIn: bigint | null;
 }
 
-/** No other replica is known to have all that is committed, and the partition was not given up. */
+/**
+ * Whether no other replica is known to have all committed records, and the operator has not accepted the data loss with
+ * `kontiki topics give-up`.
+ */
 export function isLastCopy(p: PartitionImage, self: NodeId): boolean {
   const eligible = [...p.isr, ...p.elr];
   if (p.replicas.length === 1) return !wasGivenUp(p);
@@ -28,7 +34,10 @@ export function isLastCopy(p: PartitionImage, self: NodeId): boolean {
   return wasLastEligible(p, self) || (eligible.includes(self) && !hasOther);
 }
 
-/** As decide/give-up.ts leaves it where no other broker can take it; a loss would name this broker in `lastKnownElr`. */
+/**
+ * Recognizes the state in which decide/give-up.ts leaves a partition that no other broker can host. After an ordinary
+ * loss, `lastKnownElr` would contain this broker.
+ */
 function wasGivenUp(p: PartitionImage): boolean {
   return p.replicas.length === 1 && waitsForEnds(p) && p.lastKnownElr.length === 0;
 }
@@ -36,9 +45,10 @@ function wasGivenUp(p: PartitionImage): boolean {
 export type OfflineStep = "wait" | "report-lost" | "create";
 
 /**
- * What to do next for such a replica. The last copy of a partition is not reported as lost because its disk was replaced: that needs `kontiki topics give-up`.
+ * Decides the next step for an offline replica. Replacing a disk is not enough to report a partition's last copy as
+ * lost: that requires `kontiki topics give-up`.
  *
- * @param brokerEpoch of this broker's registration; null while the image does not show it
+ * @param brokerEpoch the epoch of this broker's registration; null until it appears in the metadata image
  */
 export function nextStep(
   one: OfflineReplica,
@@ -46,7 +56,7 @@ export function nextStep(
   self: NodeId,
   brokerEpoch: bigint | null,
 ): OfflineStep {
-  const isGivenUp = wasGivenUp(p); // then any disk will do
+  const isGivenUp = wasGivenUp(p); // if so, the new log may use any disk
   if (brokerEpoch === null || (one.replacement === null && !isGivenUp)) return "wait";
   if (one.reportedIn === null)
     return (p.leader !== null && p.leader !== self) || isGivenUp || (waitsForEnds(p) && !isLastCopy(p, self))
@@ -67,8 +77,8 @@ export function mustAwaitLog(p: PartitionImage, self: NodeId, hasRemovedDirector
 }
 
 /**
- * Whether such a replica may get an empty log: the loss was accepted, or another replica was elected. An unclean
- * election can put the replica itself into the ISR before the controller learns that it is offline.
+ * Whether a replica with a missing log may get an empty log: the loss was accepted, or another replica was elected. An
+ * unclean election can put the replica itself into the ISR before the controller learns that it is offline.
  */
 export function mayReplaceLog(p: PartitionImage, self: NodeId): boolean {
   return !wasLastEligible(p, self) && !p.isr.includes(self) && !p.elr.includes(self);

@@ -1,4 +1,4 @@
-/** What this broker's replicas do when a disk becomes slow, fills up, has room again, fails or is replaced. */
+/** Updates this broker's replicas when a disk becomes slow, fills up, regains free space, fails or is replaced. */
 import { someNames } from "../../../platform/format/lists.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Refusal } from "../../../controller/coordination/admin.js";
@@ -27,9 +27,9 @@ import { SlowDisks } from "./slow-disks.js";
 
 export interface Replaced {
   readonly ok: true;
-  /** Those that are fetched again. */
+  /** The replicas that will be fetched again from their leaders. */
   readonly replicas: readonly Named[];
-  /** Those that have no leader to fetch from. */
+  /** The replicas that have no leader to fetch from. */
   readonly leaderless: readonly Named[];
 }
 
@@ -37,11 +37,11 @@ type Named = { readonly topic: string; readonly partition: number };
 
 const NAMED_MAX = 5;
 
-/** The parts of ReplicaAssignments. */
+/** The part of `ReplicaAssignments` that this module uses. */
 export interface Assignments {
   /** Applies the partition's newest state. */
   consider(partition: PartitionImage): void;
-  /** Ends its role. */
+  /** Ends the replica's role as leader or follower. */
   release(replica: Replica): void;
 }
 
@@ -49,7 +49,7 @@ export class ReplicaDisks {
   readonly reports: ConditionReports;
   readonly speeds: SlowDisks;
   readonly #offline = new Map<string, OfflineReplica>();
-  /** Replicas that had no room when that was last looked at. */
+  /** Replicas whose disk was full at the last check. */
   readonly #full = new WeakSet<Replica>();
   #saving: Promise<void> | null = null;
   readonly #lost: TopicIdPartition[] = [];
@@ -81,7 +81,10 @@ export class ReplicaDisks {
     return this.#offline.size > 0 && this.#offline.has(keyOf(topicId, partition));
   }
 
-  /** At the start, for a replica whose log was not found. @returns whether it may be on a disk that is offline, and counts as such from now on */
+  /**
+   * Called at startup for a replica whose log was not found.
+   * @returns whether the log may be on an offline disk, in which case the replica is now marked offline
+   */
   mayBeOffline(which: TopicIdPartition): boolean {
     const paths = this.parts.directories.slots.filter(({ failure }) => failure !== null).map(({ path }) => path);
     if (paths.length > 0 && !this.isOffline(which.topicId, which.partition)) this.#add(which, paths);
@@ -94,7 +97,7 @@ export class ReplicaDisks {
     return p !== null && mayLackLog(image, p, this.parts.nodeId, this.replicas.directoryOf(keyOf(topicId, partition)));
   }
 
-  /** The broker has registered, with all that it had lost. */
+  /** Called once the broker has registered and reported its lost replicas. */
   begin(image: MetadataImage): void {
     this.#awaitMissingLogs(image);
     this.#reportOutdatedLogs(image);
@@ -108,7 +111,7 @@ export class ReplicaDisks {
     await this.#saving;
   }
 
-  /** It is no longer assigned to this broker. */
+  /** Forgets an offline replica that is no longer assigned to this broker. */
   forget(key: string): void {
     if (this.#offline.delete(key)) this.replicas.onLeftBehind();
   }
@@ -117,7 +120,10 @@ export class ReplicaDisks {
     for (const [key, one] of this.#offline) if (one.topicId === topicId) this.#offline.delete(key);
   }
 
-  /** Called with each state of a partition that is assigned to this broker. @returns whether its replica has a log, or may get one */
+  /**
+   * Called for each metadata update of a partition that is assigned to this broker.
+   * @returns whether the replica has a log or may create one
+   */
   admits(p: PartitionImage): boolean {
     const key = keyOf(p.topicId, p.index);
     const one = this.#offline.get(key);
@@ -126,7 +132,10 @@ export class ReplicaDisks {
     return !this.#offline.has(key);
   }
 
-  /** Brokers or settings have changed in the metadata: this broker may have registered again, or others may be enough to go on without it. */
+  /**
+   * Rechecks replicas after brokers or settings change in the metadata. This broker may have registered again, or a
+   * partition may now have enough other replicas to continue without the local one.
+   */
   reconsider(): void {
     this.#reconsiderOffline();
     if (this.parts.directories.online.some((directory) => this.speeds.slow(directory) !== null)) return this.checkAll();
@@ -137,7 +146,7 @@ export class ReplicaDisks {
     for (const replica of this.replicas.all) this.reports.check(replica);
   }
 
-  /** Its directory's room has changed, or it is in another directory. */
+  /** Called when the disk space level of the replica's log directory changes, or the replica moves to another one. */
   onReplicaRoom(replica: Replica): void {
     const isFull = !hasRoom(replica.log);
     if (isFull === this.#full.has(replica)) return;
@@ -145,7 +154,7 @@ export class ReplicaDisks {
     else this.#full.delete(replica);
     this.reports.check(replica);
     if (isFull || replica.role.name !== "follower") return;
-    this.fetchers.unfollow(replica); // the leader's session has it as one that wants no records
+    this.fetchers.unfollow(replica); // the leader's fetch session still has a limit of 0 bytes for it
     this.fetchers.follow(replica, replica.role.leader);
   }
 
@@ -219,7 +228,7 @@ export class ReplicaDisks {
     );
   }
 
-  /** `topic-partition` of those in this directory that no other replica could lead. */
+  /** Returns the `topic-partition` names of this directory's offline replicas that are their partition's last copy. */
   #lastCopies(path: string | null): readonly string[] {
     const { coordination, nodeId } = this.parts;
     return [...this.#offline.values()].flatMap(({ topicId, partition, paths }) => {
@@ -254,7 +263,10 @@ export class ReplicaDisks {
     for (const replica of this.replicas.all) if (replica.log.room === directory.room) this.onReplicaRoom(replica);
   }
 
-  /** Called from within the call that has failed, so the logs only stop here. Their replicas go at the end of the tick. */
+  /**
+   * Runs synchronously inside the failed disk operation, so it only stops the logs. Their replicas are removed at the
+   * end of the tick.
+   */
   #onFailure(slot: DirectorySlot): void {
     const logs = this.replicas.abandonLogsOf(slot);
     for (const log of logs) this.#add(log, [slot.path]);
@@ -293,7 +305,7 @@ export class ReplicaDisks {
     if (step === "report-lost") {
       one.reportedIn = brokerEpoch;
       if (this.#lost.push({ topicId: one.topicId, partition: one.partition }) === 1)
-        this.world.clock.soon(() => coordination.reportLost(this.#lost.splice(0))); // all with one registration
+        this.world.clock.soon(() => coordination.reportLost(this.#lost.splice(0))); // batched into one registration
     } else if (step === "create") {
       this.#offline.delete(key);
       if (one.replacement === null) return;

@@ -1,4 +1,4 @@
-/** What a replica may write at each level of room on its disk (log/directory/room.ts). */
+/** Decides which writes a replica accepts at each disk space level (log/directory/room.ts). */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { Room } from "../../log/directory/room.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
@@ -6,12 +6,15 @@ import type { Replica } from "../replica.js";
 
 type Log = { readonly topic: string; readonly room: Pick<Room, "level"> };
 
-/** Does it take new records? Internal topics may use most of the reserve. */
+/** Whether the log has disk space for new records. Internal topics may use most of the reserve. */
 export function hasRoom({ topic, room: { level } }: Log): boolean {
   return level === "ample" || level === "near" || (level === "reserve" && isInternalTopic(topic));
 }
 
-/** Does it take what others wait for: a transaction's marker, or what the leader has accepted while this replica is in the ISR or the ELR? */
+/**
+ * Whether the log has disk space for writes that may use the reserve because others wait for them: transaction markers,
+ * and replicated records while this replica is in the ISR or the ELR.
+ */
 export function hasReserve({ room }: Log): boolean {
   return room.level !== "none";
 }
@@ -21,7 +24,7 @@ export function fullBroker({ log, role, fullFollower }: Replica): NodeId | null 
   return role.name === "leader" && !hasRoom(log) ? role.view.self : fullFollower;
 }
 
-/** For producers. */
+/** The error message that producers receive when a broker's disk is full. */
 export function noRoom(broker: NodeId): string {
   return `free disk space on broker ${broker} is below the reserve (kontiki.disk.reserve.percent): writes resume when space is freed. Run "kontiki status" to see whether topics or other files use the space`;
 }

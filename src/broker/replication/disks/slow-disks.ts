@@ -1,4 +1,4 @@
-/** Measures the fsync time of each log directory, and compares it with other brokers as disk-speed.ts decides. */
+/** Measures each log directory's fsync time, and compares it with other brokers using the rules in disk-speed.ts. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { Timer } from "../../../platform/world/clock.js";
@@ -8,7 +8,10 @@ import type { LogDirectory } from "../../log/directory/log-directory.js";
 import type { ReplicaManagerParts } from "../parts.js";
 import { nextSpeed, NORMAL, WINDOW_MS, type DiskSpeed, type SlowDisk, type SyncWindow } from "./disk-speed.js";
 
-/** Shorter than the run of windows that makes a disk slow, so that an idle broker's last fsync cannot prove that. */
+/**
+ * How long a measurement stays valid. It is shorter than the time needed to declare a disk slow, so that an idle
+ * broker's last fsync is not enough evidence against another disk.
+ */
 const MEASUREMENT_LIFE_MS = 3 * WINDOW_MS;
 const PROBE_FILE = "kontiki-probe";
 const PROBE_BYTES = 4096;
@@ -24,7 +27,7 @@ export class SlowDisks {
   readonly #watched = new WeakMap<LogDirectory, Watched>();
   #timer: Timer | null = null;
 
-  /** @param onChange called when a disk becomes slow or normal, or is slower than further brokers */
+  /** @param onChange called when a disk becomes slow or normal, or when the set of faster brokers grows */
   constructor(
     readonly world: World,
     readonly parts: Pick<ReplicaManagerParts, "coordination" | "directories" | "nodeId">,
@@ -49,13 +52,16 @@ export class SlowDisks {
     return speed.name === "slow" ? speed : null;
   }
 
-  /** Null if the directory has not synced lately. */
+  /** The directory's fsync time, or null if it has not synced recently. */
   syncMs(directory: LogDirectory): number | null {
     const { last } = this.#of(directory);
     return last !== null && this.world.clock.nowMs() - last.atMs < MEASUREMENT_LIFE_MS ? last.syncMs : null;
   }
 
-  /** What other brokers compare with. It is the slowest disk, so that the same mix of disks everywhere changes nothing. */
+  /**
+   * The fsync time that other brokers compare against. The slowest disk is reported, so that no disk counts as slow
+   * when all brokers have the same mix of disks.
+   */
   get slowestMs(): number | null {
     const times = this.parts.directories.online.flatMap((directory) => this.syncMs(directory) ?? []);
     return times.length === 0 ? null : Math.max(...times);
@@ -90,7 +96,10 @@ export class SlowDisks {
     );
   }
 
-  /** A slow disk keeps its load as a follower. If producers pause, only the probe can show that it has recovered. */
+  /**
+   * Measures a slow disk with a test write. Follower traffic normally provides measurements, but if producers pause,
+   * only the probe can show that the disk has recovered.
+   */
   #startProbe(directory: LogDirectory, watched: Watched): void {
     const { directories } = this.parts;
     const probe = directories.attend(directory, this.#probe(directory));

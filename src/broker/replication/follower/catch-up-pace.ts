@@ -1,7 +1,7 @@
 /**
- * Paces the fetches from one leader while all of them are catch-up: each response is a step (log/pace/pace.ts).
- * Partitions in the tail do not depend on fetches, so a pause does not delay them. Redundancy comes first, so there is
- * no pacing
+ * Paces the fetches from one leader while all fetched partitions are catching up. Each response is one pacing step
+ * (log/pace/pace.ts). Partitions in tail replication do not use fetches, so a pause does not delay them. Redundancy has
+ * priority, so there is no pacing
  *
  *   - while a fetched partition is in sync, is about to join the ISR, or has too few in-sync replicas;
  *   - once a partition has failed to gain on its leader, until it has caught up;
@@ -19,7 +19,7 @@ import type { FollowedPartition } from "./followed-partition.js";
 /** Progress is compared with the leader's over at least this long. */
 const WINDOW_MS = 1_000;
 export const UNDER_REPLICATED_PACE_MS = 60_000;
-/** Each fetch costs a round trip, so a response may have what 100 MB/s deliver in that time. */
+/** Each fetch costs a round trip, so the response size limit is at least one round trip of data at 100 MB/s. */
 const BYTES_PER_ROUND_TRIP_MS = 100_000;
 
 export interface CatchUpParts extends FetchSessionParts {
@@ -32,7 +32,7 @@ interface Position {
   readonly leaderEnd: number;
 }
 
-/** The start of the current window, or the verdict that ends pacing. */
+/** The position at the start of the current window, or "too slow", which disables pacing. */
 type Progress = Position | "too slow";
 
 function nextProgress(before: Progress | undefined, now: Position): Progress {
@@ -75,7 +75,7 @@ export class CatchUpPace {
     return pauseMs;
   }
 
-  /** The partition was in the tail, so a catch-up from now on is a new one. */
+  /** Resets the progress of a partition that has left tail replication, because it now starts a new catch-up. */
   forget(one: FollowedPartition): void {
     this.#progress.delete(one);
     this.#startedMs.delete(one);

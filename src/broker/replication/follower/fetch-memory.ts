@@ -20,7 +20,10 @@ export class FetchMemory {
     this.frames = new BufferPool({ keepMaxBytes: cache.limitBytes / 4, largestBytes: POOLED_MAX_BYTES, share: cache });
   }
 
-  /** Nothing is reserved, since most fetches return nothing. The responses of all leaders fit if they arrive together. */
+  /**
+   * The size limit for a fetch response. No memory is reserved, because most fetches return nothing, but simultaneous
+   * responses from all leaders fit into the budget.
+   */
   get responseMaxBytes(): number {
     return replicationBytes(this.share, this.countLeaders() + 1);
   }

@@ -41,7 +41,8 @@ const MIN_BYTES = 1;
 
 export function toMessage(fetch: FollowerFetch): Input<typeof FetchRequest> {
   type Topic = NonNullable<Input<typeof FetchRequest>["topics"]>[number];
-  const topics: { topicId: Uuid; partitions: NonNullable<Topic["partitions"]>[number][] }[] = []; // a topic may appear twice: the leader serves partitions in this order
+  // A topic may appear twice, because the leader serves partitions in request order.
+  const topics: { topicId: Uuid; partitions: NonNullable<Topic["partitions"]>[number][] }[] = [];
   for (const { topicId, partition, at, maxBytes } of fetch.listed) {
     let entry = topics.at(-1);
     if (entry?.topicId !== topicId) topics.push((entry = { topicId, partitions: [] }));
@@ -57,7 +58,8 @@ export function toMessage(fetch: FollowerFetch): Input<typeof FetchRequest> {
   const forgotten = new Map<string, { topicId: Uuid; partitions: number[] }>();
   for (const key of fetch.forgotten) {
     const [topicId = "", partition = ""] = key.split("/");
-    const entry = forgotten.get(topicId) ?? { topicId: topicId as Uuid, partitions: [] }; // every key begins with a topic id
+    // Every key begins with a topic id.
+    const entry = forgotten.get(topicId) ?? { topicId: topicId as Uuid, partitions: [] };
     entry.partitions.push(Number(partition));
     forgotten.set(topicId, entry);
   }
@@ -93,7 +95,7 @@ export function fromMessage(response: FetchResponse): FetchReply {
   return { error: errorName(response.errorCode), sessionId: response.sessionId, partitions };
 }
 
-/** Null without records. */
+/** The base offset of the first batch, or null if there are no records. */
 function firstOffsetOf(batches: Uint8Array | null): number | null {
   return batches === null || batches.length < LOG_OVERHEAD_BYTES ? null : baseOffsetAt(batches);
 }

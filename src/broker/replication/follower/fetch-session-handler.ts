@@ -1,6 +1,6 @@
 /**
- * The follower's side of its fetch session with one leader (KIP-227). The first request lists every partition, later ones only those that have changed, so the
- * cost of a fetch does not grow with the number of partitions.
+ * The follower's side of its fetch session with one leader (KIP-227). The first request lists every partition, later
+ * ones only those that have changed, so the cost of a fetch does not grow with the number of partitions.
  */
 import { boundedDelayMs } from "../../../platform/base/bounded-delay.js";
 import type { NodeId } from "../../../platform/base/ids.js";
@@ -27,23 +27,23 @@ export interface FetchSessionParts {
 export class FetchSessionHandler {
   #id = 0;
   #epoch = 0;
-  /** The position of each partition in the session, as it was sent last, by `topic id/partition`. */
+  /** The most recently sent position of each partition in the session, by `topic id/partition`. */
   readonly #sent = new Map<string, FetchPosition>();
-  /** To be removed from the session by the next request. */
+  /** The partitions that the next request removes from the session. */
   readonly #forgotten = new Set<string>();
   /** Partitions that may have a new position. */
   readonly #changed = new Set<FollowedPartition>();
 
-  /** @param partitions the followed ones, by key */
+  /** @param partitions the followed partitions, by key */
   constructor(
     readonly parts: FetchSessionParts,
     readonly partitions: ReadonlyMap<string, FollowedPartition>,
   ) {}
 
-  /** Has the partition checked before the next request. Called each time that its replica moves. */
+  /** Marks the partition to be checked before the next request. Called whenever its offsets or role change. */
   readonly mark = (one: FollowedPartition): void => void this.#changed.add(one);
 
-  /** Lists it last in the next request: a response may have room for the first partitions only. */
+  /** Lists the partition last in the next request, because the first partitions may fill the response. */
   markLast(one: FollowedPartition): void {
     this.#changed.delete(one);
     this.#changed.add(one);
@@ -53,7 +53,10 @@ export class FetchSessionHandler {
     return this.#sent.get(key);
   }
 
-  /** Lists the partition in the next request even if its position is the same: the records of the last response were not appended. */
+  /**
+   * Lists the partition in the next request even if its position is the same: the records of the last response were not
+   * appended.
+   */
   listAgain(key: string): void {
     this.#sent.delete(key);
   }
@@ -64,13 +67,13 @@ export class FetchSessionHandler {
     this.#forgotten.add(key);
   }
 
-  /** The partition is no longer followed from this leader. */
+  /** Removes a partition that is no longer followed from this leader. */
   remove(one: FollowedPartition): void {
     this.#changed.delete(one);
     if (this.#sent.has(one.replica.key)) this.#forgotten.add(one.replica.key);
   }
 
-  /** The connection has ended, and the session with it. */
+  /** Discards the session after the connection has closed. */
   reset(): void {
     this.#id = 0;
     this.#epoch = 0;
@@ -78,7 +81,10 @@ export class FetchSessionHandler {
     this.#listAll();
   }
 
-  /** Takes the session of a response. 0: the leader has no room for a session, so each request lists every partition. */
+  /**
+   * Adopts the session id from a response. An id of 0 means that the leader has no capacity for a session, so each
+   * request lists every partition.
+   */
   onReply(sessionId: number): void {
     this.#id = sessionId;
     this.#epoch = sessionId === 0 ? 0 : this.#epoch + 1;
@@ -94,13 +100,16 @@ export class FetchSessionHandler {
     for (const one of this.partitions.values()) this.#changed.add(one);
   }
 
-  /** Null when no partition can be fetched yet. @param tail takes the partitions that are in sync; for these an empty fetch shows both sides that the other lives */
+  /**
+   * Builds the next request, or returns null if no partition can be fetched yet.
+   * @param tail takes over in-sync partitions; an empty fetch then serves as a liveness check for both brokers
+   */
   nextRequest(tail: Pick<Tail, "attach" | "size"> | null = null): FollowerFetch | null {
     const { world, settings, coordination, throttle, nodeId } = this.parts;
     const nowMs = world.clock.nowMs();
     const partitionMaxBytes = settings.number("replica.fetch.max.bytes");
     const responseMaxBytes = settings.number("replica.fetch.response.max.bytes");
-    // Without a least wait, a leader that has nothing new would receive one fetch after the other.
+    // Without a minimum wait, the follower would busy-poll an idle leader.
     let maxWaitMs = boundedDelayMs(settings.number("replica.fetch.wait.max.ms"), UNREADY_WAIT_MS);
     for (const key of this.#forgotten) this.#sent.delete(key);
     let throttledLeft = throttle.left();
@@ -131,7 +140,8 @@ export class FetchSessionHandler {
       if (next.do === "nothing") continue;
       const isUnthrottledCatchUp = one.replica.lacksCommitted && next.maxBytes === Infinity;
       const limitBytes = isUnthrottledCatchUp ? catchUpBytes(partitionMaxBytes, responseMaxBytes) : partitionMaxBytes;
-      const maxBytes = takesRecords(coordination, nodeId, log) ? Math.min(next.maxBytes, limitBytes) : 0; // it still needs the leader's log start
+      // A replica without disk space still fetches, to learn the leader's log start offset.
+      const maxBytes = takesRecords(coordination, nodeId, log) ? Math.min(next.maxBytes, limitBytes) : 0;
       if (next.maxBytes < Infinity) throttledLeft -= maxBytes;
       this.#sent.set(key, next.at);
       if (next.at.isUnsynced !== true) one.reportedStart = next.at.logStart;
@@ -168,7 +178,7 @@ export class FetchSessionHandler {
     });
   }
 
-  /** When a throttle allows nothing more, partitions that are in the session already have to leave it too. */
+  /** Marks all partitions in the session for a recheck. Throttled partitions must leave it when the quota runs out. */
   #markSent(): void {
     for (const key of this.#sent.keys()) {
       const one = this.partitions.get(key);
@@ -177,7 +187,7 @@ export class FetchSessionHandler {
   }
 }
 
-/** Null while the log is not synced to its end, or is being truncated. */
+/** The replica's fetch position, or null while its log is not fully synced or is being truncated. */
 function positionOf(replica: Replica): FetchPosition | null {
   const next = replica.busy ? null : replica.nextFetch;
   if (next === null) return null;

@@ -5,7 +5,10 @@ import type { Replica } from "../replica.js";
 import { FetchMemory } from "./fetch-memory.js";
 import { Fetcher, type FetcherParts } from "./fetcher.js";
 
-/** Shorter than UNREACHABLE_MS (successor.ts), so that the contact is more recent than the reported failure. */
+/**
+ * How long a successful contact counts as proof that a broker is reachable. It is shorter than `UNREACHABLE_MS`
+ * (successor.ts), so that the contact is more recent than the reported failure.
+ */
 const REACHED_MS = 5_000;
 
 export class FetcherManager {
@@ -17,14 +20,14 @@ export class FetcherManager {
     this.#memory = new FetchMemory(parts.world, () => this.count);
   }
 
-  /** The fetchers that have partitions. */
+  /** The number of fetchers that have partitions. */
   get count(): number {
     let count = 0;
     for (const fetcher of this.#fetchers.values()) if (fetcher.size > 0) count++;
     return count;
   }
 
-  /** Partitions that are replicated by the short round of tail.ts. */
+  /** The number of partitions that use tail replication (tail.ts). */
   get tailing(): number {
     let count = 0;
     for (const fetcher of this.#fetchers.values()) count += fetcher.tailing;
@@ -47,7 +50,7 @@ export class FetcherManager {
     if (!this.#stopped) this.#of(leader).add(replica);
   }
 
-  /** Connects to a broker, even if it leads nothing here, so that `hasReached` can tell. */
+  /** Connects to a broker to update `hasReached`, even if no partition is fetched from it. */
   probe(id: NodeId): void {
     if (!this.#stopped && !this.hasReached(id)) this.#of(id).probe();
   }
@@ -62,7 +65,7 @@ export class FetcherManager {
     return fetcher;
   }
 
-  /** Does nothing for a replica that is no follower. */
+  /** Stops fetching for the replica. Does nothing if it is not a follower. */
   unfollow(replica: Replica): void {
     if (replica.role.name === "follower") this.#fetchers.get(replica.role.leader)?.remove(replica);
   }
@@ -73,7 +76,7 @@ export class FetcherManager {
     return this.#fetchers.get(replica.role.leader)?.respondedMs(replica) ?? -Infinity;
   }
 
-  /** The broker has registered again, maybe at another address: its fetcher reconnects. */
+  /** Recreates the fetcher for a leader that has registered again, possibly at another address. */
   reconnect(leader: NodeId, replicas: Iterable<Replica>): void {
     const fetcher = this.#fetchers.get(leader);
     if (fetcher === undefined) return;
@@ -83,7 +86,7 @@ export class FetcherManager {
       if (replica.role.name === "follower" && replica.role.leader === leader) this.follow(replica, leader);
   }
 
-  /** Brokers have changed in the metadata. */
+  /** Called when the broker metadata changes. */
   onBrokers(): void {
     for (const fetcher of this.#fetchers.values()) fetcher.onBrokers();
   }

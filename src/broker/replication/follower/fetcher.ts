@@ -1,8 +1,9 @@
 /**
- * Fetches all partitions that one broker leads: one connection, one session, one fetch at a time. Records are appended and synced before the partition is
- * listed again, so that its fetch offset is its synced end. A fetch waits for the syncs of the one before, but not for long: a partition whose sync hangs is left
- * out of the requests, and delays no other. A replica that lacks committed records fetches ahead of its syncs, which the leader does not count.
- * Once a partition is in sync, tail.ts takes it over, on the same connection.
+ * Fetches all partitions that one broker leads, using one connection, one session and one fetch at a time. Records are
+ * appended and synced before the partition is listed again, so its fetch offset is its synced end offset. A fetch waits
+ * a limited time for the previous fetch's syncs: a partition whose sync hangs is omitted from requests and does not
+ * delay the others. A replica that lacks committed records fetches without waiting for syncs, and the leader does not
+ * count those offsets as acknowledged. Once a partition is in sync, tail.ts takes over on the same connection.
  *
  *   fetch-session-handler.ts ──request──▶ leader ──response─▶ process-partition-reply.ts
  *   (next-fetch.ts decides)                                  (follower-steps.ts decides)
@@ -33,20 +34,21 @@ import { WriteBacklog } from "./write-backlog.js";
 
 const REDIAL = { firstMs: 10, maxMs: 500 };
 /**
- * A leader of an older build does not end a waiting fetch early. If it has not begun to respond within this time and a round trip, the follower reconnects, since the
- * first fetch of a connection lists everything.
+ * How long, in addition to a round trip, the leader may take to respond when asked to complete a waiting fetch early.
+ * Older builds ignore that request, so the follower then reconnects: a connection's first fetch lists all partitions.
  */
 const HURRY_MS = 250;
 const REDIAL_HURRIED_MS = 5;
 /**
- * How long the next fetch waits for syncs. It is long, since going on with the partitions that are ready was slower on fast disks and slow ones: with fewer records in
- * each fetch, there are more fetches and more syncs. It bounds how long one hanging file delays the other partitions.
+ * How long the next fetch waits for pending syncs, which bounds how long one hung file delays other partitions. The
+ * wait is long because continuing with only the ready partitions is slower on both fast and slow disks: smaller fetches
+ * mean more fetches and more syncs.
  */
 const SYNC_WAIT_MS = 500;
 const BYTES_PER_STEP = 256;
 
 export interface FetcherParts extends CatchUpParts {
-  /** Listener that brokers use among themselves. */
+  /** The name of the inter-broker listener. */
   readonly listener: string;
   readonly tls?: PeerTls;
   readonly signal: ReplicaSignal;
@@ -65,7 +67,7 @@ export class Fetcher {
   #running = false;
   #stopped = false;
   #fetching = false;
-  /** For a partition that the tail has given back. */
+  /** Whether the leader was already asked to complete the current fetch because a partition left tail replication. */
   #hasHurried = false;
   #wake: (() => void) | null = null;
   #attempt = 0;
@@ -73,13 +75,13 @@ export class Fetcher {
   readonly #faults = new Set<string>();
   #respondedMs = -Infinity;
   #connectedMs = -Infinity;
-  /** One connection attempt is due, even without partitions. */
+  /** Whether a connection attempt is due even if there are no partitions. */
   #isProbing = false;
-  /** When the first of the connection attempts began that have all failed. */
+  /** When the current series of failed connection attempts began. */
   #unreachableSinceMs: number | null = null;
-  /** Runs since the leader was asked to end the waiting fetch early. */
+  /** The timeout that starts when the leader is asked to complete the waiting fetch early. */
   #hurry: Timer | null = null;
-  /** It did not, so the connection was closed. */
+  /** Whether the connection was closed because `#hurry` expired. */
   #hurryFailed = false;
 
   constructor(
@@ -96,7 +98,7 @@ export class Fetcher {
     return this.#partitions.size;
   }
 
-  /** Partitions that the tail has. */
+  /** The number of partitions that use tail replication. */
   get tailing(): number {
     return this.#tail?.size ?? 0;
   }
@@ -150,7 +152,7 @@ export class Fetcher {
   readonly #onMove = (one: FollowedPartition): void =>
     one.slot === null ? this.#session.mark(one) : this.#tail?.onMove(one.slot);
 
-  /** A fetch that waits at the leader is ended early, so that the next one lists this partition. */
+  /** Adds the partition to the next fetch, and asks the leader to complete a waiting fetch early. */
   #list(one: FollowedPartition): void {
     this.#session.mark(one);
     const client = this.#client;
@@ -162,7 +164,9 @@ export class Fetcher {
     ) {
       client.hurry();
       this.#hurry = this.parts.world.clock.after(HURRY_MS + client.roundTripMs, () => {
-        if (client.isReceiving) return; // a large response, or a slow network: another connection would take longer, and for ever while partitions are added
+        // The response is large or the network is slow. Reconnecting would take longer, and would prevent all progress
+        // while partitions are being added.
+        if (client.isReceiving) return;
         this.#hurryFailed = true;
         client.close();
       });
@@ -170,7 +174,10 @@ export class Fetcher {
     this.#wake?.();
   }
 
-  /** A leader that has a tail ends a waiting fetch at once, so there is no reason to give up the connection. */
+  /**
+   * Returns a partition to Fetch. No reconnect timer is needed, because a leader that supports tail replication
+   * completes a waiting fetch immediately on request.
+   */
   #onDetached(one: FollowedPartition): void {
     this.#catchUp.forget(one);
     this.#session.mark(one);
@@ -179,7 +186,7 @@ export class Fetcher {
     this.#wake?.();
   }
 
-  /** Brokers have changed in the metadata: the leader's address, its registration or ours may be known now. */
+  /** Called when the broker metadata changes. The leader's address or either broker's registration may now be known. */
   onBrokers(): void {
     if (!isAlive(this.parts.coordination.image, this.leader)) this.#unreachableSinceMs = null;
     if (this.#client === null) this.#wake?.();
@@ -203,7 +210,7 @@ export class Fetcher {
 
   async #run(): Promise<void> {
     while (!this.#stopped) {
-      // An unreachable broker is dialled even after it has lost its partitions: it gets them back once that succeeds.
+      // Keep connecting to an unreachable broker after it has lost its leaderships. It regains them once it is reached.
       if (this.#partitions.size === 0 && this.#unreachableSinceMs === null && !this.#isProbing) {
         this.#drop();
         await this.#pause(null);
@@ -235,7 +242,10 @@ export class Fetcher {
     this.#faults.clear();
   }
 
-  /** A leader that is starting comes back by itself. A certificate that is not trusted needs an operator. */
+  /**
+   * Logs each kind of failure once. An untrusted certificate is an error because it needs an operator. Other failures,
+   * such as a leader that is starting, resolve themselves.
+   */
   #logFailure(error: Error): void {
     const { events, logger } = this.parts.world;
     const fault =
@@ -300,7 +310,8 @@ export class Fetcher {
     if (reply.error !== "NONE") {
       this.parts.world.logger.info({ leader: this.leader, error: reply.error }, "leader rejected the replica fetch");
       this.#drop();
-      await this.#pause(this.#backoffMs(2)); // a leader that responds with an error needs longer than one that is starting
+      // An error response gets a longer backoff than a failed connection to a leader that is starting.
+      await this.#pause(this.#backoffMs(2));
       return false;
     }
     this.#respondedMs = this.parts.world.clock.nowMs();
@@ -357,7 +368,10 @@ export class Fetcher {
     return tail;
   }
 
-  /** Appends everything; the syncs run together. @returns what the next fetch waits for */
+  /**
+   * Appends the records of all partitions, which sync concurrently.
+   * @returns the promises that the next fetch awaits
+   */
   async #process(reply: FetchReply): Promise<readonly Promise<unknown>[]> {
     const slice = this.parts.world.slices.task("appending fetched records");
     const pending: Promise<unknown>[] = [];
@@ -382,7 +396,7 @@ export class Fetcher {
     if (this.#stopped) return null;
     // The partition may have another leader, or another leader epoch, since the request was sent (KAFKA-13207).
     if (one === undefined) {
-      this.#session.forget(key); // or each new record of it would end a waiting fetch
+      this.#session.forget(key); // otherwise, each new record in the partition would complete a waiting fetch
       return null;
     }
     this.#session.mark(one); // listed again if its position has changed
@@ -408,7 +422,8 @@ export class Fetcher {
     }
     one.onAccepted();
     if (one.hasDropped) this.#session.forget(key);
-    if (replica.busy) this.#session.listAgain(key); // its log is being truncated: it is listed again afterwards, even at the same offset
+    // The log is being truncated. List it again afterwards, even if its offset is unchanged.
+    if (replica.busy) this.#session.listAgain(key);
     return processed;
   }
 
@@ -421,7 +436,7 @@ export class Fetcher {
       return isPromise(processed) ? directories.attend(log, processed) : processed;
     } catch (error) {
       if (!directories.absorbs(log, error)) throw error;
-      return null; // it is unfollowed at the end of this tick
+      return null; // the disk failed: the partition is removed at the end of this tick
     }
   }
 

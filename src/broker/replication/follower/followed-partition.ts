@@ -7,22 +7,25 @@ import type { InFlight } from "../tail-window.js";
 import type { FetchPosition } from "./next-fetch.js";
 import { WriteBacklog } from "./write-backlog.js";
 
-/** How long a partition is left out after the leader rejected it, or its records could not be appended. */
+/** How long a partition is omitted from fetches after the leader rejected it or its records could not be appended. */
 const DELAY_MS = 50;
 /** The delay after a first rejection: a new leader may learn of its election a moment later than its followers. */
 const FIRST_DELAY_MS = 5;
-/** How often a replica without room asks for the leader's log start. It is followed anew as soon as there is room. */
+/**
+ * How often a replica without disk space polls the leader's log start offset. Normal fetching resumes as soon as space
+ * is available.
+ */
 const NO_ROOM_DELAY_MS = 500;
-/** A warning is logged after so many rejections in a row, which take about a second. */
+/** A warning is logged after this many consecutive rejections, which take about a second. */
 const REJECTIONS_PER_WARNING = 20;
 
-/** Its place in the tail (tail.ts). */
+/** A partition's tail replication state (tail.ts). */
 export interface TailSlot {
   readonly id: number;
   readonly followed: FollowedPartition;
-  /** Another leader epoch has another one. */
+  /** The replica's role when the slot was attached. A different object means that the leader epoch changed. */
   readonly role: Role & { readonly name: "follower" };
-  /** As the leader knows it. */
+  /** The log start offset that was reported to the leader. */
   readonly logStart: number;
   readonly unsynced: InFlight;
   /** The log end after the latest delivery. The next delivery continues there. */
@@ -32,16 +35,16 @@ export interface TailSlot {
 }
 
 export class FollowedPartition {
-  /** Left out until then, on the monotonic clock. */
+  /** The partition is omitted from fetches until this monotonic time. */
   delayedUntilMs = -Infinity;
-  /** Since when it cannot be fetched: its log is not synced to the end, or is being truncated. Null while it can. */
+  /** When fetching became blocked by a pending sync or truncation. Null if the partition can be fetched. */
   unreadySinceMs: number | null = null;
-  /** The records of the last response were not appended, for lack of room. */
+  /** Whether the records of the last response were dropped for lack of disk space. */
   hasDropped = false;
-  /** Set while the tail has it in place of the fetch session. */
+  /** Set while the partition uses tail replication instead of the fetch session. */
   slot: TailSlot | null = null;
   detachedMs = -Infinity;
-  /** The log start offset in the last fetch that the leader counted. */
+  /** The log start offset in the last fetch that counted as an acknowledgement. */
   reportedStart = -1;
   #rejections = 0;
   #hasLeft = false;
@@ -51,7 +54,7 @@ export class FollowedPartition {
   #wait: { readonly isOver: () => boolean; readonly done: () => void } | null = null;
   readonly #unsubscribe: () => void;
 
-  /** @param onMove called each time that the replica moves, until `leave` */
+  /** @param onMove called whenever the replica's offsets or role change, until `leave` is called */
   constructor(
     readonly replica: Replica,
     signal: ReplicaSignal,
@@ -69,7 +72,7 @@ export class FollowedPartition {
     return this.#rejections > 0;
   }
 
-  /** It is no longer followed from this leader. */
+  /** Cleans up when the partition is no longer followed from this leader. */
   leave(): void {
     this.#unsubscribe();
     this.#hasLeft = true;
@@ -83,7 +86,7 @@ export class FollowedPartition {
     this.delayedUntilMs = nowMs + forMs;
   }
 
-  /** Records came, and were dropped. */
+  /** Delays the next fetch after fetched records were dropped for lack of disk space. */
   waitForRoom(nowMs: number): void {
     this.delayedUntilMs = nowMs + NO_ROOM_DELAY_MS;
     this.hasDropped = true;
@@ -102,14 +105,17 @@ export class FollowedPartition {
     if (this.replica.rules.durable) this.replica.log.requestSync();
   }
 
-  /** The partition may be fetched again without a sync. @returns what to wait for if the disk is too far behind */
+  /** Allows the next fetch without a sync. @returns a promise to await if the write backlog is full */
   deferSync(): Promise<void> | null {
     this.#isSyncDeferred = true;
     this.backlog.update(this.replica.log);
     return this.#isBacklogged ? this.#until(() => !this.#isBacklogged) : null;
   }
 
-  /** Where to fetch ahead of the sync; null if the next fetch has to wait for the disk. Ends a deferral that is over. */
+  /**
+   * Returns the position for a fetch that does not wait for the sync, or null if the fetch must wait for the disk.
+   * Stops deferring syncs if the replica has caught up, is busy or is corrupt.
+   */
   fetchAhead(): FetchPosition | null {
     if (!this.#isSyncDeferred || this.#isBacklogged) return null;
     const { busy, isCorrupt, lacksCommitted, epoch, log } = this.replica;
@@ -140,7 +146,7 @@ export class FollowedPartition {
   }
 
   #until(isOver: () => boolean): Promise<void> {
-    this.#endWait(); // the fetcher no longer waits for the one before
+    this.#endWait(); // the fetcher has abandoned the previous wait
     return isOver() ? Promise.resolve() : new Promise((done) => (this.#wait = { isOver, done }));
   }
 

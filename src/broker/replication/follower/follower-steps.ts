@@ -1,6 +1,6 @@
 /**
- * Decides what a follower does with one partition of a Fetch response. Truncation goes by leader epoch, never by the high watermark (KIP-101, KIP-279,
- * KIP-595), and a response that reports a divergence only truncates (KAFKA-14704).
+ * Decides how a follower handles one partition of a Fetch response. Truncation is based on leader epochs, never on the
+ * high watermark (KIP-101, KIP-279, KIP-595), and a response that reports a divergence only truncates (KAFKA-14704).
  */
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 
@@ -8,47 +8,54 @@ export interface FollowerLog {
   readonly start: number;
   /** The end of the intact part, which is the fetch offset. */
   readonly end: number;
-  /** There are records behind a corrupt range, which begins at `end`. */
+  /** Whether a corrupt range begins at `end`, with more records after it. */
   readonly isCorrupt: boolean;
   /** The newest leader epoch in the log. */
   readonly lastEpoch: number;
   /** The partition's latest leader epoch; Infinity while the metadata may be out of date. */
   readonly newestLeaderEpoch: number;
-  /** In the ISR or ELR: it could be elected for the records that it is believed to have, so none behind a corrupt range are given up. */
+  /**
+   * Whether the replica is in the ISR or ELR. It could then be elected on the assumption that it has all committed
+   * records, so it must keep the records after a corrupt range.
+   */
   readonly isElectable: boolean;
-  /** End of the largest epoch <= `epoch`; -1 and -1 where unknown. */
+  /** The largest epoch <= `epoch` and its end offset. Both are -1 if unknown. */
   endOfEpoch(epoch: number): { readonly epoch: number; readonly end: number };
 }
 
 export interface LeaderReply {
   readonly error: ErrorName;
   readonly diverging: { readonly epoch: number; readonly end: number } | null;
-  /** The leader's log start, also with OFFSET_OUT_OF_RANGE; -1 if it was not sent. */
+  /** The leader's log start offset, which is also sent with OFFSET_OUT_OF_RANGE; -1 if absent. */
   readonly logStart: number;
   /** The base offset of the first batch; null without records. */
   readonly first: number | null;
-  /** Its leader epoch. */
+  /** The leader epoch of the first batch. */
   readonly firstEpoch?: number | null;
   readonly highWatermark: number;
 }
 
 export type FollowerStep =
-  /** Remove everything from `to` on, with the epochs that begin there; then fetch again. */
+  /** Remove all records and epoch entries starting at `to`, then fetch again. */
   | { readonly do: "truncate"; readonly to: number }
-  /** The leader has the corrupt records, or none of them are committed: everything from `from` on is quarantined and fetched again. */
+  /**
+   * Quarantine the log starting at `from` and fetch it again. Either the leader can supply the affected records, or
+   * none of them are committed.
+   */
   | { readonly do: "set-aside"; readonly from: number }
   /** The logs have no offsets in common: start again at the leader's log start. */
   | { readonly do: "reset"; readonly start: number }
   /** Our log is empty and its start lies within the leader's first batch: append that batch, and keep the start. */
   | { readonly do: "start-within-batch" }
-  /** Append the records, if any, then take the leader's high watermark and log start. */
+  /** Append any records, then adopt the leader's high watermark and log start offset. */
   | { readonly do: "append" }
-  /** Another broker leads, or the metadata of one of the two is out of date: retry later. */
+  /** Retry later: another broker is the leader, or the leader's or follower's metadata is stale. */
   | { readonly do: "delay" };
 
 export function onReply(log: FollowerLog, reply: LeaderReply): FollowerStep {
   if (reply.error === "OFFSET_OUT_OF_RANGE" && reply.logStart >= 0) {
-    // Either we end below the leader's start, or our log is empty and starts beyond the leader's end. In any other case nothing is deleted.
+    // Reset only if our log ends below the leader's log start offset, or is empty and starts beyond the leader's log
+    // end.
     if (log.end < reply.logStart || (log.start === log.end && !log.isCorrupt))
       return { do: "reset", start: reply.logStart };
     return { do: "delay" };
@@ -65,9 +72,10 @@ export function onReply(log: FollowerLog, reply: LeaderReply): FollowerStep {
   const { firstEpoch = null } = reply;
   if (firstEpoch !== null && firstEpoch >= 0 && firstEpoch < log.lastEpoch)
     return setAside(log, Math.max(log.start, Math.min(log.end, log.endOfEpoch(firstEpoch).end)));
-  // DeleteRecords may move a start into a batch, and batches come whole (KAFKA-6975).
+  // DeleteRecords may move the log start offset into a batch, but batches are sent whole (KAFKA-6975).
   if (log.start === log.end && reply.first !== null && reply.first < log.start) return { do: "start-within-batch" };
-  // A response may be empty because it was full: then it does not show that the leader can read these records.
+  // Other partitions may have filled the response, so an empty result does not prove that the leader can read the
+  // records.
   return log.isCorrupt && (reply.first !== null || reply.highWatermark <= log.end)
     ? setAside(log, log.end)
     : { do: "append" };
@@ -78,8 +86,8 @@ function setAside(log: FollowerLog, from: number): FollowerStep {
 }
 
 /**
- * Where the two logs diverge, as far as one response shows: at the smaller end of the common epoch. If our log does not have the leader's epoch, our largest one
- * below it is used, and the next fetch names that (KIP-279).
+ * Returns the offset at which the logs diverge according to one response: the smaller end offset of the common epoch.
+ * If our log lacks the leader's epoch, our largest earlier epoch is used and is sent in the next fetch (KIP-279).
  */
 export function truncationPoint(log: FollowerLog, diverging: { readonly epoch: number; readonly end: number }): number {
   const ours = diverging.epoch < 0 ? { epoch: -1, end: -1 } : log.endOfEpoch(diverging.epoch);

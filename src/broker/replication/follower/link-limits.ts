@@ -14,12 +14,12 @@ const DOUBLINGS_MAX = 16;
 export class PeerTimeouts {
   #doublings = 0;
 
-  /** For opening a connection, and again for its first response. */
+  /** The timeout for opening a connection. It applies again to the first response. */
   get connectMs(): number {
     return Math.min(CONNECT.maxMs, CONNECT.firstMs * 2 ** this.#doublings);
   }
 
-  /** How long a due response may deliver no bytes. @param maxMs replica.socket.timeout.ms */
+  /** How long to wait for an expected response without receiving a byte. @param maxMs replica.socket.timeout.ms */
   silenceMs(maxMs: number): number {
     return Math.max(SILENCE_FIRST_MS, Math.min(maxMs, SILENCE_FIRST_MS * 2 ** this.#doublings));
   }
@@ -46,7 +46,7 @@ const GROWTH_MAX = 4;
  */
 const TRANSFER = { minMs: 500, roundTrips: 10, idleTimes: 3 };
 
-/** What a connection has received during one fetch, including deliveries of the tail. */
+/** The traffic that a connection received during one fetch, including tail replication. */
 export interface Transfer {
   readonly bytes: number;
   readonly receivingMs: number;

@@ -1,10 +1,11 @@
 /**
- * Decides what a followed partition does in the next fetch from its leader. The leader takes a follower's fetch offset as its synced end. So a partition that
- * is not synced to the end of its log is left out of the request, and delays no other. The exception is a replica that is catching up: it fetches ahead
- * of its syncs, and those fetches do not count.
+ * Decides whether a followed partition is included in the next fetch. The leader treats a follower's fetch offset as
+ * its synced end offset, so a partition that is not fully synced is omitted and does not delay the others. A replica
+ * that is catching up is the exception: it fetches without waiting for syncs, and those fetches do not count as
+ * acknowledgements.
  */
 
-/** A partition's position, as a fetch names it. */
+/** A partition's position in a fetch request. */
 export interface FetchPosition {
   readonly offset: number;
   /** The leader epoch, or UNCOUNTED. */
@@ -17,39 +18,41 @@ export interface FetchPosition {
 }
 
 /**
- * The epoch in a fetch that does not count for the high watermark and the ISR. A replica with a corrupt range uses it: it keeps the records behind the range until
- * the leader's response, so its synced end is not decided yet.
+ * The leader epoch that marks a fetch as not counting toward the high watermark or the ISR. A replica with a corrupt
+ * range uses it, because it keeps the records after the range until the leader responds, so its synced end is still
+ * undecided.
  */
 export const UNCOUNTED = -1;
 
 export interface FollowedState {
   readonly nowMs: number;
-  /** Left out until then: the leader has rejected it, or its records could not be appended. */
+  /** The partition is omitted until this time, because the leader rejected it or an append failed. */
   readonly delayedUntilMs: number;
   /** The next position; null while the log is not synced to its end, or is being truncated. */
   readonly position: FetchPosition | null;
-  /** Since when `position` is null. */
+  /** When `position` became null. */
   readonly unreadySinceMs: number;
-  /** The position that this session's last fetch named; null if the partition is not in the session. */
+  /** The position that was last sent in this session, or null if the partition is not in the session. */
   readonly sent: FetchPosition | null;
-  /** What a throttle allows, and for how long it allows nothing. Infinity without a throttle. */
+  /** The bytes that the throttle allows, or Infinity if unthrottled. If zero, `throttledForMs` is the time to wait. */
   readonly throttledBytes: number;
   readonly throttledForMs: number;
 }
 
 export type NextFetch =
-  /** List it in the request, with at most so many bytes. */
+  /** List the partition in the request, with a limit of `maxBytes`. */
   | { readonly do: "list"; readonly at: FetchPosition; readonly maxBytes: number }
-  /** The session has its position already. */
+  /** The session already has the partition's position. */
   | { readonly do: "nothing" }
-  /** Not ready: checked again after `forMs` at most. It stays in the session, if it is there. */
+  /** The partition is not ready: check again within `forMs`. It is not removed from the session. */
   | { readonly do: "sit-out"; readonly forMs: number }
-  /** The same, but it leaves the session, or the leader would go on sending its records. */
+  /** Like "sit-out", but remove the partition from the session so that the leader stops sending its records. */
   | { readonly do: "leave"; readonly forMs: number };
 
 /**
- * Limits how long a fetch waits at the leader while another partition is not ready: so long, or this share of the time for which it has not been ready. A slow disk
- * then costs a few empty fetches, and the partition's new offset reaches the leader soon after its sync.
+ * While a partition is not ready, a fetch waits at the leader for at most this time or `UNREADY_SHARE` of the time that
+ * the partition has been unready, whichever is longer. A slow disk then costs only a few empty fetches, and the
+ * partition's new offset reaches the leader soon after its sync.
  */
 export const UNREADY_WAIT_MS = 20;
 const UNREADY_SHARE = 0.25;

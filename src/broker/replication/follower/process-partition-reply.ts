@@ -20,7 +20,7 @@ import type { FetchPosition } from "./next-fetch.js";
  */
 export type Processed = Promise<unknown> | "delay" | null;
 
-/** @param sent the position that the fetch named */
+/** @param sent the position in the fetch request */
 export function processPartitionReply(
   parts: FetchSessionParts,
   followed: FollowedPartition,
@@ -54,7 +54,8 @@ export function processPartitionReply(
       );
       return replica.exclusively(async () => {
         await log.truncateTo(toOffset(step.to));
-        if (replica.isCorrupt) await replica.reportCorruption(log.intact.end); // found on the way: nothing was cut
+        // The truncation found corruption and removed nothing.
+        if (replica.isCorrupt) await replica.reportCorruption(log.intact.end);
       });
     case "set-aside":
       world.events.notePartition(log, { kind: "damage-refetched", offset: step.from });
@@ -64,7 +65,7 @@ export function processPartitionReply(
       );
       return replica.exclusively(() => log.truncateTo(toOffset(step.from)));
     case "start-within-batch":
-      followed.delay(world.clock.nowMs()); // if it fails, the retry waits
+      followed.delay(world.clock.nowMs()); // backs off in case the append fails
       return replica.exclusively(() =>
         startWithinBatch(world, log, reply.records ?? new Uint8Array(0), toEpoch(sent.epoch)),
       );
@@ -80,7 +81,7 @@ function append(
   const { replica } = followed;
   const { log } = replica;
   let synced: Promise<void> | null = null;
-  // DeleteRecords waits until a counted fetch reports the new log start offset.
+  // DeleteRecords waits until a fetch from a synced position reports the new log start offset.
   const mustReport = logStart > followed.reportedStart;
   if (mustReport) followed.requireSync();
   const hasRecords = records !== null && records.length > 0;
@@ -98,7 +99,7 @@ function append(
       );
       return "delay";
     }
-    // If nothing was appended, the leader would not send it again before the partition is listed again.
+    // If nothing was appended, the leader does not resend the records until the partition is listed again.
     if (log.end === sent.offset) return "delay";
     synced = log.end < highWatermark && !mustReport ? followed.deferSync() : followed.synced(log.end);
   }
@@ -142,11 +143,11 @@ class OwnLog implements FollowerLog {
 }
 
 /**
- * DeleteRecords may move a log's start into the middle of a batch, and batches are sent whole. So a replica that
- * starts again there receives a batch that begins below its
- * log start: it appends the batch, and then raises its start again (KAFKA-6975).
+ * DeleteRecords may move the log start offset into the middle of a batch, but batches are sent whole. A replica that
+ * was reset to that offset therefore receives a batch that begins below its log start offset. It appends the batch and
+ * then restores its log start offset (KAFKA-6975).
  *
- * If the batches are invalid, the log stays as it is, or empty, and the next fetch decides again where to start.
+ * If the batches are invalid, the log is left unchanged or empty, and the next fetch decides again where to start.
  */
 async function startWithinBatch(
   { clock, logger }: World,
@@ -173,7 +174,7 @@ async function startWithinBatch(
   }
 }
 
-/** Is the first one an intact batch that includes this offset? Its base offset is not covered by the checksum. */
+/** Whether the first batch is intact and extends to `start`. The checksum does not cover the base offset. */
 function reaches(batches: Uint8Array, start: number): boolean {
   const [first] = splitBatches(batches).spans;
   return (

@@ -1,4 +1,7 @@
-/** One connection to a leader: sends the session token, then one fetch at a time. A fetch that waits at the leader can be ended early. */
+/**
+ * One connection to a leader: sends the session token, then one fetch at a time. A fetch that waits at the leader can
+ * be ended early.
+ */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { BrokerConnection, ConnectionLost } from "../../../client/connection/connection.js";
 import { type ClientSoftware, handshake } from "../../../client/connection/handshake.js";
@@ -22,13 +25,13 @@ const RESPONSE_MAX_BYTES = 256 * 1024 * 1024;
 /** A broker's own and trusted certificates, for other brokers' listeners with TLS. Null: none are configured. */
 export type PeerTls = ((host: string) => TlsClientOptions) | null;
 
-/** Another broker's listener, as it has registered it. */
+/** Another broker's registered listener. */
 export interface PeerAddress {
   readonly host: string;
   readonly port: number;
-  /** By Kafka's names; left out: PLAINTEXT. */
+  /** The Kafka security protocol name. Defaults to PLAINTEXT. */
   readonly protocol?: string;
-  /** Any broker could answer these requests, so that an address from an old DNS answer would not be noticed. */
+  /** Requires a fresh DNS lookup. Needed when any broker could serve the request, which would hide a stale address. */
   readonly anew?: boolean;
 }
 
@@ -39,7 +42,7 @@ export class ReplicaClient {
   private constructor(
     readonly connection: BrokerConnection,
     readonly software: ClientSoftware,
-    /** How long the handshake took: a broker responds to it at once. */
+    /** The duration of the handshake, to which a broker responds immediately. */
     readonly roundTripMs: number,
   ) {}
 
@@ -56,7 +59,7 @@ export class ReplicaClient {
       readonly token: string;
       readonly frames: BufferPool;
       readonly tls: PeerTls;
-      /** What the connection is for, if not for fetches of a replica. */
+      /** The client software name that identifies the connection's purpose. Defaults to replica fetching. */
       readonly software?: string;
       readonly timeoutMs?: number;
     },
@@ -100,14 +103,16 @@ export class ReplicaClient {
   }
 
   /**
-   * Ends a waiting fetch, so that the next one can list more: a leader responds to it as soon as another request follows on the connection. The handshake is repeated for that.
-   * Leaders of older builds keep the fetch waiting.
+   * Makes the leader complete a waiting fetch, so that the next fetch can list more partitions. A leader responds as
+   * soon as another request arrives on the connection, so this repeats the handshake. Older builds keep the fetch
+   * waiting.
    */
   hurry(): void {
-    void handshake(this.connection, this.software, Infinity).catch(() => undefined); // if the connection ends, the fetch fails too
+    // If the connection ends, the fetch fails too.
+    void handshake(this.connection, this.software, Infinity).catch(() => undefined);
   }
 
-  /** Part of a response is here. */
+  /** Whether a response has been partially received. */
   get isReceiving(): boolean {
     return this.connection.isReceiving;
   }
@@ -116,7 +121,7 @@ export class ReplicaClient {
     return this.ask(ListOffsetsRequest, ListOffsetsResponse, LIST_OFFSETS_VERSION, request, deadlineMs);
   }
 
-  /** The last response is no longer used. */
+  /** Returns the last response's buffer to the pool. The caller must no longer use that response. */
   recycle(): void {
     if (this.#lastFrame !== null) this.connection.recycle(this.#lastFrame);
     this.#lastFrame = null;
@@ -126,7 +131,7 @@ export class ReplicaClient {
     this.connection.close();
   }
 
-  /** Any request between brokers, one at a time. @throws ConnectionLost, ProtocolError */
+  /** Sends an inter-broker request. Only one may be in flight. @throws ConnectionLost, ProtocolError */
   ask<Q, QIn, R, RIn>(
     request: Message<Q, QIn>,
     response: Message<R, RIn>,
@@ -144,7 +149,10 @@ export class ReplicaClient {
   }
 }
 
-/** By the protocol that the other broker has registered, not by ours: a cluster changes its protocol node by node. */
+/**
+ * Returns the TLS options for the protocol that the remote broker registered. That protocol may differ from ours during
+ * a rolling change.
+ */
 function diallingOf({ host, protocol = "PLAINTEXT" }: PeerAddress, tls: PeerTls): TlsClientOptions | null {
   if (protocol !== "SSL" && protocol !== "SASL_SSL") return null;
   if (tls === null)

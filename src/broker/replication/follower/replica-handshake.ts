@@ -1,6 +1,7 @@
 /**
- * How a broker identifies itself on a connection to another one: its first request is ApiVersions with our software name, and as the version the session token
- * from the controller, in hex. This needs no API of our own. A Fetch that names a replica is rejected on any other connection.
+ * Authenticates inter-broker connections without a custom API. The first request is ApiVersions with `REPLICA_SOFTWARE`
+ * as the software name, and the hex-encoded session token from the controller as the software version. A Fetch with a
+ * replica id is rejected on any other connection.
  */
 export const REPLICA_SOFTWARE = "kontiki-replica";
 

@@ -44,7 +44,7 @@ export class Tail {
   #nextSlot = 0;
   /** The changes collected for the next report to the leader. */
   #report = emptyReport();
-  /** The leader's build accepts a window. A rollback restarts the leader, which ends this connection. */
+  /** Whether the leader's build supports the window. A rollback restarts the leader, which closes this connection. */
   #hasWindow = false;
   readonly #reportSoon: () => void;
 

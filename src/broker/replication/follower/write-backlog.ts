@@ -2,7 +2,7 @@
 import type { MemoryShare } from "../../../platform/world/memory.js";
 import type { PartitionLog } from "../../log/partition-log.js";
 
-/** Per leader. Beyond it, a partition is not fetched again until its queued records are written. */
+/** The limit per leader. Above it, a partition is not fetched again until its queued records are written. */
 export const BACKLOG_MAX_BYTES = 16 * 1024 * 1024;
 
 type QueuedLog = Pick<PartitionLog, "queuedBytes">;
@@ -11,7 +11,7 @@ export class WriteBacklog {
   readonly #queued = new Map<QueuedLog, number>();
   #bytes = 0;
 
-  /** @param share common to all leaders; a quarter of it is left for transfers */
+  /** @param share the memory budget shared by all fetchers; a quarter of it is left for network transfers */
   constructor(private readonly share: MemoryShare | null = null) {}
 
   get isFull(): boolean {

@@ -1,6 +1,7 @@
 /**
- * Appends batches of another cluster to one partition, if the first begins at the log's end: a retry, or a second copier, cannot append them twice. To the log and to followers
- * they are ordinary batches, and they are acknowledged as with acks=all.
+ * Appends batches copied from another cluster to one partition. The first batch must start at the log end offset, so
+ * neither a retry nor a second copier can create duplicates. The log and the followers treat them as ordinary batches,
+ * and they are acknowledged as with acks=all.
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { Epoch } from "../../../platform/base/ids.js";
@@ -21,7 +22,10 @@ import type { Replica } from "../replica.js";
 import type { ProduceItem } from "../replicas.js";
 import { acknowledgement } from "./append.js";
 
-/** Of one request: each costs files and syncs, on every replica. The client sends the rest once these are replicated. */
+/**
+ * The maximum number of new segments per request, because each costs files and fsyncs on every replica. The client
+ * sends the remaining batches once these segments are replicated.
+ */
 const SEGMENTS_MAX = 32;
 const SEGMENT_OFFSETS_MAX = 0x7fffffff;
 const BATCH_STEPS = 5;
@@ -30,11 +34,11 @@ export interface CopyOutcome {
   readonly error: ErrorName;
   readonly message: string | null;
   readonly start: number; // -1 on error
-  /** All below it is committed; -1 on error. */
+  /** The offset below which all records are committed; -1 on error. */
   readonly end: number;
 }
 
-/** @param item without records nothing is appended: the outcome has the log's end, once that is committed */
+/** @param item if it has no records, the call only waits for the log end offset to be committed and returns it */
 export async function appendCopied(
   { ref, records }: ProduceItem,
   timeoutMs: number,
@@ -84,9 +88,9 @@ export async function appendCopied(
 }
 
 /**
- * Appends the batches up to the last one before too many new segments, and yields when a slice is over. If another
- * writer appends meanwhile, the rest is rejected, as if it had been a request of its own.
- * @returns null if they were appended
+ * Appends batches until `SEGMENTS_MAX` is reached, and yields at the end of each time slice. If another writer appends
+ * meanwhile, the remaining batches are rejected as if they were a separate request.
+ * @returns null on success
  */
 function* append(
   replica: Replica,
@@ -127,7 +131,7 @@ function* append(
   return null;
 }
 
-/** Tells, batch by batch, which begin a segment by their offsets or their time, however small they are. */
+/** Returns a stateful predicate: whether the next batch's offset or timestamp forces a roll, regardless of its size. */
 function segmentStarts(segmentMs: number): (header: BatchHeader) => boolean {
   let [base, firstMs] = [-Infinity, -1];
   return ({ baseOffset, lastOffset, maxTimestamp }) => {

@@ -5,14 +5,14 @@ import type { ReplicaSignal } from "../replica-signal.js";
 import type { Replica } from "../replica.js";
 import { maximalIsr } from "./leader-view.js";
 
-/** Times of one partition: Infinity until the stage is reached, 0 if the request does not wait for it. */
+/** One partition's stage times. A time is Infinity until the stage is reached, or 0 if the request skips the stage. */
 export interface AppendStages {
   readonly topic: string;
   readonly partition: number;
   writtenMs: number;
-  /** Synced on this broker. */
+  /** When the batch was synced on this broker. */
   syncedMs: number;
-  /** On all followers in the ISR; `follower` was the last of them, null if there was no wait. */
+  /** When all in-sync followers had the batch. `follower` is the slowest one, or null if there was no wait. */
   replicatedMs: number;
   follower: NodeId | null;
 }
@@ -23,7 +23,7 @@ export class AppendTrace {
 
   constructor(readonly clock: Pick<Clock, "nowMs">) {}
 
-  /** Watches the replicas that were written to, until `end`. Only `acks=all` waits for more than the write. */
+  /** Watches the written replicas until `end()` is called. Only `acks=all` waits for stages after the write. */
   follow(
     waits: readonly { readonly replica: Replica; readonly end: number }[],
     { acks }: { readonly acks: 0 | 1 | -1 },
@@ -60,5 +60,5 @@ function note(stages: AppendStages, replica: Replica, end: number, clock: Pick<C
   const { view } = role;
   const missing = maximalIsr(view).find((id) => id !== view.self && (view.followers.get(id)?.end ?? -1) < end);
   if (missing === undefined) stages.replicatedMs = clock.nowMs();
-  else stages.follower = missing; // the last one that is missing was the slowest, also if it had to leave the ISR
+  else stages.follower = missing; // the last missing follower was the slowest, even if it then left the ISR
 }

@@ -61,7 +61,7 @@ interface Batch {
 }
 
 type Admissions = readonly Admission[];
-/** Without a transactional id there is nothing to verify. */
+/** The admissions of a request without a transactional id, which needs no verification. */
 const NOT_TRANSACTIONAL: Admissions = [];
 /** An element is null if its batch is validated as it is appended. */
 type Validations = readonly (Validated | null)[];
@@ -397,12 +397,12 @@ function withDiskCause(rejection: Pending, { topicId, partition }: Replica, imag
   );
 }
 
-/** The batch was rejected, written, or discarded with its queue: the log no longer uses the request's bytes. */
+/** Whether the log no longer uses the request's bytes, because the batch was rejected, written or discarded. */
 function isWritten({ wait }: Pending): boolean {
   return wait === null || wait.replica.log.writtenEnd >= wait.end || wait.replica.log.queuedBytes === 0;
 }
 
-/** Is the batch that ends at `end` replicated as `acks` requires? */
+/** Returns "waits" until the batch that ends at `end` is replicated as `acks` requires, and then its error code. */
 export function acknowledgement(
   wait: { readonly replica: Replica; readonly epoch: number; readonly end: number },
   acks: number,

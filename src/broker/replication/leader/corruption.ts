@@ -1,7 +1,9 @@
 /**
- * Reads from the log, and handles batches that the disk has corrupted. These are never served; the intact ones around them are. If other replicas are in sync,
- * the corruption is reported to the controller, which elects one of them. This replica fetches the batches again once the new leader has shown that it has them
- * (follower-steps.ts). If it has the only copy, the log stays as it is and readers get an error, until an operator gives the batches up.
+ * Reads from the log and handles batches that are corrupt on disk. Corrupt batches are never served, but the intact
+ * batches around them are. If other replicas are in sync, the corruption is reported to the controller, which elects
+ * one of them. This replica refetches the batches once the new leader has shown that it has them (follower-steps.ts).
+ * If this replica is the only copy, the log is left unchanged and readers get an error until an operator accepts the
+ * loss.
  */
 import { offset as toOffset, type Offset } from "../../../platform/base/ids.js";
 import { isPromise } from "../../../platform/base/realm.js";
@@ -13,7 +15,10 @@ import type { Replica } from "../replica.js";
 import { readRecords } from "../../log/read/read-records.js";
 import type { INTERRUPTED, ReadOptions, ReadRecords } from "../../log/read/read-records.js";
 
-/** What was read, up to `next`; or the reader's error. KAFKA_STORAGE_ERROR: another leader will serve it. CORRUPT_MESSAGE: no replica can. */
+/**
+ * The records up to `next`, or an error for the reader. KAFKA_STORAGE_ERROR means that another leader will serve the
+ * records, and CORRUPT_MESSAGE that no replica can.
+ */
 export type Read = ReadRecords | CorruptionError | typeof INTERRUPTED;
 export type CorruptionError = "KAFKA_STORAGE_ERROR" | "CORRUPT_MESSAGE";
 
@@ -55,11 +60,12 @@ export function isCorruption(error: unknown): error is LogError {
   return error instanceof LogError && error.code === "corrupt-batch";
 }
 
-/** @param from the requested offset: the corruption is there, unless the error names another place */
+/** @param from the requested offset, which is the assumed location of the corruption unless the error specifies one */
 export function onCorruption(world: World, replica: Replica, { message, at }: LogError, from: Offset): CorruptionError {
   const { topic, partition, role, log } = replica;
-  const place = toOffset(Math.max(at ?? from, log.start)); // a header below the start may be in the way
-  const repairs = role.name === "leader" ? role.view.isr.length > 1 : role.name === "follower"; // compaction reads on followers too
+  const place = toOffset(Math.max(at ?? from, log.start)); // the corrupt header may be below the log start offset
+  // Followers also get here, because compaction reads their logs.
+  const repairs = role.name === "leader" ? role.view.isr.length > 1 : role.name === "follower";
   if (replica.shouldLogCorruption()) {
     world.logger.error({ topic, partition, detail: message, repairs }, "batch on disk has an invalid checksum");
     world.events.notePartition(replica, { kind: "damage-found", offset: place, hasOtherCopy: repairs });
@@ -70,7 +76,10 @@ export function onCorruption(world: World, replica: Replica, { message, at }: Lo
   return "KAFKA_STORAGE_ERROR";
 }
 
-/** After a change of the ISR. Damage that was found without another copy may never be read again: a coordinator tries only once. */
+/**
+ * Reports known corruption once another replica is in sync. Called after ISR changes, because the corrupt batch may
+ * never be read again: a coordinator tries only once.
+ */
 export function reportIfRepairable(world: World, replica: Replica): void {
   const { role, corruptFrom } = replica;
   if (role.name === "leader" && role.view.isr.length > 1 && corruptFrom !== null)
@@ -78,8 +87,9 @@ export function reportIfRepairable(world: World, replica: Replica): void {
 }
 
 /**
- * Before a replica leads in `epoch`. A later epoch in its log is a flipped bit that only the metadata shows. The other replicas would truncate their intact copy of that batch
- * for this leader, so it reports the damage and waits for the next election.
+ * Checks a replica before it becomes leader in `epoch`. A higher epoch in its log is a bit flip, which only a
+ * comparison with the metadata can detect. Followers would truncate their intact copy of that batch, so the replica
+ * reports the corruption and waits for the next election.
  */
 export function mayLead(world: World, replica: Replica, epoch: number): boolean {
   const { topic, partition, log } = replica;
@@ -96,16 +106,16 @@ export function mayLead(world: World, replica: Replica, epoch: number): boolean 
   return false;
 }
 
-/** What giving up the damage of a leader's log would lose; nothing for another replica. */
+/** Returns the offset ranges that discarding a leader's corrupt records would lose. Empty if it is not the leader. */
 export async function damageOf(replica: Replica): Promise<readonly LostRange[]> {
   if (replica.role.name !== "leader" || replica.corruptFrom === null) return [];
   return replica.log.repair.find(replica.corruptFrom).catch((error: unknown) => {
-    if (error instanceof LogError || error instanceof DiskFault) return []; // closed meanwhile
+    if (error instanceof LogError || error instanceof DiskFault) return []; // the log was closed meanwhile
     throw error;
   });
 }
 
-/** @returns why it was not done; null if it was */
+/** Discards the corrupt records. @returns an error message, or null on success */
 export async function giveUpDamage(
   world: World,
   replica: Replica,

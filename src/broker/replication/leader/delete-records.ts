@@ -1,6 +1,6 @@
 /**
- * DeleteRecords of one partition: raises the log start durably, and waits until every replica that is alive or could be elected has done the same. Otherwise the
- * deleted records would come back with the next leader (KIP-107).
+ * Handles DeleteRecords for one partition: durably advances the log start offset, and waits until every live or
+ * electable replica has done the same. Otherwise, the deleted records could reappear after a leader change (KIP-107).
  */
 import { offset as toOffset, type NodeId } from "../../../platform/base/ids.js";
 import type { Coordination } from "../../../controller/coordination/coordination.js";
@@ -12,7 +12,7 @@ import type { Replica } from "../replica.js";
 import { ANY_MOVE, type Purgatory } from "../purgatory.js";
 
 export interface DeleteOptions {
-  /** Records below it are deleted; -1: all committed ones. */
+  /** Records below this offset are deleted. -1 deletes all committed records. */
   readonly before: bigint;
   readonly timeoutMs: number;
 }

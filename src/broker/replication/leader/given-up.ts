@@ -1,4 +1,4 @@
-/** The leader of a partition that was given up: coordination/decide/give-up.ts. */
+/** Leader handling for a partition whose data loss the operator has accepted (coordination/decide/give-up.ts). */
 import { assert } from "../../../platform/base/assert.js";
 import type { Epoch } from "../../../platform/base/ids.js";
 import { emptyBatches } from "../../log/recover/salvage.js";
@@ -6,8 +6,9 @@ import type { World } from "../../../platform/world/world.js";
 import type { Replica } from "../replica.js";
 
 /**
- * Fills the log of a new leader with empty batches up to the first new offset of a partition that was given up. A consumer anywhere in the lost log then goes on with the first
- * new record, whatever its `auto.offset.reset`. Called in the turn in which the replica becomes leader, before any client can append.
+ * Fills a new leader's log with empty batches up to `firstNew`, the first offset after the lost records. A consumer
+ * positioned anywhere in the lost range then continues with the first new record, regardless of `auto.offset.reset`.
+ * Called synchronously when the replica becomes leader, before any client can append.
  */
 export function skipLostOffsets({ clock, events, logger }: World, replica: Replica, firstNew: number): void {
   const { log, topic, partition } = replica;

@@ -1,6 +1,7 @@
 /**
- * Finds the partitions whose leader is cut off: no controller vouches for this broker, and no in-sync follower takes the records that wait for it. Another broker
- * probably leads by then, so producers are sent away. Either sign alone changes nothing, and no rule of safety rests on this.
+ * Detects leaders that are isolated by a network partition: no controller confirms this broker, and no in-sync follower
+ * fetches the pending records. Another broker is probably the leader by then, so produce requests are rejected. Both
+ * conditions must hold, and safety does not depend on this detection.
  */
 import type { Coordination } from "../../../controller/coordination/coordination.js";
 import type { Timer } from "../../../platform/world/clock.js";
@@ -9,17 +10,20 @@ import type { Purgatory } from "../purgatory.js";
 import type { Replica } from "../replica.js";
 
 const LOOK_EVERY_MS = 250;
-/** Both signs have to last for so many looks after the first. Looks are counted, not time, so that a pause of this process is no silence of the others. */
+/**
+ * The number of consecutive checks, after the first, for which both conditions must hold. Counting checks instead of
+ * time prevents a pause of this process from looking like isolation.
+ */
 const LOOKS = { new: 6, appended: 12 };
 
 interface Silence {
-  /** The last fetch of any in-sync follower. */
+  /** The time of the last fetch by any in-sync follower. */
   readonly sinceMs: number;
   looks: number;
 }
 
 export class Isolation {
-  /** Leaders with records that their followers may lack. Idle followers send nothing, so only then does their silence count. */
+  /** Leaders with records that their followers may lack. Only they are watched, because idle followers send nothing. */
   readonly #watched = new Map<Replica, Silence | null>();
   #timer: Timer | null = null;
   #closed = false;
@@ -37,9 +41,10 @@ export class Isolation {
   }
 
   /**
-   * False again with the first fetch of an in-sync follower, or the first response of a controller.
+   * Whether the leader is isolated. A fetch by an in-sync follower or a response from a controller ends the isolation.
    *
-   * @param batch one that is appended is given up later: it may still be committed, and its retry would be a duplicate
+   * @param batch an appended batch is failed later than a new one, because it may still be committed and its retry
+   *   would be a duplicate
    */
   isCutOff(replica: Replica, batch: keyof typeof LOOKS): boolean {
     const silence = this.#watched.get(replica);
@@ -52,7 +57,10 @@ export class Isolation {
     this.#timer?.cancel();
   }
 
-  /** With ZooKeeper no broker is ever undisputed. Where the quorum is down, producers have no other leader to go to. */
+  /**
+   * Whether the controller confirms this broker. ZooKeeper mode uses the lease, because it never sets `undisputed`. An
+   * unavailable quorum counts as confirmation, because producers then have no other leader.
+   */
   #isVouchedFor(): boolean {
     const { quorum, leased, undisputed, isQuorumDown } = this.coordination;
     return quorum === null ? leased : undisputed || isQuorumDown === true;
@@ -83,7 +91,7 @@ export class Isolation {
   }
 }
 
-/** The last fetch of the in-sync followers, if there are some and all lack records. Else null. */
+/** The latest fetch time of the in-sync followers. Null if there are none, or if any of them has all records. */
 function unansweredSinceMs({ role, log }: Replica): number | null {
   if (role.name !== "leader") return null;
   let sinceMs: number | null = null;

@@ -1,9 +1,10 @@
 /**
- * Proposes ISR changes to the controller, for many partitions in one call, and applies the outcomes. Each partition has one pending change at a time, and does not
- * wait for those of others: a change that is retried joins a later call, and a few calls may be in flight at once.
+ * Proposes ISR changes to the controller in batches, and applies the results. Each partition has at most one pending
+ * change and does not wait for other partitions: a retried change joins a later call, and several calls may be in
+ * flight.
  *
- *   a follower has moved ──▶ consider ──▶ queue ──▶ call (alone or with others) ──▶ settled │ refused: a pause │ unknown: back into the queue
- *   the log has moved ─────▶ behind ──deadline of the lag──▶ consider
+ *   follower progress ──▶ consider ──▶ queue ──▶ batched call ──▶ applied │ rejected: back off │ unknown: requeue
+ *   leader append ──────▶ behind ──lag deadline──▶ consider
  */
 import { boundedDelayMs } from "../../../platform/base/bounded-delay.js";
 import { epoch as toEpoch, type NodeId } from "../../../platform/base/ids.js";
@@ -29,14 +30,17 @@ import type { Replica } from "../replica.js";
 import { countIsrChange } from "../traffic.js";
 
 const BATCH_MAX = 1_000;
-/** Calls in flight; each has its deadline in the controller's client. */
+/** The maximum number of calls in flight. The controller client enforces each call's timeout. */
 const CALLS_MAX = 4;
 const RETRY_MS = 100;
 const REFUSED_PAUSE_MS = 500;
-/** A follower is behind for a moment with each record: with a smaller bound it would leave the ISR and join again all the time. */
+/**
+ * The lower bound for replica.lag.time.max.ms. A follower lags briefly after every append, so a smaller value would
+ * make it leave and rejoin the ISR constantly.
+ */
 const LAG_LEAST_MS = 100;
 const NO_RESPONSE: IsrOutcome = { ok: false, error: "REQUEST_TIMED_OUT" };
-/** A controller of an older build confirms a handover as an unchanged ISR. */
+/** The result of a handover that a controller of an older build ignored by confirming the unchanged ISR. */
 const IGNORED: IsrOutcome = { ok: false, error: "INVALID_REQUEST" };
 
 /** A pending change, within one leader epoch. */
@@ -49,11 +53,14 @@ interface Proposal {
 }
 
 export class IsrProposals {
-  /** Leaders in the next call. A proposal is repeated because its outcome is unknown; null: it is made when the call is sent. */
+  /**
+   * The leaders to include in the next call. The value is a proposal to retry because its outcome is unknown, or null
+   * to build the proposal when the call is sent.
+   */
   readonly #queue = new Map<Replica, Proposal | null>();
   #calls = 0;
   #planned = false;
-  /** Leaders whose ISR may have a member that lags. They are checked when the first could have lagged for too long. */
+  /** Leaders that may have a lagging ISR member. They are checked at the earliest lag deadline. */
   readonly #behind = new Set<Replica>();
   /** Leaders whose high watermark waits for a joining follower. They are checked at the first deadline. */
   readonly #joining = new Set<Replica>();
@@ -68,7 +75,7 @@ export class IsrProposals {
     readonly hasReached: SuccessorRules["hasReached"],
   ) {}
 
-  /** Called each time that a replica moves. After an append a follower may be behind. */
+  /** Called whenever a replica's offsets or role change. An append may leave a follower behind. */
   onMove(replica: Replica): void {
     if (this.#closed || replica.role.name !== "leader") return;
     const { view } = replica.role;
@@ -76,7 +83,7 @@ export class IsrProposals {
     this.#watchLag(replica, view);
   }
 
-  /** Proposes another ISR for this leader if it wants one. Also called when metadata has changed and no replica has moved. */
+  /** Queues an ISR proposal for this leader if one is needed. Also called when only the metadata has changed. */
   consider(replica: Replica): void {
     if (replica.role.name === "leader") {
       replica.role.view.isrMayChange = false;
@@ -106,7 +113,7 @@ export class IsrProposals {
     this.#lookAt(dueMs);
   }
 
-  /** replica.lag.time.max.ms may have changed. */
+  /** Rechecks lagging followers, because replica.lag.time.max.ms may have changed. */
   onSettings(): void {
     if (this.#behind.size > 0) this.#lookAt(this.world.clock.nowMs());
   }
@@ -144,7 +151,8 @@ export class IsrProposals {
         nextMs = Math.min(nextMs, dueMs);
         continue;
       }
-      this.#behind.delete(replica); // caught up; or proposed for removal now, and watched again once that is decided
+      // Either the followers have caught up, or a removal is proposed now and watching resumes after the result.
+      this.#behind.delete(replica);
       if (dueMs !== null) this.consider(replica);
     }
     if (nextMs < Infinity) this.#lookAt(nextMs);
@@ -232,7 +240,7 @@ export class IsrProposals {
     return proposals;
   }
 
-  /** Times are rounded, so that partitions that lag together share an event. */
+  /** Records an event for each lagging follower. Times are rounded, so that partitions can share an event. */
   #noteLaggards(where: Replica, { isr, followers }: LeaderView, wanted: readonly NodeId[]): void {
     const since = (ms: number) => Math.round((this.world.clock.nowMs() - ms) / 100) * 100;
     for (const [replica, { caughtUpMs, fetchedMs }] of followers) {
@@ -259,7 +267,7 @@ export class IsrProposals {
     this.#plan();
   }
 
-  /** Retries proposals whose outcome is unknown. Both sets count meanwhile. */
+  /** Retries proposals whose outcome is unknown. Until then, commits wait for both the current and proposed ISR. */
   #retry(unknown: readonly Proposal[]): void {
     if (this.#closed) return;
     for (const one of unknown) if (isPending(one)) this.#queue.set(one.replica, one);
@@ -294,13 +302,15 @@ export class IsrProposals {
       if (outcome.leaderEpoch === view.epoch) outcome = IGNORED;
       else this.world.logger.info({ event: "leader-resigned", ...fields, ...handover }, "leadership handed over");
     }
-    if (replica.role.name !== "leader" || replica.role.view !== view) return "settled"; // another leader epoch
+    if (replica.role.name !== "leader" || replica.role.view !== view) return "settled"; // the leader epoch has changed
     if (outcome.ok) {
-      if (outcome.leaderEpoch !== view.epoch) return "settled"; // the feed will bring the next epoch
+      if (outcome.leaderEpoch !== view.epoch) return "settled"; // the metadata feed will deliver the new epoch
       const before = view.isr;
       settleIsr(view, { isr: outcome.isr, partitionEpoch: outcome.partitionEpoch, recovering: false });
       countIsrChange(replica.traffic, before.length, view.isr.length);
-      if (view.partitionEpoch === proposal.partitionEpoch) view.proposed = null; // nothing changed; if the feed was faster than this response, the next proposal may be pending
+      // The ISR did not change. The epoch check protects a newer proposal, which may be pending if the metadata feed
+      // overtook this response.
+      if (view.partitionEpoch === proposal.partitionEpoch) view.proposed = null;
       const shrank = outcome.isr.length < before.length;
       if (outcome.isr.length !== before.length)
         this.world.logger.info(

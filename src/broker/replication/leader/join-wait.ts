@@ -7,9 +7,9 @@
  * replica.lag.time.max.ms. It only ever holds the high watermark back, so safety does not depend on it.
  */
 
-/** A follower that reaches the previous high watermark this quickly is waited for immediately. */
+/** The high watermark immediately waits for a follower that reaches the previous high watermark within this time. */
 const QUICK_ROUND_MS = 1_000;
-/** A slower follower is waited for once its rounds no longer shrink below this fraction of the previous round. */
+/** For a slower follower, the wait starts once a round takes at least this fraction of the previous round's time. */
 const SHRINKING = 0.9;
 const WAIT = { rounds: 3, minMs: 1_000 };
 
@@ -35,7 +35,7 @@ export function joinDeadlineMs(round: CatchUpRound | null, lagMaxMs: number): nu
 
 export interface SlowFollower {
   readonly caughtUpMs: number;
-  /** It has all records of earlier leader epochs. Otherwise its lag is unknown, and may be hours. */
+  /** Whether the follower has all records of earlier leader epochs. If not, its lag is unknown and may be hours. */
   readonly hasEpochStart: boolean;
   /** The leader is the only in-sync replica. */
   readonly isSecondCopy: boolean;

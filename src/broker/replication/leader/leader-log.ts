@@ -1,4 +1,4 @@
-/** The log of a partition that a coordinator keeps its state in, while this broker leads it. */
+/** The log in which a coordinator stores its state, usable while this broker is the partition's leader. */
 import { isCrowded } from "../../../platform/world/disk.js";
 import { FULL_RETRY_MS } from "../../../platform/world/full-disk.js";
 import { epoch as toEpoch, offset as toOffset, type Epoch, type Offset } from "../../../platform/base/ids.js";
@@ -23,7 +23,7 @@ import { INTERRUPTED } from "../../log/read/read-records.js";
 import { isCorruption, onCorruption, readIntact } from "./corruption.js";
 import { verifyTransaction } from "./transaction-gate.js";
 
-/** How long a coordinator's batch waits to be committed. It is long, since to give up leadership costs more than a client's timeout. */
+/** The commit timeout for a coordinator's batch. It is long because resigning costs more than a client timeout. */
 const COMMIT_WAIT_MS = 24 * 3_600_000;
 
 export type LeaderLog = Omit<LedPartitionLog, "world" | "replica" | "waiting" | "verifier" | "directories">;
@@ -36,7 +36,9 @@ export class LedPartitionLog {
   #epoch: Epoch;
   readonly #spansEpochs: boolean;
 
-  /** @param spansEpochs it stays usable while this broker leads consecutive epochs; otherwise only in `epoch` */
+  /**
+   * @param spansEpochs whether the log stays usable across consecutive epochs led by this broker, or only in `epoch`
+   */
   constructor(
     readonly world: World,
     readonly replica: Replica,
@@ -50,7 +52,7 @@ export class LedPartitionLog {
     this.#spansEpochs = spansEpochs;
   }
 
-  /** A skipped epoch may have had another leader, so only the next one is followed. */
+  /** The leader epoch. It advances only by one, because a skipped epoch may have had another leader. */
   get epoch(): Epoch {
     const { role } = this.replica;
     if (this.#spansEpochs && role.name === "leader" && role.since <= this.#epoch && role.view.epoch === this.#epoch + 1)
@@ -82,14 +84,14 @@ export class LedPartitionLog {
     return this.replica.log.abortedIn(from, upTo);
   }
 
-  /** Does this broker still lead in this epoch? Asked again after every await. */
+  /** Whether this broker is still the leader in this epoch. Recheck after every await. */
   get leading(): boolean {
     return this.replica.role.name === "leader" && this.replica.role.view.epoch === this.epoch;
   }
 
   /**
-   * Whole batches from `from` on, up to `end`; `next` is where to go on.
-   * @throws LogError "corrupt-batch" if the batch at `from` has a wrong checksum
+   * Reads whole batches starting at `from`, up to the log end. `next` is the offset for the next read.
+   * @throws LogError "corrupt-batch" if the batch at `from` has an invalid checksum
    */
   async read(from: Offset, maxBytes: number): Promise<LentBytes & { readonly next: Offset }> {
     const { log } = this.replica;
@@ -114,7 +116,10 @@ export class LedPartitionLog {
     throw new LogError("corrupt-batch", `${log.topic}-${log.partition} is corrupt at offset ${at}`, at);
   }
 
-  /** Deletes the records below `to`, which newer, committed ones have made redundant. Followers learn of it with their next fetch. */
+  /**
+   * Deletes the records below `to`, which newer committed records have superseded. Followers learn the new log start
+   * offset in their next fetch.
+   */
   async raiseStart(to: Offset): Promise<void> {
     const { log } = this.replica;
     if (this.leading) await this.directories.attend(log, log.raiseStart(to));
@@ -133,7 +138,7 @@ export class LedPartitionLog {
     );
   }
 
-  /** Ends a transaction that wrote here. */
+  /** Appends the marker that ends a transaction in this partition. */
   appendEnd(end: TransactionEnd): LeaderLogAppend {
     return this.#append((log, nowMs) => {
       const result = log.appendEnd(end, { epoch: this.epoch, nowMs });
@@ -142,7 +147,10 @@ export class LedPartitionLog {
     });
   }
 
-  /** Before a batch of a producer's transaction is appended: asks the transaction's coordinator, unless the transaction is open here already. The guard goes with the batch. */
+  /**
+   * Verifies a transaction with its coordinator before an append, unless it is already open in this partition. Pass the
+   * returned guard to `append`.
+   */
   verify(
     producer: TransactionalProducer,
     options: { readonly add: boolean },
@@ -169,7 +177,10 @@ export class LedPartitionLog {
     return { ok: true, base: result.base, last: result.last, committed: this.committed(toOffset(result.last + 1)) };
   }
 
-  /** Resolves true when everything below `end` is committed, false when the leader epoch ended first (unknown), or after a day. */
+  /**
+   * Resolves to true when all records below `end` are committed. Resolves to false, meaning that the outcome is
+   * unknown, if the leader epoch ends first or after a day.
+   */
   committed(end: Offset): Promise<boolean> {
     const look = (): boolean | null => (!this.leading ? false : this.replica.highWatermark >= end ? true : null);
     const now = look();

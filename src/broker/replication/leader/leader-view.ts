@@ -62,7 +62,7 @@ export interface LeaderView {
   proposed: readonly NodeId[] | null;
   /** The pending proposal is a handover (successor.ts). Meaningless while `proposed` is null. */
   isResigning: boolean;
-  /** Since when this slow leader has wanted to resign (successor.ts); null if it does not. */
+  /** When this slow leader started trying to hand over leadership (successor.ts), or null. */
   drainSinceMs: number | null;
   /** The end of the last batch with acks=1, which is acknowledged before any follower has it. */
   acknowledgedEnd: number;
@@ -135,7 +135,7 @@ export function makeLeaderView(
   return view;
 }
 
-/** Keeps a leader that is now alone in the ISR from committing, until `updateJoining` has judged the slow followers. */
+/** Blocks commits of a leader that is now alone in the ISR, until `updateJoining` has checked the slow followers. */
 function awaitSecondCopy(view: LeaderView): void {
   if (view.isr.length > 1) return;
   const added = view.slow.filter((id) => !isAwaited(view, id));

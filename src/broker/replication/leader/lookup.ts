@@ -1,11 +1,11 @@
-/** The outcome of looking up one partition of a fetch, and when a response is due. */
+/** Lookup results for the partitions of a fetch, and the rule for when to respond. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { ReadPlan } from "../../log/partition-log.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { Replica } from "../replica.js";
 import type { FetchedPartition, FetchOptions, Lookup } from "../replicas.js";
 
-/** Would the same item find the same now? */
+/** Whether a cached lookup is still valid for the same fetch item. */
 export function stillHolds({ replica, atEnd }: Lookup, options: FetchOptions): boolean {
   if (atEnd === null || replica?.role !== atEnd.role || options.isolation !== atEnd.isolation) return false;
   const { highWatermark, logStart } = atEnd.found;
@@ -13,21 +13,23 @@ export function stillHolds({ replica, atEnd }: Lookup, options: FetchOptions): b
 }
 
 /**
- * Is there enough to respond now? Batches are served whole, so a reader whose `minBytes` equals a limit would never get that much: a full response is enough. Batches
- * without records do not count. They are sent when the wait is over, so that clients can move past them.
+ * Whether the fetch can complete now. A full response is always enough: batches are served whole, so a `minBytes` equal
+ * to the size limit might never be reached. Empty batches do not count. They are sent when the wait expires, so that
+ * clients can skip them.
  */
 export function isEnough(lookups: readonly Lookup[], options: FetchOptions): boolean {
   let bytes = 0;
   for (const lookup of lookups) {
     if (lookup.error !== "NONE" || lookup.diverging !== null || lookup.plan?.full === true) return true;
-    // A follower sends a consumer back only after the wait: the leader may not know yet that it should keep it.
+    // A follower redirects only after the wait, because the leader might send the consumer straight back.
     if (lookup.preferred !== null && lookup.replica?.role.name === "leader") return true;
     if (lookup.plan?.isEmpty === false) bytes += lookup.plan.bytes;
   }
   return bytes >= options.minBytes;
 }
 
-// Both list every member in the same order. Spreading another object would be slower, and this runs for each partition of each fetch.
+// `failed` and `served` list every property in the same order. An object spread would be slower, and they run for each
+// partition of each fetch.
 export function failed(
   error: ErrorName,
   currentLeader: Lookup["currentLeader"],
@@ -70,12 +72,12 @@ export function served(
   };
 }
 
-/** No records: the consumer should read at another broker. */
+/** A result without records that redirects the consumer to its preferred read replica. */
 export function redirected(replica: Replica, preferred: NodeId): Lookup {
   return { ...served(replica, replica, null), preferred };
 }
 
-/** The consumer is at the high watermark or beyond, and no transaction is open below it. */
+/** A cacheable result for a consumer at or beyond the high watermark, with no open transaction below it. */
 export function atEnd(replica: Replica, highWatermark: number, { isolation }: FetchOptions): Lookup {
   const ends = { highWatermark, lastStable: highWatermark };
   const lookup = served(replica, ends, null);
@@ -83,7 +85,7 @@ export function atEnd(replica: Replica, highWatermark: number, { isolation }: Fe
   return { ...lookup, atEnd: { role: replica.role, isolation, found } };
 }
 
-/** @param follower set if the reader is one, with how long a throttle withholds records */
+/** @param follower null unless the reader is a follower; provides the time for which a throttle withholds records */
 export function fetched(
   lookup: Lookup,
   records: FetchedPartition["records"],
@@ -98,7 +100,8 @@ export function fetched(
     error,
     highWatermark: ok ? lookup.highWatermark : -1,
     lastStable: ok ? lookup.lastStable : -1,
-    logStart: replica === null || (!ok && follower === null) ? -1 : replica.log.start, // a follower that is out of range needs it
+    // A follower needs the log start offset even with OFFSET_OUT_OF_RANGE.
+    logStart: replica === null || (!ok && follower === null) ? -1 : replica.log.start,
     writtenEnd: ok && follower !== null ? (replica?.log.writtenEnd ?? -1) : -1,
     diverging: lookup.diverging,
     currentLeader: lookup.currentLeader,

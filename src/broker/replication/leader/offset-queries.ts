@@ -1,4 +1,4 @@
-/** What a leader tells about the offsets of one partition: ListOffsets and OffsetForLeaderEpoch. */
+/** Handles ListOffsets and OffsetForLeaderEpoch for one partition on its leader. */
 import { isWorkerFailure } from "../../../platform/world/worker-failure.js";
 import type { Epoch } from "../../../platform/base/ids.js";
 import type { World } from "../../../platform/world/world.js";

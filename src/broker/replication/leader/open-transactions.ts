@@ -1,4 +1,4 @@
-/** Lists the open transactions of the partitions led here, to find those whose marker is lost. */
+/** Lists the open transactions of the partitions that this broker leads, to detect hanging transactions. */
 import type { ProducerState } from "../../log/partition-log.js";
 import type { Replica } from "../replica.js";
 
@@ -13,7 +13,7 @@ export interface OpenTransaction extends Pick<
 
 export function* openTransactions(replicas: Iterable<Replica>): IterableIterator<OpenTransaction> {
   for (const { role, topic, partition, log, highWatermark } of replicas) {
-    if (role.name !== "leader" || log.unstableFrom(highWatermark) === null) continue; // a cheap check
+    if (role.name !== "leader" || log.unstableFrom(highWatermark) === null) continue; // avoids scanning all producers
     for (const producer of log.producers(0)) {
       const { openSince } = producer;
       if (openSince !== null) yield { ...producer, topic, partition, openSince };

@@ -22,7 +22,7 @@ const ESTIMATE_INTERVAL_MS = 1_000;
 
 const ADVICE = "reuse producers, or lower producer.id.expiration.ms";
 
-/** What this broker has in common with another one. */
+/** The numbers of partitions and producer entries that this broker shares with another broker. */
 interface Overlap {
   partitions: number;
   entries: number;
@@ -30,7 +30,7 @@ interface Overlap {
 
 export class ProducerAdmission {
   readonly #memory: ProducerMemory;
-  /** The partition with the most producers, among those that this broker has added one to. */
+  /** The partition with the most producers, among the partitions in which this broker has admitted a producer. */
   #largest: Replica | null = null;
   readonly #overlaps = new Map<number, Overlap>();
   #estimatedMs = -Infinity;
@@ -87,7 +87,7 @@ export class ProducerAdmission {
     ];
     const brokers = this.coordination.image.brokers().length;
     if (brokers > 1 && share.pressure(share.usedBytes * (brokers - 1)).fill > OPEN_FILL) {
-      // A follower also has partitions that this broker cannot see. They count as much as the common ones.
+      // A follower also hosts partitions that this broker cannot see. Assume that they resemble the shared ones.
       this.#estimate();
       for (const id of this.#brokersOf(replica)) {
         const common = this.#overlaps.get(id) ?? { partitions: 0, entries: 0 };
@@ -118,7 +118,7 @@ export class ProducerAdmission {
     return this.coordination.image.topicById(topicId)?.partition(partition)?.replicas ?? [];
   }
 
-  /** Rejected clients would time out before the next retention check frees memory. */
+  /** Expires producers now, because rejected clients would time out before the next retention check frees memory. */
   async #expire(): Promise<void> {
     const { clock, slices } = this.world;
     this.#nextExpiryMs = Infinity;

@@ -1,4 +1,4 @@
-/** Serves fetches: finds what each partition has for the reader within KIP-74's limits, and waits for `minBytes`. */
+/** Serves fetches: finds each partition's available records within the KIP-74 size limits, and waits for `minBytes`. */
 import { isCrowded } from "../../../platform/world/disk.js";
 import { offset as toOffset, type NodeId, type Offset } from "../../../platform/base/ids.js";
 import { Coalesced } from "../../../platform/base/coalesced.js";
@@ -25,7 +25,7 @@ import type { Throttle } from "../throttle.js";
 import { isFailure } from "../traffic.js";
 import { ANY_MOVE, type Awaited, type Purgatory } from "../purgatory.js";
 
-/** What is left of a response's room, and what is known, when a partition is looked up. */
+/** The response's remaining byte budgets and the request state at the time a partition is looked up. */
 interface Limits {
   readonly left: number;
   readonly throttledLeft: number;
@@ -41,10 +41,13 @@ interface Wanted {
   readonly throttled: boolean;
 }
 
-/** The largest response, whatever the reader allows. */
+/** The maximum response size, regardless of the requested limit. */
 export const RESPONSE_MAX_BYTES = 55 * 1024 * 1024;
 
-/** How long a reader waits for the controller to confirm that this broker leads. Without a confirmation the reader has to look for the leader again. */
+/**
+ * How long a reader waits for the controller to confirm this broker's leadership. Without a confirmation, the reader
+ * must look up the leader again.
+ */
 export const CONFIRM_MS = 1_000;
 
 export class Reader {
@@ -99,7 +102,9 @@ export class Reader {
       .then((confirmed) => this.#respond(this.#lookUpAll(items, options, confirmed), items, options));
   }
 
-  /** Takes the followers' fetch offsets as their synced ends, if they have our leader epoch and do not diverge. */
+  /**
+   * Records a follower's fetch offsets as its synced ends, if its leader epoch matches and its log does not diverge.
+   */
   #onFollower(items: readonly FetchItem[], replica: NonNullable<FetchOptions["replica"]>): void {
     this.racks.onFetch(replica.id);
     const from = { ...replica, registered: this.registeredEpoch(replica.id) };
@@ -176,7 +181,8 @@ export class Reader {
     const from = Number(item.fetchOffset);
     if (from < log.start) return failed("OFFSET_OUT_OF_RANGE", null, { replica });
     const diverging = this.#divergence(replica, item);
-    // With OFFSET_OUT_OF_RANGE a consumer resets its position. If another broker leads by now, our log may only lack what the consumer has read: it has to look for the leader again.
+    // OFFSET_OUT_OF_RANGE makes a consumer reset its position. If this broker is a stale leader, its log may merely
+    // lack records that the consumer has read, so the consumer must look up the leader unless leadership is confirmed.
     const beyond = diverging !== null || from > log.end;
     if (beyond && options.replica === null && !limits.confirmed)
       return failed("NOT_LEADER_OR_FOLLOWER", null, { unconfirmed: true });
@@ -211,12 +217,15 @@ export class Reader {
       from,
       upTo: item.upTo === undefined ? upTo : toOffset(Math.min(item.upTo, upTo)),
       maxBytes: throttled ? Math.min(maxBytes, Math.ceil(limits.throttledLeft)) : maxBytes,
-      wholeFirstBatch: throttled || limits.first, // it may be larger than what a throttle leaves
+      wholeFirstBatch: throttled || limits.first, // one batch may exceed the remaining throttle quota
       throttled,
     });
   }
 
-  /** For a consumer in this broker's rack. A follower shows what it knows to be committed; only the leader may say that an offset does not exist. */
+  /**
+   * Looks up a follower replica for a consumer in this broker's rack. A follower serves only records that it knows are
+   * committed, and only the leader may report that an offset is out of range.
+   */
   #lookUpFollower(
     replica: Replica,
     { leader, epoch }: { readonly leader: NodeId; readonly epoch: number },
@@ -249,7 +258,8 @@ export class Reader {
     options: FetchOptions,
     { from, upTo, maxBytes, wholeFirstBatch, throttled }: Wanted,
   ): Lookup {
-    const roughNext = options.isolation !== "read-committed"; // only the search for aborted transactions needs the exact end
+    // Only the search for aborted transactions needs the exact end.
+    const roughNext = options.isolation !== "read-committed";
     const skipsEmpty = options.replica === null; // some clients never get past a batch without records
     try {
       const plan = replica.log.plan(toOffset(from), {
@@ -280,13 +290,13 @@ export class Reader {
     }
   }
 
-  /** @throws the error, unless the broker goes on without this replica's disk */
+  /** Maps descriptor exhaustion and survivable disk failures to an error code. @throws any other error */
   #diskError({ log }: Replica, error: unknown): "KAFKA_STORAGE_ERROR" {
     if (!isCrowded(error) && !this.directories.absorbs(log, error)) throw error;
     return "KAFKA_STORAGE_ERROR";
   }
 
-  /** A failed read is an error of its partition alone. */
+  /** Reads the planned records. A failed read affects only its own partition. */
   #respond(
     initial: readonly Lookup[],
     items: readonly FetchItem[],
@@ -359,7 +369,7 @@ function count(
 
 const isUnconfirmed = (lookup: Lookup) => lookup.unconfirmed;
 
-/** A consumer that has all there is waits for the high watermark alone. */
+/** The wake-up conditions of a delayed fetch. A caught-up consumer waits only for the high watermark to advance. */
 function awaitedBy(lookups: readonly Lookup[]): readonly Awaited[] {
   const awaited: Awaited[] = [];
   for (const { replica, atEnd: quiet, highWatermark } of lookups)

@@ -11,11 +11,16 @@ import { keyOf } from "../replica.js";
 import type { PartitionRef, ProduceItem, ProduceOptions } from "../replicas.js";
 import type { OrderFacts } from "../../log/types.js";
 
-/** For this long, later sequences are out of order. After that, the producer may have discarded the rejected batch. */
+/**
+ * For this long after a rejection, later sequences count as out of order. After that, the producer may have discarded
+ * the rejected batch.
+ */
 export const REMEMBERED_MS = 5_000;
-/** For this long, later sequences have to be retried. It is the maximum of librdkafka's `socket.timeout.ms`. */
+/**
+ * For this long after a rejection, later sequences must be retried. This is librdkafka's maximum `socket.timeout.ms`.
+ */
 export const IN_FLIGHT_MS = 300_000;
-/** Pairs of producer and partition. As many again are reserved for those that `expectRetry` adds. */
+/** The maximum number of tracked (producer, partition) pairs. `expectRetry` may use twice as many. */
 export const REMEMBERED_MAX = 10_000;
 
 /** Errors after which clients retry the same batch. After others they reset their sequences, or drop the batch. */
@@ -45,9 +50,9 @@ interface Refused {
 }
 
 export class RefusedSequences {
-  /** The oldest first. */
+  /** The rejected sequences by producer and partition, oldest first. */
   readonly #refused = new Map<string, Refused>();
-  /** When the latest batch was rejected that is missing from `#refused` because of its size limit. */
+  /** The time of the latest rejection that is missing from `#refused` because the map was full. */
   #untrackedMs = -Infinity;
 
   constructor(readonly clock: Pick<Clock, "nowMs">) {}
@@ -94,7 +99,7 @@ export class RefusedSequences {
     if (key !== undefined) this.#add(key, { sequence, atMs: this.clock.nowMs(), connectedMs }, 2 * REMEMBERED_MAX);
   }
 
-  /** @param topicId null while this broker does not know the topic: then it is remembered by name */
+  /** Records the result of an append. @param topicId null for an unknown topic, which is then tracked by name */
   settle(item: ProduceItem, topicId: Uuid | null, error: ErrorName, connectedMs = 0): void {
     const { ref, records } = item;
     this.#forgetOld();
@@ -109,7 +114,7 @@ export class RefusedSequences {
     const before = this.before(item, topicId);
     const sequence = before === null || precedes(header.baseSequence, before) ? header.baseSequence : before;
     const limit = keys.some((key) => this.#refused.has(key)) ? Infinity : REMEMBERED_MAX;
-    for (const key of keys) this.#refused.delete(key); // so that it becomes the newest
+    for (const key of keys) this.#refused.delete(key); // reinsertion makes the entry the newest
     this.#add(keys[0], { sequence, atMs: this.clock.nowMs(), connectedMs }, limit);
   }
 
@@ -131,7 +136,7 @@ export class RefusedSequences {
     this.#refused.set(key, entry);
   }
 
-  /** By topic id where it is known: a topic that was deleted and created again has the same name. */
+  /** Returns the batch's map keys. The topic id is preferred, because a recreated topic has the same name. */
   #keysOf(ref: PartitionRef, topicId: Uuid | null, records: Uint8Array | null): string[] {
     const header = idempotentHeader(records);
     if (header === null) return [];

@@ -1,20 +1,25 @@
 /**
- * Decides when a running leader hands its partition to another replica: its disk is slow, or no follower can connect to
- * it. The handover is an ISR proposal, so the controller applies it by compare-and-set, and checks the successor again.
+ * Decides when a running leader hands its partition over to another replica: when its disk is slow, or no follower can
+ * connect to it. The handover is an ISR proposal, so the controller applies it by compare-and-set and rechecks the
+ * successor.
  *
- * Leadership cannot circulate. An unreachable leader is one to which all other replicas fail to connect, a successor
- * is one to which some other replica does not, and a broker reports a failure until it has connected (fetcher.ts).
+ * Leadership cannot cycle between brokers. A leader is unreachable only if all other replicas fail to connect to it, a
+ * successor needs at least one other replica that reports no such failure, and a broker keeps reporting a failure until
+ * it has connected (fetcher.ts).
  *
- * A handover discards no acknowledged record: the successor has all committed records, and all with acks=1.
+ * A handover loses no acknowledged record: the successor has all committed records and all acks=1 records.
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { PartitionImage } from "../../../controller/metadata/image.js";
 import { conditionOf } from "../../../controller/metadata/replica-condition.js";
 import type { LeaderView } from "./leader-view.js";
 
-/** Longer than a network glitch. Shorter than the default replica.lag.time.max.ms, so the followers are still in sync. */
+/**
+ * How long connections must fail before a leader counts as unreachable. This is longer than a network glitch, but
+ * shorter than the default replica.lag.time.max.ms so that the followers are still in sync.
+ */
 export const UNREACHABLE_MS = 10_000;
-/** Reports take a few heartbeats to arrive, so a recent fetch overrides them. */
+/** A fetch within this time overrides a connection failure report, because reports take a few heartbeats to arrive. */
 const FETCHED_MS = 3_000;
 /** A slow leader rejects acks=1 writes so that a follower can catch up. If none does in time, it tries again later. */
 export const DRAIN = { forMs: 5_000, everyMs: 60_000 };
@@ -26,7 +31,7 @@ export interface SuccessorRules {
   readonly isAlive: (id: NodeId) => boolean;
   /** For how long `from` has failed to connect to `to`; null if it reports no such failure. */
   readonly unreachableMs: (from: NodeId, to: NodeId) => number | null;
-  /** Whether the leader's broker has had a response from this one in the last few seconds. */
+  /** Whether the leader has received a response from this broker in the last few seconds. */
   readonly hasReached: (id: NodeId) => boolean;
 }
 
@@ -39,7 +44,7 @@ export function wantedHandover(view: LeaderView, rules: SuccessorRules): Handove
   if (view.proposed !== null || view.recovering || rules.nowMs < view.proposeAfterMs) return null;
   const followers = liveReplicas(view, rules).filter((id) => id !== view.self);
   if (followers.every((id) => cannotConnect(view, id, rules))) {
-    // These records exist only here, and would be truncated.
+    // Some acks=1 records exist only on this broker, and a handover would truncate them.
     if (view.acknowledgedEnd > view.highWatermark) return null;
     const [successor] = [...candidates(view, "online", rules), ...candidates(view, "slow", rules)];
     // A single follower that cannot connect may itself be the broken one.
@@ -65,7 +70,7 @@ export function isHandingOver(view: LeaderView, clock: { nowMs(): number }): boo
 }
 
 function fasterCandidates(view: LeaderView, rules: SuccessorRules): readonly NodeId[] {
-  // Below min.insync.replicas a new leader could not show what is committed.
+  // Below min.insync.replicas, a new leader could not advance its high watermark to expose the committed records.
   if (conditionOf(rules.partition, view.self) !== "slow" || view.isr.length < view.minIsr) return [];
   return candidates(view, "online", rules);
 }

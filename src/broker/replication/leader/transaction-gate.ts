@@ -1,6 +1,7 @@
 /**
- * Before a producer's transaction begins in a partition, its coordinator has to confirm that the partition is part of it: otherwise no marker would ever end it
- * there (KIP-890). Later batches of the same transaction are not verified again.
+ * Before a producer's transaction begins in a partition, its coordinator has to confirm that the partition is part of
+ * it: otherwise no marker would ever end it there (KIP-890). Later batches of the same transaction are not verified
+ * again.
  */
 import type { VerificationGuard } from "../../log/partition-log.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
@@ -9,10 +10,10 @@ import type { Outcome, ProduceOptions } from "../replicas.js";
 import type { TransactionalProducer, TransactionVerifier } from "../transaction-verifier.js";
 import { idempotentHeader } from "./refused-sequences.js";
 
-/** How often markers may arrive during a verification. A single client does not cause more. */
+/** The maximum verification attempts while markers keep invalidating the guard. A single client needs no more. */
 const ATTEMPTS_MAX = 3;
 
-/** Whether a batch may be appended, and the guard that it needs for that. */
+/** Whether a batch may be appended, and the verification guard to pass to the append. */
 export type Admission =
   | { readonly ok: true; readonly guard: VerificationGuard | null }
   | { readonly ok: false; readonly error: ErrorName; readonly message: string };
@@ -26,7 +27,10 @@ export class TransactionGate {
     readonly verifiesClassic: () => boolean,
   ) {}
 
-  /** Returns a promise only if the coordinator has to be asked. All requests to it for one Produce are sent in the same turn. */
+  /**
+   * Returns a promise only if a coordinator request is needed. All such requests for one Produce start in the same
+   * tick.
+   */
   admit(replica: Replica, records: Uint8Array, options: ProduceOptions): Admission | Promise<Admission> {
     const { transactionalId, addsPartitions: add = false } = options;
     const header = transactionalId === null ? null : idempotentHeader(records);
@@ -44,12 +48,14 @@ export class TransactionGate {
 }
 
 /**
- * Asks a transaction's coordinator whether the transaction may begin in this partition, for clients' batches and for those of group coordinators. The first request is sent
- * in the caller's turn, so that the verifications of one Produce share it.
+ * Asks the transaction coordinator whether a transaction may begin in this partition. Used for batches from both
+ * clients and group coordinators. The first request starts synchronously, so that one Produce's verifications are
+ * batched.
  *
- * A producer may begin its next transaction before the marker of the last one arrives. If both have the same epoch, the marker invalidates the guard: the coordinator's
- * response may have been about the transaction that has just ended, so it is asked again.
- * @returns the guard that goes with the batch; null if the transaction is open here already
+ * A producer may begin its next transaction before the previous one's marker arrives. If both have the same epoch, the
+ * marker invalidates the guard. The coordinator's response may then refer to the transaction that just ended, so the
+ * verification is repeated.
+ * @returns the guard to pass to the append; null if the transaction is already open in this partition
  */
 export async function verifyTransaction(
   verifier: TransactionVerifier,
@@ -81,7 +87,7 @@ function rejection(error: ErrorName, options: ProduceOptions): Admission {
         "the partition is not in the producer's transaction",
       );
     case "UNKNOWN_SERVER_ERROR":
-    case "POLICY_VIOLATION": // the same, from coordinators of earlier builds
+    case "POLICY_VIOLATION": // older coordinators use this code for the same limit
       return rejected(
         options.knowsAbortable === true ? "TRANSACTION_ABORTABLE" : "UNKNOWN_SERVER_ERROR",
         "the transaction has reached the maximum number of partitions: abort it and write to fewer partitions",
