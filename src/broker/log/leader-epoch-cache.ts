@@ -1,6 +1,7 @@
 /**
- * The start offset of each leader epoch in this log, by which a follower finds where to truncate (KIP-101, KIP-279). Epochs and start offsets rise
- * together. They are stored in `leader-epoch-checkpoint` (text, version 0); epochs with a batch are in the batches too.
+ * The start offset of each leader epoch in a log, which followers use to find their truncation point (KIP-101,
+ * KIP-279). Both epochs and start offsets strictly increase. They are stored in `leader-epoch-checkpoint` (text,
+ * version 0), and each batch header also records its epoch.
  */
 import { assert } from "../../platform/base/assert.js";
 
@@ -21,14 +22,15 @@ export class LeaderEpochCache {
     return this.#entries;
   }
 
-  /** -1 for none. */
+  /** The latest epoch, or -1 if there is none. */
   get last(): number {
     return this.#entries.at(-1)?.epoch ?? -1;
   }
 
   /**
-   * Records that `epoch` begins at `start`. Replaces epochs that began at or above `start`, and so have no batch. Repeating the newest
-   * epoch changes nothing. @returns whether the entries changed
+   * Records that `epoch` begins at `start`. Replaces epochs that began at or above `start`, and so have no batch.
+   * Repeating the newest epoch changes nothing.
+   * @returns whether the entries changed
    */
   assign(epoch: number, start: number): boolean {
     assert(epoch >= 0 && start >= 0, "epoch and start offset are not negative");
@@ -43,7 +45,9 @@ export class LeaderEpochCache {
     return true;
   }
 
-  /** End of the largest epoch <= `epoch`; `logEnd` ends the newest. -1 and -1 if unknown. */
+  /**
+   * The largest epoch <= `epoch` and its end offset, which is `logEnd` for the latest epoch. Both are -1 if unknown.
+   */
   endOf(epoch: number, logEnd: number): { readonly epoch: number; readonly end: number } {
     const last = this.#entries.at(-1);
     if (epoch < 0 || last === undefined) return { epoch: -1, end: -1 };
@@ -60,14 +64,14 @@ export class LeaderEpochCache {
     return this.#entries.findLast(({ start }) => start <= offset)?.epoch ?? -1;
   }
 
-  /** Removes epochs that begin at or above `end`, also those without a batch (KAFKA-10706). */
+  /** Removes the epochs that begin at or above `end`, including epochs without batches (KAFKA-10706). */
   truncateFromEnd(end: number): boolean {
     const before = this.#entries.length;
     while ((this.#entries.at(-1)?.start ?? -1) >= end) this.#entries.pop();
     return this.#entries.length !== before;
   }
 
-  /** Moves the start of the epoch that contains `start` there, and removes earlier epochs. */
+  /** Removes the epochs before `start`, and makes the epoch that contains `start` begin at that offset. */
   truncateFromStart(start: number): boolean {
     const holds = this.#entries.findLastIndex((entry) => entry.start <= start);
     const first = this.#entries[holds];

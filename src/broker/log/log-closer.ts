@@ -1,4 +1,4 @@
-/** The ways in which a log ends: saved, moved away, or given up for want of room. */
+/** Closes a log, either cleanly or without saving if it is being removed or the disk is full. */
 import { ifRoom } from "../../platform/world/full-disk.js";
 import type { LogAppender } from "./append/log-appender.js";
 import type { LogWriter } from "./append/log-writer.js";
@@ -13,7 +13,9 @@ export class LogCloser {
     readonly saver: LogSaver,
   ) {}
 
-  /** Without room, what is written is synced, and what is not was never acknowledged. */
+  /**
+   * Closes the log cleanly. On a full disk, it syncs written batches and drops queued ones, which are unacknowledged.
+   */
   async close(): Promise<void> {
     const { state } = this;
     if (state.closed) return;
@@ -37,7 +39,7 @@ export class LogCloser {
     this.stop();
   }
 
-  /** Nothing more is written. Resolves when `stop` may follow. */
+  /** Stops all writes. Resolves when running I/O has finished and `stop` may be called. */
   abandon(): Promise<void> {
     this.state.abandon();
     return this.writer.abandon();

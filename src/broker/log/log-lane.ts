@@ -1,4 +1,7 @@
-/** What changes the shape of a log (truncation, log start, retention, compaction's swap, close) runs one at a time, and may have to wait for room on the disk. */
+/**
+ * A serial queue for structural changes to a log: truncation, log start offset changes, retention, compaction swaps and
+ * closing. A task may block the queue while it waits for disk space.
+ */
 import { isExhausted } from "../../platform/world/disk.js";
 import { untilRoom } from "../../platform/world/full-disk.js";
 import type { LogState } from "./log-state.js";
@@ -6,12 +9,12 @@ import { LogError } from "./types.js";
 
 export class LogLane {
   #last: Promise<void> = Promise.resolve();
-  /** Ends the calls of `unlessWaiting` whose turn has not come. */
+  /** The resolvers of `unlessWaiting` calls whose task has not started. */
   readonly #inLine = new Set<() => void>();
   #isWaiting = false;
   #mayWait = true;
 
-  /** @param giveUp closes the log as a crash would, in the middle of a change */
+  /** @param giveUp closes the log in the middle of a task, leaving its files as a crash would */
   constructor(
     readonly state: LogState,
     readonly giveUp: () => Promise<void>,
@@ -19,18 +22,21 @@ export class LogLane {
 
   run(work: () => Promise<void>): Promise<void> {
     const done = this.#last.then(work);
-    this.#last = done.catch(() => undefined); // the caller has the failure
+    this.#last = done.catch(() => undefined); // the caller receives the error through `done`
     return done;
   }
 
-  /** For work that is pointless once the log is moved away or given up. */
+  /** Like `run`, but ignores the "closed" error if the log is abandoned meanwhile. */
   whileOpen(work: () => Promise<void>): Promise<void> {
     return this.run(work).catch((error: unknown) => {
       if (!(error instanceof LogError && error.code === "closed" && this.state.abandoned)) throw error;
     });
   }
 
-  /** For work that goes from log to log, and is repeated: it passes by a log that is closed or waits for room, since the next may be the one that makes room. */
+  /**
+   * Like `run`, but skips the task if the log is closed or waiting for disk space. Periodic loops over all logs use
+   * this to avoid blocking, because a later log may be the one that frees space.
+   */
   unlessWaiting(work: () => Promise<void>): Promise<void> {
     if (this.#isWaiting) return Promise.resolve();
     return new Promise((resolve, reject) => {
@@ -40,7 +46,10 @@ export class LogLane {
     });
   }
 
-  /** Within a turn: repeats a step that the change cannot do without until it finds room. @throws LogError "closed" after `stopWaiting` */
+  /**
+   * Retries an essential step until disk space is available. Call only from a running task.
+   * @throws LogError "closed" after `stopWaiting`
+   */
   async patiently<T>(step: () => T | Promise<T>): Promise<T> {
     try {
       return await untilRoom(this.state.services.world.clock, step, () => this.#waits());

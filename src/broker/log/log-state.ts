@@ -26,15 +26,15 @@ import { RecentWrites } from "./read/recent-writes.js";
 import { StaleSearch, type Search } from "./read/search.js";
 import { Bookmarks } from "./read/bookmarks.js";
 
-/** What recovery has found in a log's folder. */
+/** The state that recovery found in a partition directory. */
 export interface RecoveredLog {
   readonly segments: Segment[];
   readonly start: number;
   readonly end: number;
-  /** From here on each batch was verified. */
+  /** Recovery verified every batch from this offset on. */
   readonly checkedFrom: number;
   readonly damaged: readonly DamagedRange[];
-  /** Compaction may have removed values below it. */
+  /** Compaction may have removed values below this offset. */
   readonly compactedTo: number;
   readonly epochs: LeaderEpochCache;
   readonly epochsChanged: boolean;
@@ -147,7 +147,7 @@ class MutableLogState {
     return from >= this.checkedFrom && from >= this.#recent.from;
   }
 
-  /** Up to the first damaged range, or to the end. */
+  /** The end offset and last epoch of the part of the log that precedes the first corrupt range. */
   get intact(): { readonly end: number; readonly lastEpoch: number } {
     const place = this.damaged.find((one) => one.next > this.start);
     if (place === undefined) return { end: this.end, lastEpoch: this.epochs.last };
@@ -174,7 +174,7 @@ class MutableLogState {
     if (this.closed) throw new LogError("closed", `${this.key} is closed`);
   }
 
-  /** For reads that take several turns: they start over if a segment is removed under them. @throws LogError "closed" */
+  /** Runs an asynchronous search, and restarts it if the segments change meanwhile. @throws LogError "closed" */
   async search<T>(read: (run: RunSearch) => Promise<T>): Promise<T> {
     for (;;) {
       this.checkOpen();

@@ -1,19 +1,24 @@
 /**
- * The log of one partition on one disk, and the way into `log/`. Replicas, ISR and requests are unknown here.
+ * The log of one partition on one disk, and the entry point to `log/`. It is independent of replication and requests.
  *
- *   appendAsLeader, appendAsFollower ──▶ write queue ──▶ segment file, or memory ──▶ fdatasync of the file, or of the journal
- *                                        end             writtenEnd                  durableEnd
+ *   appendAsLeader, appendAsFollower ──▶ write queue ──▶ segment file or buffer ──▶ fdatasync of segment or journal
+ *                                        end             writtenEnd                 durableEnd
  *
- * A batch gets its offsets when it is accepted, and can be read once it is written. Batches that come during a sync share the next one: that is the group
- * commit. So start <= durableEnd <= writtenEnd <= end.
+ * A batch gets its offsets when it is accepted, and becomes readable once it is written, so durableEnd <= writtenEnd <=
+ * end. Batches that arrive during a sync share the next one (group commit).
  *
- *   append/     from a batch to the disk                    read/      read plans, indexes, searches by time
- *   delete/     truncation, log start offset, retention     recover/   what a start does with the files it finds
- *   producers/  idempotence and transactions                files/     file names, open files, files derived from the segments
- *   journal/    one sync for the small writes of many logs
- *   compact/    keeps the last value of each key            directory/ one `log.dirs` entry: lock, meta.properties, checkpoints, all its logs
+ *   append/      the write path
+ *   read/        read plans, indexes and timestamp searches
+ *   delete/      truncation, the log start offset and retention
+ *   recover/     log recovery at startup
+ *   producers/   idempotence and transactions
+ *   files/       file names, the file pool, and files derived from segments
+ *   journal/     the write-ahead log, which syncs the small writes of many logs together
+ *   compact/     log compaction
+ *   directory/   one `log.dirs` entry: its lock, meta.properties, checkpoints and logs
  *
- * The parts share one LogState. No call fails for want of room: batches stay in the queue, and truncations wait (log-lane.ts).
+ * These components share one `LogState`. No call fails because the disk is full: batches stay queued, and truncations
+ * wait (log-lane.ts).
  */
 import { epoch as epochOf, offset, type Epoch, type Offset, type Uuid } from "../../platform/base/ids.js";
 import { ifRoom } from "../../platform/world/full-disk.js";
@@ -63,7 +68,7 @@ export class PartitionLog implements CheckpointedLog {
   readonly topicId: Uuid;
   /** `<topic>-<partition>` */
   readonly key: string;
-  /** What recovery found when this process opened the folder. */
+  /** What recovery found when this process opened the log. */
   readonly recovery: RecoveryReport;
   readonly compaction: LogCompaction;
   readonly repair: LogRepair;
@@ -86,7 +91,8 @@ export class PartitionLog implements CheckpointedLog {
     this.topicId = options.topicId;
     this.key = folderName(options.topic, options.partition);
     this.recovery = recovered.report;
-    const services = (this.#services = { ...shared }); // its own copy: a move to another directory exchanges the entries
+    // A private copy, because a move to another log directory replaces its properties.
+    const services = (this.#services = { ...shared });
     const state = (this.#state = new LogState(this.key, services, options.settings, recovered));
     const files = new DerivedFiles(services, options.folder, recovered.snapshots);
     const writer = (this.#writer = new LogWriter(services, state, files, this, recovered.lostMarker));
@@ -112,44 +118,45 @@ export class PartitionLog implements CheckpointedLog {
     return this.#services.pacer;
   }
 
-  // The offsets of the state come from checked batches. They are read dozens of times for a record, and not checked again.
+  // These getters cast without validation: the offsets come from validated batches, and are read dozens of times per
+  // record.
 
-  /** First offset kept. */
+  /** The log start offset. */
   get start(): Offset {
     return this.#state.start as Offset;
   }
 
-  /** The log starts there or later even after a crash: a raised start counts once it is on the disk. */
+  /** The log start offset that has been persisted and survives a crash. */
   get durableStart(): Offset {
     return this.#state.durableStart as Offset;
   }
 
-  /** Next offset to give out. */
+  /** The log end offset: the next offset to assign. */
   get end(): Offset {
     return this.#state.end as Offset;
   }
 
-  /** Everything below can be read. */
+  /** Records below this offset can be read. */
   get writtenEnd(): Offset {
     return this.#state.writtenEnd as Offset;
   }
 
-  /** Everything below outlives this process. */
+  /** Records below this offset survive a process crash, though not necessarily a power loss. */
   get keptEnd(): Offset {
     return this.#writer.writing.file.heldBytes > 0 ? this.durableEnd : this.writtenEnd;
   }
 
-  /** Everything below is on the disk. */
+  /** Records below this offset are synced to disk. */
   get durableEnd(): Offset {
     return this.#state.durableEnd as Offset;
   }
 
-  /** Leader epoch of the newest batch, or the newest epoch that has begun here; -1 for none. */
+  /** The latest leader epoch, even if it has no batches yet; -1 if there is none. */
   get lastEpoch(): Epoch {
     return epochOf(this.#state.epochs.last);
   }
 
-  /** Up to `end`, or to the first range that the disk has damaged. A follower fetches from there. */
+  /** The end offset and last epoch of the log up to its first corrupt range. A follower fetches from this offset. */
   get intact(): { readonly end: Offset; readonly lastEpoch: Epoch } {
     const { end, lastEpoch } = this.#state.intact;
     return { end: offset(end), lastEpoch: epochOf(lastEpoch) };
@@ -159,17 +166,19 @@ export class PartitionLog implements CheckpointedLog {
     return this.#state.damaged.length > 0;
   }
 
-  /** Of all segments. */
+  /** The total size of all segments. */
   get bytes(): number {
     return this.#state.bytes;
   }
 
-  /** The disk is slow or hangs, and so much waits to be written that senders are held back. `onProgress` reports a change. */
+  /**
+   * Whether a slow or hung disk has filled the write queue, so that senders must wait. `onProgress` reports changes.
+   */
   get isWriteQueueFull(): boolean {
     return this.#writer.isQueueFull;
   }
 
-  /** Accepted, and still in memory only. */
+  /** The bytes that were accepted but are still in the write queue. */
   get queuedBytes(): number {
     return this.#writer.queuedBytes;
   }
@@ -185,34 +194,42 @@ export class PartitionLog implements CheckpointedLog {
   // ---- appends
 
   /**
-   * Takes one validated batch from a client (records/validate.ts): checks the producer's sequence, stamps base offset and
-   * epoch into `batch` in place, and queues or writes it. The log keeps `batch` until it is written (`onProgress`): it must not change meanwhile.
-   * Nothing is written on refusal.
+   * Appends one validated batch (records/validate.ts): checks the producer's sequence, sets the base offset and leader
+   * epoch in `batch` in place, and queues it. The caller must not modify `batch` until it is written (`onProgress`). A
+   * rejected batch is not written.
    */
   appendAsLeader(batch: Uint8Array, options: LeaderAppend): AppendResult {
     return this.#appender.appendAsLeader(batch, options);
   }
 
   /**
-   * Takes batches as the leader served them: checks framing, checksum and that offsets rise from `end` on, with the gaps that compaction left; stops before an incomplete tail.
-   * Batches whose leader epoch is above `fetchEpoch` are dropped (KAFKA-18723). Updates producers without refusing.
-   * @returns the new end. @throws LogError "corrupt-batch", "not-contiguous"
+   * Appends batches fetched from the leader. Verifies their framing, their checksums, and that offsets increase from
+   * `end`, allowing for compaction gaps. An incomplete last batch is ignored, as are batches with a leader epoch above
+   * `fetchEpoch` (KAFKA-18723). Producer state is updated without sequence checks.
+   * @returns the new log end offset
+   * @throws LogError "corrupt-batch", "not-contiguous"
    */
   appendAsFollower(batches: Uint8Array, options: FollowerAppend): Offset {
     return this.#appender.appendAsFollower(batches, options);
   }
 
-  /** Records that `epoch` begins at `end`, durably before the first append in it is acknowledged (KAFKA-7415). Called by a new leader. */
+  /**
+   * Records that `epoch` begins at `end`, durably before the first append in it is acknowledged (KAFKA-7415). Called by
+   * a new leader.
+   */
   beginEpoch(epoch: Epoch): void {
     this.#appender.beginEpoch(epoch);
   }
 
-  /** Asks for a sync of all that is written now; `onProgress` reports it. The scheduler merges requests. */
+  /** Requests a sync of all accepted batches. `onProgress` reports its completion. Concurrent requests are merged. */
   requestSync(): void {
     if (!this.#state.closed) this.#writer.requestSync();
   }
 
-  /** Called after writtenEnd, durableEnd or start moved, at most once a tick. One listener: the replica that owns this log. */
+  /**
+   * Registers the owning replica as the only listener. It is called at most once per tick, after `writtenEnd`,
+   * `durableEnd` or `start` changes.
+   */
   onProgress(listener: () => void): void {
     this.#writer.onProgress(listener);
   }
@@ -220,16 +237,19 @@ export class PartitionLog implements CheckpointedLog {
   // ---- reads
 
   /**
-   * Plans the reading of whole batches, starting with the one that holds `from`. Ranges are contiguous and ascending, none at
-   * `upTo`. Carry the plan out in the same turn, or through `read`, which keeps the segment alive.
-   * @throws LogError "offset-out-of-range"; "corrupt-batch" where `from` lies in a damaged range
+   * Plans a read of whole batches, starting with the batch that contains `from`. The ranges are contiguous, ascending
+   * and below `upTo`. Execute the plan synchronously, or through `read`, which keeps the segment alive.
+   * @throws LogError "offset-out-of-range", or "corrupt-batch" if `from` is in a corrupt range
    */
   plan(from: Offset, options: PlanOptions): ReadPlan {
     this.#state.checkOpen();
     return this.#planner.plan(from, options);
   }
 
-  /** Reads at once, from memory or the page cache, into pooled memory: call `release` when the bytes have been sent. @throws LogError "corrupt-batch" */
+  /**
+   * Reads synchronously from memory or the page cache into pooled buffers. Call `release` after sending the bytes.
+   * @throws LogError "corrupt-batch"
+   */
   readNow(plan: ReadPlan): LentBytes {
     return readNow(plan, this.#services.buffers);
   }
@@ -239,7 +259,9 @@ export class PartitionLog implements CheckpointedLog {
     return this.#planner.read(plan);
   }
 
-  /** Records, durably, that the batch at `at` is damaged: `intact` ends there, and the next start checks every batch. */
+  /**
+   * Durably records that the batch at `at` is corrupt. `intact` ends there, and the next startup checks every batch.
+   */
   markDamaged(at: Offset): Promise<void> {
     this.#state.markDamaged(at);
     return this.#saver.markSuspect(this.#lane);
@@ -286,25 +308,29 @@ export class PartitionLog implements CheckpointedLog {
   }
 
   /**
-   * First offset of the earliest transaction that is open, or whose marker is not below `highWatermark` yet; null without one. Call it with each move of the high
-   * watermark, also on followers: it forgets what is decided.
+   * Returns the first offset of the earliest transaction that is open or whose marker is not yet below `highWatermark`,
+   * or null. Call it whenever the high watermark advances, even on followers, because it also discards completed
+   * transactions.
    */
   unstableFrom(highWatermark: Offset): Offset | null {
     const first = this.#state.producers.transactions.unstableFrom(highWatermark);
     return first === null ? null : offset(Math.max(first, this.#state.start));
   }
 
-  /** Whether this producer has a transaction open here, in this epoch: then its batches need no guard. */
+  /** Whether the producer has an open transaction in this log and epoch, so that its batches need no verification. */
   isInTransaction(producerId: bigint, producerEpoch: number): boolean {
     return this.#state.producers.isInTransaction(producerId, producerEpoch);
   }
 
-  /** Called before the producer's coordinator is asked whether its transaction may write here. Pass the guard to `appendAsLeader`. */
+  /**
+   * Called before the producer's coordinator is asked whether its transaction may write here. Pass the guard to
+   * `appendAsLeader`.
+   */
   beginVerification(producer: VerifiedProducer): VerificationGuard {
     return this.#state.producers.guards.begin(producer, this.#services.world.clock.wallMs());
   }
 
-  /** Ends a producer's transaction here with a marker, which is appended even if none is open: its coordinator may repeat it. */
+  /** Appends a transaction marker, even if no transaction is open, because the coordinator may repeat a marker. */
   appendEnd(end: TransactionEnd, options: Pick<LeaderAppend, "epoch" | "nowMs">): AppendResult {
     return this.#appender.appendEnd(end, options);
   }
@@ -321,7 +347,10 @@ export class PartitionLog implements CheckpointedLog {
 
   // ---- truncation and retention
 
-  /** Removes everything from `to` on, where a follower diverges from its leader. A damaged range, and all behind it, is kept in quarantine. Durable when it resolves. */
+  /**
+   * Durably removes all records from `to` on, where a follower diverges from its leader. A corrupt range and the
+   * records after it are quarantined instead of deleted.
+   */
   truncateTo(to: Offset): Promise<void> {
     return this.#truncating(() => this.#truncation.truncateTo(to));
   }
@@ -331,7 +360,10 @@ export class PartitionLog implements CheckpointedLog {
     return this.#truncating(() => this.#truncation.resetTo(start));
   }
 
-  /** Raises the log start offset, by DeleteRecords or the leader's retention. `durableStart` follows, on a full disk later; segments wholly below are deleted. */
+  /**
+   * Advances the log start offset for DeleteRecords or the leader's retention, and deletes the segments entirely below
+   * it. On a full disk, `durableStart` may follow later.
+   */
   raiseStart(to: Offset): Promise<void> {
     return this.#lane.run(() => this.#logStart.raise(to));
   }
@@ -341,22 +373,25 @@ export class PartitionLog implements CheckpointedLog {
     return this.#state.segments;
   }
 
-  /** Begins a new segment, so that the active one can be deleted. */
+  /** Rolls the active segment, so that it can be deleted. */
   closeSegment(): Promise<void> {
     return this.#lane.unlessWaiting(() => this.#logStart.closeSegment(() => this.#appender.roll()));
   }
 
-  /** As `raiseStart`, but the files of segments below are gone when it resolves. */
+  /** Like `raiseStart`, but also deletes the segment files before it resolves. */
   deleteBelow(to: Offset): Promise<void> {
     return this.#lane.unlessWaiting(() => this.#logStart.deleteBelow(to));
   }
 
-  /** Takes new settings; effective from the next decision. */
+  /** Applies new settings to subsequent operations. */
   configure(settings: LogSettings): void {
     this.#state.configure(settings);
   }
 
-  /** Rolls by time, applies retention by time and size below `upTo` (the high watermark), expires producers. Called periodically. */
+  /**
+   * Rolls by time, applies retention by time and size below `upTo` (the high watermark), expires producers. Called
+   * periodically.
+   */
   async maintain(options: { readonly nowMs: number; readonly upTo: Offset }): Promise<void> {
     if (!(await this.#logStart.verifyExpired(this.parts.checks, options.nowMs))) return;
     return this.#lane.unlessWaiting(async () => {
@@ -373,29 +408,35 @@ export class PartitionLog implements CheckpointedLog {
     });
   }
 
-  /** Producers that have written nothing from `since` on may go on with any sequence. For a log that was put back to that end under its producers. */
+  /**
+   * Lets producers that have written nothing from `since` on continue with any sequence. Used when a log was rolled
+   * back to that offset while its producers kept running.
+   */
   forgetSequences(since: number): void {
     this.#state.producers.forgetSequences(since);
   }
 
-  // ---- checkpoints and the end
+  // ---- checkpoints and closing
 
   saveForCheckpoint(): Promise<void> {
     return this.#lane.unlessWaiting(() => this.#saver.saveForCheckpoint());
   }
 
-  /** The log is about to be closed or deleted: a change that waits for room, now or later, closes it as a crash would, and resolves. */
+  /**
+   * Prepares for closing or deletion. From now on, an operation that has to wait for disk space resolves instead, and
+   * closes the log as a crash would.
+   */
   stopWaiting(): void {
     this.#lane.stopWaiting();
   }
 
-  /** Syncs, saves what the next start would else rebuild, and closes. Batches that find no room are dropped. */
+  /** Syncs the log, saves its derived files, and closes it. On a full disk, unwritten batches are dropped. */
   close(): Promise<void> {
     this.stopWaiting();
     return this.#lane.whileOpen(() => this.#closer.close());
   }
 
-  /** Closes without saving: the folder is about to be moved away. */
+  /** Closes the log without saving, because its directory is about to be renamed. */
   abandon(): Promise<void> {
     this.stopWaiting();
     const ended = this.#closer.abandon();

@@ -1,5 +1,6 @@
 /**
- * One segment: a `.log` file with its offset and time index. Sizes and indexes include accepted batches; `written` is what can be read.
+ * One segment: a `.log` file with its offset and time indexes. Sizes and indexes include queued batches, and only the
+ * first `written` bytes are readable.
  */
 import { assert } from "../../platform/base/assert.js";
 import type { BatchHeader } from "../../protocol/records/batch.js";
@@ -15,8 +16,8 @@ export interface Indexes {
 }
 
 /**
- * How far the batches confirm a largest timestamp (read/max-check.ts). "partial": its batch has it, and neither the
- * next nor the last batches have a larger one. "unreadable": a corrupt batch is in the way.
+ * How thoroughly the largest timestamp was verified (read/max-check.ts). "partial": it matches its batch, and neither
+ * the following nor the final batches have a larger one. "unreadable": a corrupt batch prevented the check.
  */
 export type MaxCheck = "complete" | "partial" | "unreadable";
 
@@ -25,11 +26,11 @@ export class Segment {
   readonly file: PooledFile;
   /** Offset after the last accepted batch. */
   next: number;
-  /** Accepted bytes. */
+  /** The segment's size, including batches in the write queue. */
   bytes: number;
-  /** Bytes of complete batches in the file, or held in memory for it. */
+  /** The bytes of complete batches in the file or its write-behind buffer. */
   written: number;
-  /** Takes no more batches. */
+  /** True once the segment has been rolled and accepts no more batches. */
   sealed = false;
   offsets: PagedIndex<OffsetEntry>;
   times: PagedIndex<TimeEntry>;
@@ -49,7 +50,7 @@ export class Segment {
   #indexedMs = -1;
   /** When this process appended the first batch; an estimate if an earlier process did. */
   firstAppendMs: number | null = null;
-  /** When the last batch was appended; by an earlier process, when its file was last written. -1 without any. */
+  /** The time of the last append, or the file's modification time after a restart. -1 if nothing was appended. */
   lastAppendMs = -1;
 
   /** @param state.bytes size of the file; a new segment has 0 and is indexed from its first batch */
@@ -74,7 +75,7 @@ export class Segment {
     this.#maxKnown = true;
   }
 
-  /** From when it ages: by its largest timestamp, or without one by its last append. */
+  /** The time from which the segment's age is measured: its largest timestamp, or else its last append. */
   timeMs(max: TimeEntry | null, expiry: Expiry): number {
     const timeMs = max === null ? this.lastAppendMs : expiry.recordTimeMs(max.timestampMs, this.lastAppendMs);
     return this.maxCheck === "unreadable" ? Math.max(timeMs, this.lastAppendMs) : timeMs;
@@ -104,13 +105,15 @@ export class Segment {
     this.aborted = index;
   }
 
-  /** No file records the time of the first append. Its timestamp stands in, unless that is later than the last write. */
+  /** Estimates the first append time, which is not persisted, as the first timestamp capped at the last write time. */
   estimateFirstAppend(): void {
     const stampedMs = this.firstTimestampMs < 0 ? Infinity : this.firstTimestampMs;
     this.firstAppendMs = this.bytes === 0 ? null : (this.firstAppendMs ?? Math.min(stampedMs, this.lastAppendMs));
   }
 
-  /** Adds a batch at the end: sizes, timestamps and, every `indexIntervalBytes`, an index entry, exactly as Kafka does. */
+  /**
+   * Adds a batch at the end: sizes, timestamps and, every `indexIntervalBytes`, an index entry, exactly as Kafka does.
+   */
   accept(header: BatchHeader, indexIntervalBytes: number): void {
     assert(!this.sealed, "only the active segment takes batches");
     if (this.bytes === 0) this.firstTimestampMs = header.maxTimestamp;
@@ -133,14 +136,17 @@ export class Segment {
     return this;
   }
 
-  /** A clean stop and a roll add the largest timestamp to the time index, wherever it is. */
+  /** Adds the largest timestamp to the time index if it is missing. Rolls and clean shutdowns rely on this. */
   noteMaxTimestamp(): void {
     if (this.#max === null || this.#max.timestampMs <= this.#indexedMs) return;
     this.times.append(this.#max.timestampMs, this.#max.offset);
     this.#indexedMs = this.#max.timestampMs;
   }
 
-  /** Whether both indexes stay below `maxBytes` with another entry. The first entry always fits, otherwise each batch would get a segment of its own. */
+  /**
+   * Whether both indexes stay below `maxBytes` with another entry. The first entry always fits, otherwise each batch
+   * would get a segment of its own.
+   */
   indexHasRoom(maxBytes: number): boolean {
     const { offsets, times } = this;
     return offsets.count === 0 || (offsets.bytes + 8 <= maxBytes && times.bytes + 24 <= maxBytes);

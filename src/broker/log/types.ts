@@ -8,17 +8,18 @@ export interface LeaderAppend {
   readonly epoch: Epoch;
   readonly nowMs: number;
   /**
-   * A coordinator's batches have no sequences to check. One that is larger than a segment gets a segment of its own, as on a follower: a client can send less, but a
-   * coordinator cannot divide the state of a group, and would be refused for ever.
+   * Sequences are not checked for a coordinator's batches. If such a batch exceeds the segment size, it gets its own
+   * segment, as on a follower. A client can send smaller batches, but a coordinator cannot split a group's state and
+   * would be rejected forever.
    */
   readonly origin: "client" | "coordinator";
-  /** The batch's, if the caller has read it already. */
+  /** The batch's header, if the caller has already parsed it. */
   readonly header?: BatchHeader;
-  /** For the first batch of a transaction here: `beginVerification`. */
+  /** The guard from `beginVerification`, required for a transaction's first batch in this partition. */
   readonly guard?: VerificationGuard | null;
   /** A function, because few batches need these facts. If omitted, no earlier batch can be in flight. */
   readonly orderFacts?: () => OrderFacts;
-  /** The caller asks for a sync, and nobody counts on the batch before that: until then it need not outlive the process. */
+  /** True if the batch is acknowledged only after a sync, so that it need not survive a process crash until then. */
   readonly awaitsSync?: boolean;
 }
 
@@ -41,11 +42,14 @@ export interface OrderFacts {
 export interface VerifiedProducer {
   readonly producerId: bigint;
   readonly producerEpoch: number;
-  /** The epoch rises with each transaction (KIP-890): an unknown producer begins at sequence 0. */
+  /** Whether each transaction bumps the epoch (KIP-890), in which case an unknown producer must start at sequence 0. */
   readonly epochRises: boolean;
 }
 
-/** Valid until the transaction's marker: a batch that is appended after it would leave the transaction open for ever (KIP-890). */
+/**
+ * Proof of a transaction's verification. Its marker invalidates the guard, because a batch appended after the marker
+ * would create a hanging transaction (KIP-890).
+ */
 export interface VerificationGuard extends VerifiedProducer {
   readonly kind: "guard";
 }
@@ -57,16 +61,16 @@ export interface TransactionEnd {
   readonly commit: boolean;
   /** Leader epoch of the coordinator's own partition: an older one is fenced. */
   readonly coordinatorEpoch: number;
-  /** The producer's epoch rises with each transaction (KIP-890), and the marker has the new one already. */
+  /** Whether each transaction bumps the producer epoch (KIP-890), so that the marker carries the new epoch. */
   readonly epochRises: boolean;
-  /** When the coordinator decided: the marker's timestamp, the same in all partitions. Left out: now. */
+  /** The time of the coordinator's decision, used as the marker's timestamp in all partitions. Defaults to now. */
   readonly decidedMs?: number;
 }
 
 export interface ProducerState {
   readonly producerId: bigint;
   readonly producerEpoch: number;
-  readonly lastSequence: number; // -1 without
+  readonly lastSequence: number; // -1 if there is none
   readonly lastTimestampMs: number;
   readonly coordinatorEpoch: number;
   /** First offset of its open transaction. */
@@ -76,10 +80,13 @@ export interface ProducerState {
 export interface FollowerAppend {
   /** The leader epoch that the fetch was sent with. */
   readonly fetchEpoch: Epoch;
-  /** The leader's when it served the batches: below it a compacted log may lack values. By default the end of the batches. */
+  /**
+   * The leader's high watermark when it served the batches. Compaction may have removed records below it. Defaults to
+   * the end of the batches.
+   */
   readonly highWatermark?: number;
   readonly nowMs: number;
-  /** As for a leader. */
+  /** See `LeaderAppend.awaitsSync`. */
   readonly awaitsSync?: boolean;
   /** Rejects all batches if one is incomplete or has a later epoch. By default, those before it are appended. */
   readonly isAllOrNothing?: boolean;
@@ -126,13 +133,16 @@ export interface ReadPlan {
   readonly begin: Offset;
   /** Offset after the last batch of the plan; `from` without any. */
   readonly next: Offset;
-  /** Waiting would not add more: it has reached its size, or the next batch did not fit, or it begins in a sealed segment. */
+  /**
+   * Whether waiting cannot add more data: the size limit is reached, the next batch does not fit, or the plan begins in
+   * a sealed segment.
+   */
   readonly full: boolean;
-  /** It has no records. */
+  /** Whether the plan contains no records. */
   readonly isEmpty: boolean;
-  /** Not verified since they were read from the disk: their checksums are verified before they are returned. */
+  /** Whether the batches may come from disk, so that their checksums must be verified before they are returned. */
   readonly fromDisk: boolean;
-  /** To verify what no checksum covers; null without batches. */
+  /** The expected values of the header fields that the checksum does not cover. Null if there are no batches. */
   readonly stamps: PlanStamps | null;
   /**
    * Set if locating the batches may wait for the disk. The plan is then an estimate without ranges: `bytes` is an upper
@@ -145,7 +155,7 @@ export interface ReadPlan {
 export interface PlanStamps {
   /** The base offset of the first batch. */
   readonly first: number;
-  /** The plan ends where an index says, unverified. */
+  /** Whether the plan's end comes from an unverified index entry. */
   readonly isRough: boolean;
   readonly epochs: { accepts(base: number, last: number, epoch: number): boolean };
 }
@@ -161,12 +171,12 @@ export interface TimestampHit {
   readonly epoch: Epoch;
 }
 
-/** `cutBytes`: of the truncated tail. `lostBelowDurable`: acknowledged records may be lost. */
+/** The result of recovery. `cutBytes` is the truncated size. `lostBelowDurable`: acknowledged records may be lost. */
 export interface RecoveryReport {
   readonly clean: boolean;
   readonly cutBytes: number;
   readonly lostBelowDurable: boolean;
-  /** Offset of the first damaged batch that may have been acknowledged. Batches behind it are still in the log. */
+  /** The offset of the first corrupt batch that may have been acknowledged. Later batches are still in the log. */
   readonly damagedAt: Offset | null;
 }
 
@@ -176,8 +186,8 @@ export interface LogSettings {
   readonly segmentMs: number;
   readonly segmentIndexBytes: number;
   readonly indexIntervalBytes: number;
-  readonly retentionMs: number; // -1: for ever
-  readonly retentionBytes: number; // -1: no bound
+  readonly retentionMs: number; // -1: unlimited
+  readonly retentionBytes: number; // -1: unlimited
   readonly fileDeleteDelayMs: number;
   readonly cleanupDelete: boolean; // cleanup.policy has "delete"
   readonly cleanupCompact: boolean; // cleanup.policy has "compact"
@@ -205,7 +215,7 @@ export class LogError extends Error {
   }
 }
 
-/** On a disk that ignores letter case, another log has the folder. It is free when that log is deleted. */
+/** On a case-insensitive file system, another log uses this directory name until that log is deleted. */
 export class FolderTaken extends Error {
   override readonly name = "FolderTaken";
 }

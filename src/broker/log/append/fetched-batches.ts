@@ -4,9 +4,10 @@ import type { LogState } from "../log-state.js";
 import { LogError } from "../types.js";
 
 /**
- * Headers of the complete batches that a follower may append, in order. Those of an epoch above the one it fetched with are left out (KAFKA-18723).
+ * Returns the headers of the complete batches that a follower may append, in order. Batches with a leader epoch above
+ * `fetchEpoch` are excluded (KAFKA-18723).
  *
- * @throws LogError "corrupt-batch", "not-contiguous"; append nothing then
+ * @throws LogError "corrupt-batch" or "not-contiguous", in which case nothing may be appended
  */
 export function checkFetched(batches: Uint8Array, log: LogState, fetchEpoch: number): BatchHeader[] {
   const { spans, end } = splitBatches(batches);

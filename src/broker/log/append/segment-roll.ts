@@ -26,7 +26,7 @@ export function needsRoll({ active: segment, settings, services }: LogState, hea
   );
 }
 
-/** After "full" it may be called again. @throws DiskFault */
+/** Writes the files of a roll. May be retried after a "full" error. @throws DiskFault */
 export function writeRoll({ services, state, files }: Parts, roll: QueuedRoll): void {
   files.writeSnapshot(roll.segment.base, roll.files, state.segments);
   services.indexes.write(roll.sealed);

@@ -1,10 +1,16 @@
-/** Orders the fdatasyncs of a log directory. Requests of one log merge while they wait; at most one sync of a log is in flight, and at most `parallel` in all. */
+/**
+ * Schedules the fdatasyncs of a log directory. Queued requests for the same log are merged. At most one sync per log is
+ * in flight, and at most `parallel` in total.
+ */
 import { SlowSyncs } from "../../../platform/world/slow-syncs.js";
 import type { World } from "../../../platform/world/world.js";
 import type { Pacer } from "../pace/pacer.js";
 
 export interface SyncTarget {
-  /** Starts a sync of all that is written; null if nothing is left to sync. Never rejects: a failed sync halts the process. */
+  /**
+   * Starts a sync of all written data, or returns null if there is nothing to sync. Never rejects: a failed sync takes
+   * the log directory offline or halts the node.
+   */
   beginSync(): Promise<void> | null;
 }
 
@@ -26,7 +32,7 @@ export class SyncScheduler {
     return this.#running.size;
   }
 
-  /** Syncs `target` once there is room. A request while one waits already adds nothing. */
+  /** Queues a sync of `target`. Does nothing if one is already queued. */
   request(target: SyncTarget): void {
     this.#waiting.add(target);
     this.#start();
@@ -40,7 +46,7 @@ export class SyncScheduler {
   #start(): void {
     for (const target of this.#waiting) {
       if (this.#running.size >= this.parallel) return;
-      if (this.#running.has(target)) continue; // its next sync waits for this one
+      if (this.#running.has(target)) continue; // wait for the target's running sync
       this.#waiting.delete(target);
       const work = target.beginSync();
       if (work === null) continue;

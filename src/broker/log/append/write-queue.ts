@@ -1,15 +1,15 @@
 /**
- * Accepted batches that are not written yet, in order. The queue decides what the next write holds: consecutive batches of one segment,
- * at most WRITE_MAX_BYTES, so that one call blocks the event loop for a millisecond at most.
+ * Accepted batches that are not written yet, in order. The queue decides what the next write holds: consecutive batches
+ * of one segment, at most WRITE_MAX_BYTES, so that one call blocks the event loop for a millisecond at most.
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { Segment } from "../segment.js";
 
 export const WRITE_MAX_BYTES = 256 * 1024;
-/** Senders are held back from here on. Above it the queue holds at most one request of each connection. */
+/** The queue size at which back-pressure starts. Each connection can exceed it by at most one request. */
 export const QUEUE_MAX_BYTES = 16 * 1024 * 1024;
 
-const COMPACT_FROM = 256; // taken items at which the array is sliced
+const COMPACT_FROM = 256; // the number of consumed items at which the array is compacted
 
 export interface QueuedBatch {
   readonly kind: "batch";
@@ -20,7 +20,10 @@ export interface QueuedBatch {
   readonly next: number;
 }
 
-/** The segment before `segment` is complete. It is synced before the new one's first write, so that only the newest can be torn. */
+/**
+ * A roll from `sealed` to `segment`. The sealed segment is synced before the first write to the new segment, so only
+ * the newest segment can be torn.
+ */
 export interface QueuedRoll {
   readonly kind: "roll";
   readonly sealed: Segment;
@@ -34,9 +37,9 @@ export interface NextWrite {
   readonly position: number;
   readonly parts: readonly Uint8Array[];
   readonly bytes: number;
-  /** Offset after the last batch that is complete with this write; null when the write ends inside the first. */
+  /** The offset after the last batch that this write completes, or null if it completes no batch. */
   readonly next: number | null;
-  /** End of that batch in the file. */
+  /** The file position after the last batch that this write completes. */
   readonly end: number;
 }
 
@@ -46,7 +49,7 @@ export class WriteQueue {
   /** Bytes of the first batch that are written already. */
   #done = 0;
   #bytes = 0;
-  /** Comes before all items. */
+  /** A write or roll that was put back. It is retried before all queued items. */
   #refused: NextWrite | QueuedRoll | null = null;
 
   get bytes(): number {
@@ -62,7 +65,7 @@ export class WriteQueue {
     if (item.kind === "batch") this.#bytes += item.bytes.length;
   }
 
-  /** The roll that comes next, if one does. */
+  /** The roll at the head of the queue, or null. */
   get roll(): QueuedRoll | null {
     const item = this.#refused ?? this.#items[this.#head];
     return item?.kind === "roll" ? item : null;
@@ -76,13 +79,16 @@ export class WriteQueue {
     return roll;
   }
 
-  /** What was taken last has found no room, and comes next again. Its bytes are copied: a follower reuses its buffer. */
+  /**
+   * Requeues the last taken item after disk space or descriptors ran out. Its bytes are copied, because a follower
+   * reuses its buffer.
+   */
   putBack(taken: NextWrite | QueuedRoll): void {
     this.#refused = taken.kind === "roll" ? taken : { ...taken, parts: [Buffer.concat(taken.parts)] };
     if (taken.kind === "write") this.#bytes += taken.bytes;
   }
 
-  /** Takes the next write out of the queue, at most `room` bytes. Null where nothing, or a roll, comes next. */
+  /** Dequeues the next write, of at most `room` bytes. Returns null if the queue is empty or a roll is next. */
   takeWrite(room: number): NextWrite | null {
     const first = this.#refused ?? this.#items[this.#head];
     if (first?.kind === "write") {

@@ -158,7 +158,8 @@ export interface LogFacts {
   /** A truncation or a shutdown is waiting until all batches are synced in the segment itself. */
   readonly isSettling: boolean;
   /**
-   * The queued batches come from the leader. They share one sync, or a slow disk would sync only one group at a time.
+   * Whether the queued batches were fetched from the leader. They share one sync, because a slow disk would otherwise
+   * make only `GROUP_MAX_BYTES` durable per sync.
    */
   readonly isFetched: boolean;
   /** Some of the segment's bytes are durable only in the journal, or are buffered for it. */

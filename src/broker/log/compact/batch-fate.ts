@@ -1,14 +1,15 @@
 /**
- * Decides what compaction keeps of one batch. Offsets, sequences, leader epochs, timestamps and headers never change; records are removed. Batches come in log order,
- * from the first one on, and each updates the state for those that follow.
+ * Decides which records of a batch compaction retains. Compaction only removes records: offsets, sequences, leader
+ * epochs, timestamps and headers never change. Batches must be passed in order from the start of the log, because each
+ * updates the state for the following batches.
  *
- *   a value            is kept while it is the newest of its key
- *   a tombstone        likewise, but only for delete.retention.ms: the batch header has the deadline (KIP-534)
- *   aborted data       is removed
- *   a marker           is kept while data of its transaction is left, then as long as a tombstone
- *   the last record    is kept until another follows, so that readers and new followers reach the log's end
- *   a batch's header   is kept without records if it has a producer's last sequence number, a segment's last offset, or a leader epoch's first offset that a
- *                      replica may still need
+ *   a value           is retained while it is the newest for its key
+ *   a tombstone       likewise, but only for delete.retention.ms; the batch header stores the deadline (KIP-534)
+ *   aborted data      is removed
+ *   a marker          is retained while its transaction has data left, and then for as long as a tombstone
+ *   the last record   is retained until another follows, so that consumers and new followers reach the log end
+ *   a batch header    is retained without records if it has a producer's last sequence number, a segment's last
+ *                     offset, or a leader epoch's first offset that a replica may still need
  */
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import { assembleBatch, Section, varintBytes } from "../../../protocol/records/builder.js";
@@ -25,37 +26,37 @@ import type { KeyMap } from "./key-map.js";
 export interface FateRules {
   readonly nowMs: number;
   readonly deleteRetentionMs: number;
-  /** Tombstones and markers at or above it are kept: a replica may lack them. */
+  /** Tombstones and markers at or above this offset are retained, because a replica may not have them yet. */
   readonly forgetBelow: number;
-  /** Records at or above it are kept: their keys were not indexed. */
+  /** Records at or above this offset are retained, because their keys were not indexed. */
   readonly indexedTo: number;
   /** Log end offset. */
   readonly logEnd: number;
-  /** Every replica has all of the compacted range: none will ask where an earlier leader epoch ended. */
+  /** Whether every replica has the whole compacted range, so that none will need the end offset of an earlier epoch. */
   readonly isEverywhere: boolean;
 }
 
 export interface TransactionRange {
   readonly producerId: bigint;
   readonly firstOffset: number;
-  /** The marker's. */
+  /** The offset of the transaction's marker. */
   readonly lastOffset: number;
 }
 
-/** A producer's last batch with data, -1 for none in its epoch. */
+/** A producer's epoch and the last offset of its last data batch. The offset is -1 if the epoch has no data. */
 export interface LastRecord {
   readonly epoch: number;
   readonly lastOffset: number;
 }
 
 export class BatchFates {
-  /** Records removed since they have no key: the topic was not compacted when they were written. */
+  /** The number of records removed for having no key. They were written before compaction was enabled. */
   keyless = 0;
-  /** Expired tombstones and markers that some replica may lack. */
+  /** The number of expired tombstones and markers that were retained because a replica may not have them. */
   awaited = 0;
-  /** When the next tombstone or marker may go, by the wall clock. */
+  /** The wall-clock time at which the next tombstone or marker expires. */
   dueMs = Infinity;
-  /** Offsets of removed markers: their entries leave the index of aborted transactions. */
+  /** The offsets of removed markers, whose entries must be removed from the aborted transaction index. */
   readonly goneMarkers: number[] = [];
   #epoch = -1;
   /** Producers with transactional data whose marker comes later. */
@@ -70,8 +71,9 @@ export class BatchFates {
   ) {}
 
   /**
-   * @param closesSegment it is the last batch of its new segment
-   * @returns the same batch if nothing changes, null if nothing is left. @throws CodecError, RecordFault
+   * @param closesSegment whether this is the last batch of the new segment
+   * @returns the compacted batch: the same object if it is unchanged, or null if it is removed
+   * @throws CodecError, RecordFault
    */
   of(batch: Uint8Array, header: BatchHeader, closesSegment: boolean): Uint8Array | null {
     const stays = closesSegment || (header.leaderEpoch !== this.#epoch && !this.rules.isEverywhere);
@@ -116,7 +118,7 @@ export class BatchFates {
     const kept = this.#whole(section, header);
     const isOver = header.deleteHorizon && header.baseTimestamp <= this.rules.nowMs;
     const cursor = new RecordCursor(kept.section, header.recordCount);
-    let from = 0; // of the current run of kept records
+    let from = 0; // start of the current run of retained records
     let tombstones = false;
     kept.count = 0;
     kept.maxTimestamp = -1;
@@ -151,7 +153,7 @@ export class BatchFates {
   }
 
   #record(record: RecordCursor, offset: number, isOver: boolean): "value" | "tombstone" | "removed" {
-    if (offset >= this.rules.indexedTo) return "value"; // also a tombstone: older values may still exist
+    if (offset >= this.rules.indexedTo) return "value"; // even for a tombstone, because older values may still exist
     if (offset === this.rules.logEnd - 1) return record.valueBytes < 0 ? "tombstone" : "value";
     if (record.keyBytes < 0) {
       this.keyless++;
@@ -177,7 +179,7 @@ export class BatchFates {
     return header.recordCount === 0 && header.producerId < 0n ? batch : placeholder(header);
   }
 
-  /** Without it, recovery from the first batch would not know the producer. */
+  /** Whether this is its producer's last batch, which is needed to rebuild the producer's state from the log. */
   #isLastRecord({ producerId, producerEpoch, lastOffset, control }: BatchHeader): boolean {
     const known = producerId < 0n ? undefined : this.lastRecords.get(producerId);
     if (known === undefined) return false;
@@ -193,7 +195,7 @@ export class AbortedData {
     this.replace(ranges);
   }
 
-  /** Takes the transactions that overlap the next batches. */
+  /** Replaces the ranges with the aborted transactions that overlap the next batches. */
   replace(ranges: Iterable<TransactionRange>): void {
     this.#byProducer.clear();
     for (const range of ranges) {
@@ -206,7 +208,7 @@ export class AbortedData {
   holds({ producerId, baseOffset }: BatchHeader): boolean {
     const own = this.#byProducer.get(producerId) ?? [];
     let low = 0;
-    let high = own.length; // the first whose marker comes after the batch
+    let high = own.length; // search for the first transaction whose marker follows the batch
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((own[middle] as TransactionRange).lastOffset < baseOffset) low = middle + 1;
@@ -218,7 +220,7 @@ export class AbortedData {
 
 interface Kept {
   readonly section: Uint8Array;
-  /** Byte ranges that are kept; empty: all. */
+  /** The retained byte ranges. An empty list means that everything is retained. */
   readonly runs: [number, number][];
   count: number;
   maxTimestamp: number;
@@ -243,7 +245,7 @@ function rebuild(header: BatchHeader, kept: Kept): Uint8Array {
   });
 }
 
-/** Re-encodes the records for a base timestamp that is `later` lower. */
+/** Re-encodes the records with `later` added to each timestamp delta, to match a new base timestamp. */
 function withTimestamps(section: Uint8Array, count: number, later: number): Uint8Array {
   const out = new Section(section.length + count * 4 + 16);
   const cursor = new RecordCursor(section, count);
@@ -261,13 +263,13 @@ function withTimestamps(section: Uint8Array, count: number, later: number): Uint
 
 const NOTHING = new Uint8Array(0);
 
-/** The header alone, with its producer fields. */
+/** Builds a batch without records that keeps the header's producer fields. */
 function emptied(header: BatchHeader): Uint8Array {
   const attributes = header.attributes & ~(CODEC | DELETE_HORIZON);
   return assembleBatch(NOTHING, { ...header, attributes, baseTimestamp: -1, maxTimestamp: -1, recordCount: 0 });
 }
 
-/** Only offsets and leader epoch: recovery must not restore an expired producer from it. */
+/** Builds an empty batch without producer fields, so that recovery does not restore an expired producer from it. */
 function placeholder(header: BatchHeader): Uint8Array {
   return emptied({ ...header, producerId: -1n, producerEpoch: -1, baseSequence: -1, attributes: 0 });
 }

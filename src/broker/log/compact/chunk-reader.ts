@@ -1,4 +1,7 @@
-/** Reads a sealed segment in chunks of complete batches, alternating between two buffers: one is filled while the other is processed. */
+/**
+ * Reads a sealed segment in chunks of complete batches, alternating between two buffers: one is filled while the other
+ * is processed.
+ */
 import { HEADER_BYTES, lastOffsetAt, sizeAt } from "../../../protocol/records/batch.js";
 import type { DiskFile } from "../../../platform/world/disk.js";
 import { PassEnded } from "./types.js";
@@ -7,10 +10,10 @@ const CHUNK_BYTES = 1024 * 1024;
 /** No broker accepts a larger request. */
 const BATCH_MAX_BYTES = 128 * 1024 * 1024;
 
-/** Valid until the next but one is read. */
+/** A chunk's bytes stay valid during the next read, and are overwritten by the read after that. */
 export interface Chunk {
   readonly bytes: Uint8Array;
-  /** No batch begins below. */
+  /** The lowest possible base offset of a batch in this chunk. */
   readonly from: number;
   /** The `from` of the next chunk. */
   readonly next: number;
@@ -44,7 +47,7 @@ export class ChunkReader {
     this.#from = segment.base;
   }
 
-  /** Null at the end of the segment. Invalid bytes are returned as they are: the compactor reports the damage. */
+  /** Returns null at the end of the segment. Invalid bytes are passed through for the compactor to report. */
   async next(): Promise<Chunk | null> {
     const { file, written } = this.segment;
     const left = written - this.#position;

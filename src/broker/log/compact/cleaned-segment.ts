@@ -1,6 +1,6 @@
 /**
- * A compacted segment while it is written beside the log, with its indexes, under names that end in `.cleaned`. Recovery deletes such files. Writes are small and yield after
- * each, since the same thread serves clients.
+ * Writes a compacted segment and its indexes to `.cleaned` files, which recovery deletes. It writes in small pieces and
+ * yields after each, because the same thread serves clients.
  */
 import { readBatchHeader } from "../../../protocol/records/batch.js";
 import { DiskFault, isFull, type DiskFile } from "../../../platform/world/disk.js";
@@ -16,11 +16,15 @@ import { hasRoomToCompact } from "./compaction-room.js";
 import { PassEnded } from "./types.js";
 
 const WRITE_BYTES = 256 * 1024;
-/** A sync of a whole segment at the end would delay those of producers. */
+/** The segment is synced in steps of at most this size, because one large fsync would delay producers' fsyncs. */
 const UNSYNCED_MAX_BYTES = 16 * 1024 * 1024;
 const POSITION_MAX = 0x7fffffff;
 
-/** @param bytes of the new segment so far. @throws PassEnded */
+/**
+ * Checks that there is enough disk space to continue.
+ * @param bytes the size of the new segment so far
+ * @throws PassEnded
+ */
 export async function checkRoom(room: RoomWatch, bytes: number): Promise<void> {
   const hasSpace = () => !room.isFull && hasRoomToCompact(room, bytes);
   // A write during the last measurement may have been counted twice, and a failed pass is not retried for minutes.
@@ -29,7 +33,7 @@ export async function checkRoom(room: RoomWatch, bytes: number): Promise<void> {
 }
 
 export class CleanedSegment {
-  /** Has the indexes. The log gets a Segment of its own, for the file's final name. */
+  /** Collects the indexes. The log later gets a separate `Segment` that uses the final file name. */
   readonly segment: Segment;
   /** The suffixes of the index files that `finish` has written. */
   readonly indexKinds: string[] = [];
@@ -88,7 +92,7 @@ export class CleanedSegment {
       await this.#job.step(this.#unsynced, () => this.#sync(this.#file.path, this.#file.sync()));
   }
 
-  /** Durable when it resolves, still under names that recovery deletes. */
+  /** Makes the segment and its indexes durable, still under their `.cleaned` names. */
   async finish(): Promise<void> {
     const indexes = this.segment.seal();
     await this.#sync(this.#file.path, this.#file.sync());
@@ -122,19 +126,21 @@ export class CleanedSegment {
   async #syncIndex(kind: string): Promise<void> {
     const { disk } = this.services;
     this.indexKinds.push(kind);
-    const file = disk.open(this.#path(kind)); // it may be missing, if the folder was just moved away: that is no failed sync
+    // Opened outside `#sync`: the file is missing if the directory was just renamed, which is not a sync failure.
+    const file = disk.open(this.#path(kind));
     const synced = file.sync();
-    file.close(); // at once: Windows moves no folder with an open file
+    file.close(); // immediately, because Windows cannot rename a directory with open files
     await this.#sync(file.path, synced);
   }
 
-  /** A full disk ends the pass. Any other failed sync is final for this directory. */
+  /** A full disk ends the pass. Any other sync failure takes the log directory offline. */
   async #sync(path: string, synced: Promise<void>): Promise<void> {
     this.#unsynced = 0;
     try {
       await synced;
     } catch (error) {
-      if (error instanceof DiskFault && isFull(error.cause)) throw error.cause; // the file is removed, so nothing rests on it
+      // This is safe because the file will be deleted, so nothing depends on the sync.
+      if (error instanceof DiskFault && isFull(error.cause)) throw error.cause;
       if (error instanceof DiskFault && error.code === "closed") throw error;
       this.services.syncFailed(path, error);
       await new Promise<never>(() => undefined);

@@ -1,9 +1,13 @@
 /**
- * Runs the compactor in a worker thread, which keeps it between the steps of a pass. Only bytes and plain values cross threads.
+ * Runs the compactor in a worker thread, which keeps its state between the steps of a pass. Only bytes and plain values
+ * cross threads.
  *
- *   begin     in: last records of producers                aborted   in: the aborted transactions of the next batches
- *   index     in: batches   out: how far keys are indexed    decide    in: nothing, the rules are parameters
- *   rewrite   in: batches   out: compacted batches
+ *   step      input                                      output
+ *   begin     the last record of each producer
+ *   aborted   aborted transactions of the next batches
+ *   index     batches                                    the offset up to which keys are indexed
+ *   decide    none; the rules are parameters
+ *   rewrite   batches                                    compacted batches
  */
 import { assert } from "../../../platform/base/assert.js";
 import { initCodecs } from "../../../protocol/records/codecs.js";
@@ -12,7 +16,7 @@ import type { OffloadParameters, OffloadMemory } from "../../../platform/world/w
 import { AbortedData, type FateRules, type LastRecord, type TransactionRange } from "./batch-fate.js";
 import { Compactor, type ChunkPlace } from "./compactor.js";
 
-/** The name under which app/ registers `compactJob`. */
+/** The name under which `compactJob` is registered as a worker job. */
 export const COMPACT_JOB = "compact";
 
 const COMPACTOR = "compactor";
@@ -68,7 +72,7 @@ function readRules(number: (name: string) => number): Omit<FateRules, "isEverywh
 
 const ENTRY_LONGS = 3;
 
-/** Three int64 an entry: aborted transactions first. */
+/** Encodes each entry as three int64 values, with the aborted transactions first. */
 export function writeFacts(
   aborted: readonly TransactionRange[],
   lastRecords: Iterable<readonly [bigint, LastRecord]>,

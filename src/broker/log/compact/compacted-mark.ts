@@ -1,6 +1,7 @@
 /**
- * The offset below which compaction may have removed values. A file in the log's folder has it before a segment is replaced, and before batches that a follower copied from a
- * compacted log are acknowledged. It only rises, until the log is emptied.
+ * The compaction mark: the offset below which compaction may have removed records. It is persisted in the partition
+ * directory before a segment is replaced, and before a follower acknowledges batches from a compacted log. It only
+ * increases, unless the log is reset.
  */
 import { Coalesced } from "../../../platform/base/coalesced.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
@@ -8,7 +9,7 @@ import type { Disk } from "../../../platform/world/disk.js";
 import { COMPACTED } from "../files/file-names.js";
 import { syncFile } from "../files/small-files.js";
 
-/** The file is overwritten in place: fixed width leaves no digits of an earlier value, and one sector is written whole. */
+/** The file is overwritten in place. A fixed width leaves no stale digits, and a single-sector write is atomic. */
 const DIGITS = 16;
 
 export const encodeMark = (to: number): Buffer => Buffer.from(String(to).padStart(DIGITS, "0"));
@@ -40,12 +41,12 @@ export class CompactedMark {
     return this.#durable === this.#written;
   }
 
-  /** `write` has to follow before anything relies on it. */
+  /** Raises the mark in memory. Call `write` before relying on the new value. */
   raise(to: number): void {
     this.#wanted = to;
   }
 
-  /** To the page cache, if it was raised. @throws DiskFault "full": the next call tries again */
+  /** Writes a changed mark to the page cache. @throws DiskFault "full", in which case the next call retries */
   write(): void {
     const to = this.#wanted;
     if (to === this.#written) return;
@@ -58,7 +59,7 @@ export class CompactedMark {
     this.#written = to;
   }
 
-  /** All that was written before this call is durable when it resolves. */
+  /** Makes the most recently written mark durable. */
   async sync(): Promise<void> {
     if (!this.isDurable) await this.#sync.run();
   }
@@ -74,14 +75,16 @@ export class CompactedMark {
 }
 
 /**
- * The mark that fetched batches need; 0 if they lack no records. Removed records leave a gap, or a batch with fewer records than offsets.
+ * Returns the compaction mark that fetched batches require, or 0 if no records were removed from them. Removed records
+ * leave an offset gap, or a batch with fewer records than offsets.
  *
- * Only committed records are compacted, but a leader that has restarted may have an older high watermark than the one it compacted by. So the mark also covers each
- * gap, which recovery would otherwise take for damage. A batch with too few records does not raise it that way: a leader appends such batches for offsets that
- * were given up, and they may be truncated.
+ * Only committed records are compacted, but a restarted leader's high watermark may be lower than when it compacted.
+ * The mark therefore also covers every gap, which recovery would otherwise treat as corruption. A batch with missing
+ * records does not extend the mark in this way, because a leader appends such batches to skip lost offsets, and they
+ * may be truncated.
  *
- * @param end           of the log before these batches
- * @param highWatermark the leader's; by default the end of the batches
+ * @param end the log end offset before these batches
+ * @param highWatermark the leader's high watermark; defaults to the end of the batches
  */
 export function markFor(headers: readonly BatchHeader[], end: number, highWatermark?: number): number {
   let next = end;

@@ -1,6 +1,7 @@
 /**
- * One pass over a log: indexes the keys of the dirty segments, then rewrites segments one by one and swaps each in. Reads and appends continue meanwhile. Segments are
- * replaced in order, so that no tombstone is removed before the values it deletes, and no marker before its data.
+ * One pass over a log: indexes the keys of the dirty segments, then rewrites segments one by one and swaps each in.
+ * Reads and appends continue meanwhile. Segments are replaced in order, so that no tombstone is removed before the
+ * values it deletes, and no marker before its data.
  */
 import { HEADER_BYTES } from "../../../protocol/records/batch.js";
 import { unpackOutput } from "../../../protocol/records/job-output.js";
@@ -33,7 +34,7 @@ const PRODUCERS_PER_STEP = 1000;
 const NOTHING = new Uint8Array(0);
 
 export interface PassPlan {
-  /** The oldest of the log, all sealed. */
+  /** The segments to compact: a prefix of the log's sealed segments. */
   readonly segments: readonly (SegmentView & { readonly segment: Segment })[];
   readonly dirtyFrom: number;
 }
@@ -140,7 +141,7 @@ export class CompactionPass {
     const isEverywhere = forgetBelow >= (this.plan.segments.at(-1)?.next ?? Infinity);
     const rules = { nowMs, deleteRetentionMs, forgetBelow, indexedTo, logEnd: state.end, isEverywhere };
     await this.#run(NOTHING, { step: "decide", ...rules });
-    // Durable before a segment is replaced: values below may be removed.
+    // The compaction mark must be durable before any record below it is removed.
     await alone(async () => {
       if (!this.#isUnchanged()) throw new PassEnded("changed", "the log was truncated or closed");
       state.noteCompacted(indexedTo, files.compacted);
@@ -204,10 +205,10 @@ export class CompactionPass {
       try {
         await swapIn(this.parts, old, cleaned);
       } catch (cause) {
-        if (isFull(cause)) throw cause; // nothing has changed
+        if (isFull(cause)) throw cause; // the log is still unchanged
         if (cause instanceof LogError && state.abandoned) throw new PassEnded("full", cause.message);
         const what = `compaction was interrupted while replacing a segment of ${state.key}: log recovery completes the replacement at the next startup`;
-        services.world.halt(what, cause); // this directory alone, if its disk has failed and there are others
+        services.world.halt(what, cause); // with JBOD, a disk failure takes only this directory offline
         throw new Error(what, { cause });
       }
     });
@@ -218,7 +219,10 @@ export class CompactionPass {
     return !state.closed && state.cuts === this.#cuts;
   }
 
-  /** Sends a segment's batches to the worker, and reads the next chunk while it works. @returns false when `take` has enough */
+  /**
+   * Sends a segment's batches to the worker, reading the next chunk while the current one is processed.
+   * @returns false if `take` stopped the iteration
+   */
   async #each(
     segment: Segment,
     step: { readonly step: string; readonly dirtyFrom?: number; readonly closesSegment?: boolean },
@@ -254,7 +258,7 @@ export class CompactionPass {
     const aborted = await state.search((run) => run(findAborted(state.segments, from, upTo)));
     // The transaction index of a deleted segment is gone, and its aborted values must not replace committed ones.
     if (from < (state.segments[0]?.base ?? 0)) throw new PassEnded("changed", "the log's oldest segments were deleted");
-    // Transactions of an earlier chunk may stay there: they match no other batches.
+    // The worker may keep an earlier chunk's transactions, because they cannot match other batches.
     if (aborted.length > 0) await this.#run(writeFacts(aborted, []), { step: "aborted" });
     return aborted;
   }

@@ -1,15 +1,18 @@
 /**
- * Keeps compaction possible on a full disk, where it may be the only way to make room. A pass writes each new segment beside the old one, so the segments of compacted logs
- * are kept small enough for the part of the reserve that no client can take. Pure.
+ * Keeps compaction possible on a full disk, where it may be the only way to free space. A pass writes each new segment
+ * before deleting the old one, so segments of compacted logs are kept small enough to fit into the part of the reserve
+ * that clients cannot use. No I/O.
  *
- *   free   ┤ reserve ├─────┤ 1/2 ├─────┤ 1/4 ├─────┤ 1/16 ├── 0
- *          clients stop    larger      internal    a pass stops
- *                          segments    topics stop
+ *   free space below      effect
+ *   the reserve           client writes stop
+ *   1/2 of the reserve    compaction of oversized segments stops
+ *   1/4 of the reserve    writes to internal topics stop
+ *   1/16 of the reserve   all compaction stops
  */
 import type { Room } from "../directory/room.js";
 import type { LogSettings } from "../types.js";
 
-/** Shares of the reserve. */
+/** Fractions of the disk space reserve. */
 const SEGMENT_SHARE = 1 / 8;
 const LAST_SHARE = 1 / 16;
 const ALLOWED_SHARE = 1 / 4 - LAST_SHARE;
@@ -25,7 +28,10 @@ export function segmentLimitBytes(
   return Math.min(segmentBytes, Math.max(room.reserveBytes * SEGMENT_SHARE, room.totalBytes / SEGMENTS_MAX));
 }
 
-/** May a new segment that has `bytes` so far grow? One above the limit, as from before the topic was compacted, leaves half of the reserve to internal topics. */
+/**
+ * Whether a new segment of `bytes` may keep growing. An oversized segment, such as one written before compaction was
+ * enabled, must leave half of the reserve for internal topics.
+ */
 export function hasRoomToCompact(
   { freeBytes, reserveBytes }: Pick<Room, "freeBytes" | "reserveBytes">,
   bytes: number,

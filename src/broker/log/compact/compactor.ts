@@ -1,6 +1,7 @@
 /**
- * The computation of a pass: indexes the keys of dirty batches, then rewrites every batch. It gets complete batches in log order, twice: first the dirty ones, then all. Its
- * memory is the key map and one decompressed batch.
+ * The CPU work of a compaction pass. It receives complete batches in log order in two phases: first the dirty batches,
+ * to index their keys, and then all batches, to rewrite them. It needs memory only for the key map and one decompressed
+ * batch.
  */
 import { assert } from "../../../platform/base/assert.js";
 import { crc32c } from "../../../platform/base/crc32c.js";
@@ -22,7 +23,7 @@ import { AbortedData, BatchFates, type FateRules, type LastRecord } from "./batc
 import { KeyHash } from "./key-hash.js";
 import { KeyMap } from "./key-map.js";
 
-/** Where batches lie: none begins below `from`, none ends at or above `end`. */
+/** The offset range [from, end) that must contain all batches of a chunk. */
 export interface ChunkPlace {
   readonly from: number;
   readonly end: number;
@@ -34,9 +35,9 @@ export interface Damage {
 }
 
 export interface Indexed {
-  /** The keys of all records below it are in the map. */
+  /** The keys of all records below this offset are in the map. */
   readonly indexedTo: number;
-  /** The key map has no room for another key. */
+  /** Whether the key map is full. */
   readonly full: boolean;
   readonly keys: number;
   readonly keysBytes: number;
@@ -47,7 +48,7 @@ export interface Rewritten {
   readonly damage: Damage | null;
   readonly keyless: number;
   readonly awaited: number;
-  /** When the next tombstone or marker expires, of all so far; null without one. */
+  /** The earliest expiration time of the tombstones and markers seen so far, or null if there are none. */
   readonly dueMs: number | null;
   readonly goneMarkers: readonly number[];
   readonly changed: boolean;
@@ -68,7 +69,7 @@ export class Compactor {
     this.#hash = new KeyHash(options.hashStart);
   }
 
-  /** @param dirtyFrom records below it were indexed by an earlier pass */
+  /** @param dirtyFrom the offset below which an earlier pass has indexed the records */
   index(chunk: Uint8Array, place: ChunkPlace, dirtyFrom: number): Indexed {
     let indexedTo = place.from;
     const visit = (batch: Uint8Array, header: BatchHeader): boolean => {
@@ -78,11 +79,12 @@ export class Compactor {
       this.#full = stoppedAt !== null;
       return !this.#full;
     };
-    const damage = this.#full ? null : eachBatch(chunk, place, visit); // known keys must not get offsets beyond indexedTo
+    // Stop once the map is full: existing keys must not be updated with offsets beyond `indexedTo`.
+    const damage = this.#full ? null : eachBatch(chunk, place, visit);
     return { indexedTo, full: this.#full, keys: this.#keys.count, keysBytes: this.#keys.bytes, damage };
   }
 
-  /** @returns the first record whose key did not fit, or null */
+  /** @returns the offset of the first record whose key did not fit, or null */
   #indexBatch(batch: Uint8Array, header: BatchHeader, dirtyFrom: number): number | null {
     return withRecordsSection(batch, header, DECOMPRESSED_MAX_BYTES, (section) => {
       const cursor = new RecordCursor(section, header.recordCount);
@@ -96,14 +98,14 @@ export class Compactor {
     });
   }
 
-  /** Ends indexing. `rewrite` gets every batch of the log next, from the first one on. */
+  /** Ends indexing. Next, `rewrite` must receive every batch from the start of the log. */
   begin(rules: FateRules): void {
     this.#fates = new BatchFates(rules, this.#keys, this.#hash, this.aborted, this.lastRecords);
   }
 
   /**
-   * @param closes the last batch of the chunk is the last of its new segment
-   * @param take gets each batch that is kept; some are views of the chunk
+   * @param closes whether the chunk's last batch is the last batch of the new segment
+   * @param take receives each retained batch, which may be a view of the chunk
    */
   rewrite(chunk: Uint8Array, place: ChunkPlace, closes: boolean, take: (batch: Uint8Array) => void): Rewritten {
     const fates = this.#fates;
@@ -129,7 +131,7 @@ export class Compactor {
   }
 }
 
-/** Visits intact batches until one is damaged, or until `visit` has enough. */
+/** Visits batches until one is corrupt or `visit` returns false. */
 function eachBatch(
   chunk: Uint8Array,
   place: ChunkPlace,

@@ -1,11 +1,12 @@
 /**
- * Hashes a key to 16 bytes while a log is compacted: MD5 (RFC 1321) with a random start value for each pass. Two keys with one hash would delete each other's records. In
- * practice none have, not even keys that an attacker made to collide under MD5's own start value.
+ * Hashes a key to 16 bytes for compaction, using MD5 (RFC 1321) with a random initial state for each pass. Colliding
+ * keys would delete each other's records. In practice there are no collisions, even for keys that were crafted to
+ * collide under standard MD5.
  *
- * In TypeScript since most keys are short: a call into the native library costs more than the whole hash.
+ * It is implemented in TypeScript because most keys are short, and a native call would cost more than the hash itself.
  */
 const BLOCK_BYTES = 64;
-const LENGTH_AT = 14; // the block's words from here on have the length
+const LENGTH_AT = 14; // the index of the length field in the last block
 export const MD5_START: readonly number[] = [0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476];
 const SINES = Int32Array.from({ length: 64 }, (_, i) => Math.floor(Math.abs(Math.sin(i + 1)) * 2 ** 32));
 
@@ -17,7 +18,7 @@ export class KeyHash {
   d = 0;
   readonly #words = new Int32Array(16);
 
-  /** @param start four words */
+  /** @param start the initial state: four 32-bit words */
   constructor(readonly start: ArrayLike<number>) {}
 
   of(bytes: Uint8Array, at: number, length: number): void {

@@ -1,15 +1,15 @@
 /**
- * Maps each key to its last offset, in a bounded number of bytes: 24 for a key, whatever its length. The table grows in 64 parts, one at a time, so that it is never in memory
- * twice.
+ * A size-limited map from each key to its latest offset. A slot takes 24 bytes, regardless of the key's length. The
+ * table has 64 parts that grow individually, so resizing never needs a second copy of the whole table.
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { KeyHash } from "./key-hash.js";
 
 const PARTS = 64;
-const WORDS = 6; // four of the hash, the offset's lower half, its upper half plus one
+const WORDS = 6; // per slot: the hash (4), the offset's low word, and its high word plus one
 const SLOT_BYTES = WORDS * 4;
 const FIRST_SLOTS = 32;
-/** Fuller parts need too many steps for a search. */
+/** The maximum load factor. Above it, lookups need too many probes. */
 const FILLED_MAX = 0.8;
 
 interface Part {
@@ -33,7 +33,7 @@ export class KeyMap {
     return this.#slots * SLOT_BYTES;
   }
 
-  /** Sets the key's newest offset. @returns false when there is no room for another key */
+  /** Sets the key's latest offset. @returns false if the key is new and the map is full */
   put(key: KeyHash, offset: number): boolean {
     const part = this.#partOf(key);
     let at = find(part, key.a, key.b, key.c, key.d);
@@ -54,7 +54,7 @@ export class KeyMap {
     return true;
   }
 
-  /** -1 for an unknown key. */
+  /** Returns the key's latest offset, or -1 if the key is unknown. */
   get(key: KeyHash): number {
     const { words } = this.#partOf(key);
     const at = find(this.#partOf(key), key.a, key.b, key.c, key.d);
@@ -68,7 +68,8 @@ export class KeyMap {
 
   #grow(part: Part): boolean {
     const slots = Math.ceil(part.slots * 1.5);
-    if ((this.#slots + slots) * SLOT_BYTES > this.maxBytes) return false; // old and new part exist together for a moment
+    // The old and new arrays briefly coexist, so both count against the limit.
+    if ((this.#slots + slots) * SLOT_BYTES > this.maxBytes) return false;
     const { words } = part;
     const grown = partOf(slots);
     for (let from = 0; from < words.length; from += WORDS) {

@@ -1,11 +1,14 @@
 /**
- * Compaction of one log: keeps the newest value of each key, at its offset. The replica decides when (replication/compaction/).
+ * Compacts one log: retains the latest value of each key at its original offset. replication/compaction/ schedules it.
  *
- *   plan-pass.ts         which segments, and how urgently          compactor.ts, batch-fate.ts   rewrites each batch, in a worker thread
- *   compaction-pass.ts   reads and writes, beside the log in use   swap.ts                       crash-safe replacement of segments
+ *   plan-pass.ts         selects the segments
+ *   compaction-pass.ts   reads and writes segments while the log stays in use
+ *   compactor.ts         rewrites batches in a worker thread, using batch-fate.ts
+ *   swap.ts              replaces segments crash-safely
  *
- * Two offsets are kept on the disk. Below that of `compacted`, a file in the log's folder, values may have been removed: a follower that truncates its log below it has to copy
- * the whole log again. Below that of `compacted-offset-checkpoint`, in the log directory, a pass is complete: the next one indexes keys from there on.
+ * Two offsets are persisted. The `compacted` file in the partition directory stores the offset below which values may
+ * have been removed: a follower that truncates below it must refetch the whole log. `compacted-offset-checkpoint` in
+ * the log directory stores the end of the last complete pass, where the next pass starts indexing keys.
  */
 import { expiryOf } from "../../../platform/world/expiry.js";
 import { ifRoom } from "../../../platform/world/full-disk.js";
@@ -20,16 +23,16 @@ import { compactable, type Compactable, type HeldBy, type SegmentView } from "./
 export interface CompactionBacklog {
   readonly cleanBytes: number;
   readonly dirtyBytes: number;
-  /** Behind them, and not to be compacted yet. */
+  /** The bytes after the dirty range, which cannot be compacted yet. */
   readonly heldBytes: number;
   readonly heldBy: HeldBy;
-  /** A tombstone or marker has expired, so a pass pays although nothing is dirty. */
+  /** Whether a tombstone or marker has expired, so that a pass is useful even if nothing is dirty. */
   readonly forgets: boolean;
-  /** For how long a record has waited beyond max.compaction.lag.ms; 0 without one. */
+  /** By how much the oldest dirty record exceeds max.compaction.lag.ms, or 0. */
   readonly overdueMs: number;
 }
 
-/** An offline replica may stay so for long, and each pass reads the whole log. */
+/** The retry delay is long because an offline replica may stay offline, and each pass reads the whole log. */
 const RETRY_MS = 10 * 60_000;
 
 type View = SegmentView & { readonly segment: Segment };
@@ -41,8 +44,9 @@ export class LogCompaction {
   constructor(readonly parts: CompactionParts) {}
 
   /**
-   * Reads the timestamps that the compaction lags depend on. Until then `backlog` takes segments from before the last
-   * start as young. @returns false if the log was truncated meanwhile
+   * Loads the timestamps that the compaction lag settings depend on. Until then, `backlog` treats segments from before
+   * the last restart as recent.
+   * @returns false if the log was truncated meanwhile
    */
   async loadTimes(): Promise<boolean> {
     const { state, checks } = this.parts;
@@ -65,7 +69,7 @@ export class LogCompaction {
     return state.cuts === cuts;
   }
 
-  /** How much of the log could be compacted now; null where its policy does not ask for that. */
+  /** Returns how much of the log could be compacted now, or null if the log is closed or not compacted. */
   backlog(limits: CompactionLimits): CompactionBacklog | null {
     const { state } = this.parts;
     if (!state.settings.cleanupCompact || state.closed) return null;
@@ -79,7 +83,10 @@ export class LogCompaction {
     return { cleanBytes, dirtyBytes, heldBytes, heldBy, forgets: this.#dueMs <= limits.nowMs, overdueMs };
   }
 
-  /** Compacts once; null if there is nothing to do. Crash-safe: the next start finishes or undoes an interrupted pass. One at a time. */
+  /**
+   * Runs one pass, or returns null if there is nothing to do. Calls must not overlap. After a crash, recovery completes
+   * or rolls back the interrupted pass.
+   */
   async run(limits: CompactionLimits, tools: CompactionTools): Promise<PassReport | null> {
     const { state, services } = this.parts;
     if (state.settings.minCompactionLagMs > 0 && !(await this.loadTimes())) return null;
@@ -88,18 +95,21 @@ export class LogCompaction {
     const { segments, heldBy } = this.#compactable(limits, dirtyFrom);
     const end = segments.at(-1)?.next ?? state.segments[0]?.base ?? 0;
     if (end <= dirtyFrom && this.#dueMs > limits.nowMs) return null;
-    // After a restart the high watermark may be stale. A pass that stops below it would miss tombstones, and lose their deadline.
+    // After a restart, the high watermark may be stale. A pass that ended below `dirtyFrom` would miss tombstones and
+    // lose their deadline.
     if (end < dirtyFrom && heldBy !== "damage") return null;
-    // An interrupted pass may leave the log below the dirty ratio, with tombstones whose time is already running.
+    // Schedule a retry first: an interrupted pass may leave the log below the dirty ratio, with tombstones still to
+    // expire.
     const retryMs = limits.nowMs + RETRY_MS;
     services.checkpoints.recordCompactionDue(state.key, retryMs);
     const { cuts } = state;
     const pass = new CompactionPass(this.parts, { segments, dirtyFrom }, limits, tools).run();
-    this.idle = pass.catch(() => undefined); // the caller has the failure
+    this.idle = pass.catch(() => undefined); // the error propagates through the await below
     const report = await pass;
     const dueMs = report.awaited > 0 ? retryMs : (report.dueMs ?? Infinity);
+    // If the disk is full, the only cost is that the first pass after a restart indexes more keys.
     if (report.ended === null && !state.closed && state.cuts === cuts)
-      await ifRoom(() => services.checkpoints.saveCleaned(state.key, report.indexedTo, dueMs)); // else a pass after a restart indexes more than it must
+      await ifRoom(() => services.checkpoints.saveCleaned(state.key, report.indexedTo, dueMs));
     return report;
   }
 
@@ -108,7 +118,10 @@ export class LogCompaction {
     return this.parts.services.checkpoints.compactionDueMs(this.parts.state.key) ?? Infinity;
   }
 
-  /** Older builds stored no deadline. One pass, after all their tombstones have expired, avoids reading the log at startup. */
+  /**
+   * Sets a missing tombstone deadline, which older builds did not store. Scheduling one pass for when all existing
+   * tombstones have expired avoids reading the log at startup.
+   */
   #ensureDeadline(): void {
     const { key, closed, settings } = this.parts.state;
     const { checkpoints, world } = this.parts.services;
@@ -121,7 +134,8 @@ export class LogCompaction {
     const { state, services } = this.parts;
     const cleaned = services.checkpoints.cleanedTo(state.key) ?? 0;
     const first = state.segments[0]?.base ?? 0;
-    return cleaned > state.end || cleaned > state.compactedTo ? first : Math.max(first, cleaned); // the checkpoint may be of an earlier log of this name
+    // The checkpoint may belong to an earlier log with the same name.
+    return cleaned > state.end || cleaned > state.compactedTo ? first : Math.max(first, cleaned);
   }
 
   #compactable({ nowMs, upTo }: CompactionLimits, dirtyFrom: number): Compactable<View> {
@@ -130,7 +144,7 @@ export class LogCompaction {
     const expiry = expiryOf(services.world);
     const views = state.segments.map((segment): View => {
       const { base, next, bytes, sealed, indexed, written } = segment;
-      const isYoungest = next > dirtyFrom && minCompactionLagMs > 0; // otherwise its time does not matter
+      const isYoungest = next > dirtyFrom && minCompactionLagMs > 0; // otherwise the timestamp is not needed
       const max = isYoungest && sealed ? segment.max : null;
       return {
         segment,

@@ -1,9 +1,9 @@
 /**
- * Decides which segments of a log may be compacted, how urgent that is, and which are merged. Pure.
+ * Decides which segments of a log may be compacted and which are merged. No I/O.
  *
- *   clean            dirty                    not yet
+ *   clean            dirty                    not yet cleanable
  *   |───────|───────|───────|───────|───────|───────|─ · active
- *                   ^ dirtyFrom             ^ upTo, a damaged range, or min.compaction.lag.ms
+ *                   ^ dirtyFrom             ^ upTo, a corrupt range, or min.compaction.lag.ms
  */
 import type { LogSettings } from "../types.js";
 
@@ -12,18 +12,18 @@ export interface SegmentView {
   /** Offset after its last batch. */
   readonly next: number;
   readonly bytes: number;
-  /** Sealed, and on the disk with its indexes. */
+  /** Whether the segment is sealed and persisted together with its indexes. */
   readonly closed: boolean;
-  /** Largest timestamp, or when it was last written. */
+  /** The largest record timestamp, or the time of the last write if there is none. */
   readonly maxTimestampMs: number;
 }
 
 export interface PassBounds {
-  /** Nothing at or above it is compacted. */
+  /** Records at or above this offset are not compacted. */
   readonly upTo: number;
   /** First offset that no pass has indexed. */
   readonly dirtyFrom: number;
-  /** First offset that cannot be read; Infinity without any. */
+  /** The first corrupt offset, or Infinity. */
   readonly damagedFrom: number;
   readonly nowMs: number;
   readonly minCompactionLagMs: number;
@@ -37,7 +37,7 @@ export interface Compactable<Segment> {
   readonly heldBy: HeldBy;
 }
 
-/** The oldest segments, up to the first that is held back. */
+/** Returns the oldest segments, up to the first one that cannot be compacted yet. */
 export function compactable<Segment extends SegmentView>(
   segments: readonly Segment[],
   bounds: PassBounds,
@@ -58,10 +58,13 @@ function holdsBack(segment: SegmentView, bounds: PassBounds): HeldBy | null {
 }
 
 const OFFSETS_MAX = 0x7fffffff;
-const INDEX_ENTRY_BYTES = 12; // of the time index, the larger one
+const INDEX_ENTRY_BYTES = 12; // a time index entry, which is larger than an offset index entry
 const LEAST_BATCH_BYTES = 61;
 
-/** Groups of segments to merge: each fits into one segment even if nothing is removed. A segment that is too large already stays by itself. */
+/**
+ * Groups consecutive segments for merging. Each group fits into one segment even if no record is removed. An oversized
+ * segment forms its own group.
+ */
 export function groupSegments<Segment extends SegmentView>(
   segments: readonly Segment[],
   limits: LogSettings,

@@ -1,11 +1,14 @@
 /**
- * Replaces segments by the compacted one. If a crash interrupts this, recovery finishes it (recover/finish-swaps.ts): whichever names are on the disk by then, the log has either
- * the old segments or the new one.
+ * Replaces segments with their compacted version. After a crash at any step, recovery (recover/finish-swaps.ts) leaves
+ * the log with either the old segments or the new one. The directory is synced between the steps:
  *
- *   X.log.cleaned ─▶ X.log.swap ┃ old segments are removed, indexes become X.*.swap ┃ X.log.swap ─▶ X.log ┃ X.*.swap ─▶ X.*        ┃ folder is synced
- *                               └ from here on the new one counts
+ * 1. Rename X.log.cleaned to X.log.swap. This is the commit point.
+ * 2. Rename the new indexes to X.*.swap, and remove the old segments.
+ * 3. Rename X.log.swap to X.log.
+ * 4. Rename X.*.swap to X.*.
  *
- * The old files are kept for `file.delete.delay.ms`, for reads in progress, unless room is short. Apache Kafka uses the same names in the same order.
+ * Unless disk space is low, the old files are kept for `file.delete.delay.ms` for reads in progress. Apache Kafka uses
+ * the same names in the same order.
  */
 import { INDEX_KINDS, segmentName } from "../files/file-names.js";
 import { Segment } from "../segment.js";
@@ -13,7 +16,8 @@ import type { CleanedSegment } from "./cleaned-segment.js";
 import type { CompactionParts } from "./types.js";
 
 /**
- * Runs while nothing else changes the log's shape. A rename may need room: the first throws DiskFault "full", the others wait.
+ * Must run in the log's serial queue. A rename may need disk space: on a full disk, the first rename throws DiskFault
+ * "full", and later renames wait for space.
  *
  * @param old consecutive segments of the log
  */
@@ -32,7 +36,7 @@ export async function swapIn(
   await disk.rename(path("log", ".cleaned"), path("log", ".swap"));
   await disk.syncDirectory(files.folder);
 
-  // In memory within one turn.
+  // Update the in-memory state without an await, so that the change is atomic.
   const fresh = segmentOf(services.files.existing(path("log", ".swap"), cleaned.segment.bytes), old, cleaned);
   state.swap(old, fresh);
   for (const segment of old) services.indexes.forget(segment);
@@ -66,11 +70,12 @@ export async function swapIn(
       if (mayPause) await reclaimer.ready();
       file.retire();
       state.untrackFile(file);
-      if (!state.abandoned) await reclaimer.remove(file.path); // else the folder may belong to another log by now
+      // An abandoned log's directory may already belong to another log.
+      if (!state.abandoned) await reclaimer.remove(file.path);
     }
   };
   if (services.diskSpace.level === "ample") services.removeLater(() => remove(true), state.settings.fileDeleteDelayMs);
-  else await remove(false); // the next new segment needs their room
+  else await remove(false); // the next compacted segment needs the disk space
 }
 
 const lastAppendOf = (old: readonly Segment[]): number =>
@@ -79,7 +84,7 @@ const lastAppendOf = (old: readonly Segment[]): number =>
 function segmentOf(file: Segment["file"], old: readonly Segment[], { segment, base }: CleanedSegment): Segment {
   const next = old.at(-1)?.next ?? segment.next;
   const fresh = new Segment(base, file, { next, bytes: segment.bytes });
-  fresh.setIndexes(segment, segment.max ?? null); // in memory until their files have the final names
+  fresh.setIndexes(segment, segment.max ?? null); // kept in memory until the index files have their final names
   fresh.firstTimestampMs = segment.firstTimestampMs;
   fresh.lastAppendMs = lastAppendOf(old);
   fresh.aborted = segment.aborted;

@@ -1,4 +1,4 @@
-/** What a compaction pass is given, and how it ended. */
+/** The inputs and results of a compaction pass. */
 import type { LogWriter } from "../append/log-writer.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { DerivedFiles } from "../files/derived-files.js";
@@ -9,16 +9,16 @@ import type { IndexChecks } from "../read/index-checks.js";
 export interface CompactionLimits {
   /** The wall-clock time. */
   readonly nowMs: number;
-  /** Nothing at or above it is compacted: the last stable offset. */
+  /** The last stable offset. Records at or above it are not compacted. */
   readonly upTo: number;
-  /** Every replica has all below it: only there may tombstones and markers be removed. */
+  /** Every replica has all records below this offset. Tombstones and markers may be removed only below it. */
   readonly forgetBelow: number;
 }
 
 export interface CompactionTools {
   /** The memory for the key map. A log with more keys takes several passes. */
   readonly keysMaxBytes: number;
-  /** Called with the bytes read or written; resolves when the pass may go on, with false to end it. */
+  /** Throttles the pass after a read or write of `bytes`. Resolves to true to continue, or false to stop. */
   pace(bytes: number): Promise<boolean>;
 }
 
@@ -27,15 +27,17 @@ export interface CompactionParts {
   readonly state: LogState;
   readonly files: DerivedFiles;
   readonly writer: LogWriter;
-  /** Runs one change of the log's shape at a time. */
+  /** Runs work in the log's serial queue, which orders changes to the segment list. */
   readonly alone: (work: () => Promise<void>) => Promise<void>;
   readonly lane: LogLane;
   readonly checks: IndexChecks;
 }
 
 /**
- * "changed": the log was truncated, emptied or closed, or its oldest segments were deleted. "stopped": by the caller.
- * "full": the disk has no room for a new segment beside the old ones.
+ * Why a pass ended early.
+ * - "changed": the log was truncated, reset or closed, or its oldest segments were deleted.
+ * - "stopped": the caller stopped the pass.
+ * - "full": there is no disk space for a new segment in addition to the old ones.
  */
 export type EndReason = "damage" | "large batch" | "full" | "resources" | "changed" | "stopped";
 
@@ -57,7 +59,7 @@ export interface PassReport {
   readonly ended: { readonly reason: EndReason; readonly detail: string; readonly at: number | null } | null;
   /** First offset whose key this pass indexed. */
   readonly indexedFrom: number;
-  /** The keys of all records below it were indexed. */
+  /** The keys of all records below this offset were indexed. */
   readonly indexedTo: number;
   readonly keys: number;
   /** The size of the rewritten segments, before and after. */
@@ -65,12 +67,12 @@ export interface PassReport {
   readonly bytesAfter: number;
   readonly segmentsBefore: number;
   readonly segmentsAfter: number;
-  /** Records removed since they have no key. */
+  /** The number of records removed for having no key. */
   readonly keyless: number;
-  /** Expired tombstones and markers that a replica may lack. */
+  /** The number of expired tombstones and markers that were retained because a replica may not have them. */
   readonly awaited: number;
-  /** When the next tombstone or marker expires, by the wall clock; null without one. */
+  /** The wall-clock time at which the next tombstone or marker expires, or null if there are none. */
   readonly dueMs: number | null;
-  /** Used share of the memory for keys, from 0 to 1. */
+  /** The fraction of the key map's memory limit that was used, from 0 to 1. */
   readonly keysFilled: number;
 }

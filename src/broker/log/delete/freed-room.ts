@@ -1,28 +1,35 @@
 /**
- * Whether deleting segments frees room. It does so late on file systems that count in the background, and never while a snapshot keeps the files.
- * Pure: it is told the time, and the capacity, which is the bytes of the logs and the free room together. A deletion that frees its bytes leaves that as it was.
+ * Detects whether deleting segments actually frees disk space. Some file systems report freed space late, and none is
+ * freed while a snapshot references the files. No I/O: the caller supplies the time and the capacity, which is the size
+ * of the logs plus the free space. A deletion that frees its bytes leaves the capacity unchanged.
  */
 
-/** Some file systems report the room of a removed file seconds later. For so long it counts as free, or more would be deleted for it. */
+/**
+ * Some file systems report freed space seconds late. Deleted bytes count as free for this long, to avoid deleting more
+ * than necessary.
+ */
 const SETTLE_MS = 10_000;
-/** Of the deleted bytes, so much has to come back. Others write to the disk meanwhile. */
+/** The fraction of the deleted bytes that must appear as free space. It is low to allow for other writers. */
 const RETURNED_SHARE = 1 / 4;
-/** Of the reserve: enough to stand out against what others write. */
+/** The size of a trial deletion as a fraction of the reserve: enough to be measurable despite other writers. */
 const TRIAL_SHARE = 1 / 8;
 
 export class FreedRoom {
   #settling = { capacityBytes: 0, untilMs: -Infinity };
-  /** Deletions whose room has not shown yet, and the capacity that would show it. */
+  /** Set until the space from the last deletions appears. `capacityBytes` is the capacity that would confirm it. */
   #awaited: { readonly capacityBytes: number; readonly isDue: boolean } | null = null;
   #misses = 0;
 
-  /** How much may be deleted now. One miss may be chance, so a little more is tried after it. After two, nothing is until room appears. */
+  /**
+   * The bytes that may be deleted now. One ineffective deletion may be a coincidence, so a small trial deletion
+   * follows. After two, nothing is deleted until free space increases.
+   */
   allowedBytes(reserveBytes: number): number {
     if (this.#misses === 0) return Infinity;
     return this.#misses === 1 && this.#awaited?.isDue !== true ? reserveBytes * TRIAL_SHARE : 0;
   }
 
-  /** The disk has ample room again, however that came about: the next shortage is judged anew. */
+  /** Resets the state once disk space is ample again, for any reason, so that the next shortage starts afresh. */
   onAmple(): void {
     if (this.#misses > 0) [this.#awaited, this.#misses] = [null, 0];
   }
@@ -31,7 +38,7 @@ export class FreedRoom {
     return this.#misses > 1;
   }
 
-  /** With the room that is still expected. */
+  /** The capacity, including freed space that the file system has not reported yet. */
   get capacityBytes(): number {
     return this.#settling.capacityBytes;
   }
@@ -45,7 +52,7 @@ export class FreedRoom {
     this.#misses++;
   }
 
-  /** @param capacityBytes as measured just before */
+  /** @param capacityBytes the capacity measured just before the deletion */
   onDeleted(nowMs: number, { capacityBytes, bytes }: { readonly capacityBytes: number; readonly bytes: number }): void {
     if (this.#awaited?.isDue !== true) this.#settling.untilMs = nowMs + SETTLE_MS;
     this.#awaited = { capacityBytes: capacityBytes - bytes * (1 - RETURNED_SHARE), isDue: true };

@@ -1,8 +1,9 @@
 /**
- * Deletes from the beginning of a log: DeleteRecords and retention raise the log start offset, and segments wholly below it are removed. A raised start is
- * durable before it is acknowledged, since deleted records must not come back.
+ * Deletes from the start of a log. DeleteRecords and retention advance the log start offset, and segments entirely
+ * below it are removed. The new offset is durable before it is acknowledged, because deleted records must not reappear.
  *
- * If there is no room to save it, the segments go first, which makes room: a log never starts below its oldest segment.
+ * If the disk is too full to save the offset, the segments are removed first to free space. That is safe because a log
+ * never starts below its oldest segment.
  */
 import type { Timer } from "../../../platform/world/clock.js";
 import { expiryOf } from "../../../platform/world/expiry.js";
@@ -22,7 +23,7 @@ import type { IndexChecks } from "../read/index-checks.js";
 const ROUND_SEGMENTS_MAX = 1000;
 
 export class LogStart {
-  /** Segments that left the log and are still on the disk. */
+  /** Segments that were removed from the log but are still on disk. */
   readonly #dropped = new Set<Segment>();
   /** Removals run one at a time, the oldest segment first, so that a crash leaves no hole. */
   #removing: Promise<void> = Promise.resolve();
@@ -36,7 +37,9 @@ export class LogStart {
     readonly lane: LogLane,
   ) {}
 
-  /** Durable when it resolves, unless the disk stays full: then `durableStart` follows later. */
+  /**
+   * Durably advances the log start offset. If the disk stays full, it resolves early and `durableStart` follows later.
+   */
   async raise(to: number): Promise<void> {
     if (to <= this.state.start) return;
     if (to > this.state.end)
@@ -74,7 +77,10 @@ export class LogStart {
     this.dropSegments();
   }
 
-  /** Segments wholly below the start leave the log now, and the disk after `file.delete.delay.ms`, for reads in progress. */
+  /**
+   * Removes segments that are entirely below the log start offset. Their files are kept for `file.delete.delay.ms`, for
+   * reads in progress.
+   */
   dropSegments(): void {
     const { segments, start } = this.state;
     const stays = (segment: Segment, i: number) =>
@@ -82,7 +88,7 @@ export class LogStart {
       segment.written < segment.bytes ||
       !segment.indexed ||
       segment === this.writer.writing;
-    const gone = this.state.dropOldest(segments.findIndex(stays)); // the newest always stays
+    const gone = this.state.dropOldest(segments.findIndex(stays)); // the newest segment always stays
     if (gone.length === 0) return;
     for (const segment of gone) {
       this.services.indexes.forget(segment);
@@ -103,12 +109,12 @@ export class LogStart {
     await this.removeDropped();
   }
 
-  /** Removes them at once, without the delay. */
+  /** Deletes the files of dropped segments immediately, without waiting for `file.delete.delay.ms`. */
   removeDropped(): Promise<void> {
     return this.#remove([...this.#dropped]);
   }
 
-  /** Waits outside `#removing`, so that a truncation or a move never waits for a pause. */
+  /** Pauses for pacing outside the `#removing` queue, so that pacing never delays a truncation or a move. */
   async #removePaced(gone: readonly Segment[]): Promise<void> {
     for (const segment of gone) {
       if (!this.services.pacer.isPacing) break;
@@ -118,7 +124,7 @@ export class LogStart {
     await this.#remove(this.#droppedThrough(gone.at(-1)));
   }
 
-  /** Includes older segments, whose own removal may still be waiting. */
+  /** Returns the dropped segments through `last`, including older ones whose own removal is still pending. */
   #droppedThrough(last: Segment | undefined): readonly Segment[] {
     const segments: Segment[] = [];
     if (last === undefined || !this.#dropped.has(last)) return segments;
@@ -133,7 +139,10 @@ export class LogStart {
     return (this.#removing = this.#removing.then(() => this.#removeNow(gone)));
   }
 
-  /** Skips files that are no longer this log's: the folder may belong to another log by now, and a reset may have created a new segment of the same name. */
+  /**
+   * Deletes segment files, unless this log no longer owns them: the directory may now belong to another log, or a reset
+   * may have created a new segment with the same name.
+   */
   async #removeNow(gone: readonly Segment[]): Promise<void> {
     for (const segment of gone) {
       if (!this.#dropped.delete(segment)) continue;
@@ -141,7 +150,8 @@ export class LogStart {
       this.state.untrackFile(segment.file);
       if (this.state.abandoned) continue;
       await this.services.reclaimer.remove(segment.file.path, () => this.files.removeSegment(segment.base));
-      // No checkpoint has it below the start: if it came back without the next one, the log would have a hole.
+      // The durable log start offset does not cover this segment. If a crash restored it but not its successor, the log
+      // would have a gap.
       if (segment.next > this.state.durableStart && !this.state.abandoned) await this.#syncFolder();
     }
     const first = this.state.segments[0]?.base ?? 0;
@@ -150,7 +160,7 @@ export class LogStart {
 
   async #syncFolder(): Promise<void> {
     await this.services.disk.syncDirectory(this.files.folder).catch((error: unknown) => {
-      if (!this.state.abandoned) throw error; // else it may just have been moved away
+      if (!this.state.abandoned) throw error; // an abandoned log's directory may have been renamed
     });
   }
 
@@ -176,7 +186,10 @@ export class LogStart {
     return state.cuts === cuts;
   }
 
-  /** Deletes segments beyond `retention.ms` and `retention.bytes`. @param roll seals the active segment, which may have expired too */
+  /**
+   * Deletes segments beyond `retention.ms` and `retention.bytes`.
+   * @param roll seals the active segment, which may have expired too
+   */
   async applyRetention(options: { readonly nowMs: number; readonly upTo: number }, roll: () => void): Promise<void> {
     const { retentionMs, retentionBytes } = this.state.settings;
     const expiry = expiryOf(this.services.world);

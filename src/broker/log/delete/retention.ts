@@ -2,10 +2,10 @@
 
 export interface SegmentFacts {
   readonly base: number;
-  /** Offset after its last batch; of a closed segment the base of the next. */
+  /** The offset after the last batch. For a closed segment, the base offset of the next segment. */
   readonly next: number;
   readonly bytes: number;
-  /** Largest timestamp; without one, when it was last written; -1 if the segment cannot expire yet. */
+  /** The largest record timestamp, or else the time of the last write. -1 if the segment cannot expire yet. */
   readonly maxTimestampMs: number;
 }
 
@@ -13,17 +13,18 @@ export interface SegmentFacts {
 export type Limit = "retention.ms" | "retention.bytes" | "start";
 
 export interface RetentionRule {
-  readonly retentionMs: number; // -1: for ever
-  readonly retentionBytes: number; // -1: no bound
+  readonly retentionMs: number; // -1: unlimited
+  readonly retentionBytes: number; // -1: unlimited
   readonly start: number;
   readonly nowMs: number;
-  /** Nothing at or above it is deleted: the high watermark. */
+  /** The high watermark. Records at or above it are not deleted. */
   readonly upTo: number;
 }
 
 /**
- * The reason for each of the oldest segments that is deleted, up to the first that stays. If all are, the active one has to be rolled first. As in Kafka, a segment expires
- * by its largest timestamp, and is deleted for size only while the remaining segments still reach `retentionBytes`.
+ * Returns one reason for each segment to delete, from the oldest up to the first retained segment. If all segments are
+ * deleted, the caller must first roll the active one. As in Kafka, a segment expires by its largest timestamp, and is
+ * deleted for size only if the remaining segments still total at least `retentionBytes`.
  */
 export function expiredSegments(segments: readonly SegmentFacts[], rule: RetentionRule): readonly Limit[] {
   let excess =
@@ -53,7 +54,7 @@ export interface Deletion {
   readonly bytes: number;
 }
 
-/** For the log line: only records that could be read until now. */
+/** Summarizes the deletions for logging. Records that were already below the log start offset are excluded. */
 export function deletions(
   segments: readonly SegmentFacts[],
   expired: readonly Limit[],

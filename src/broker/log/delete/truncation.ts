@@ -1,6 +1,7 @@
 /**
- * Truncates a follower's log where it diverges from its leader's, or empties it. The order of steps lets a crash leave a shorter log, but no holes. If the truncated part has a
- * damaged range, it is kept beside the log. A step that writes waits for room.
+ * Truncates a follower's log where it diverges from the leader's, or resets it. The steps are ordered so that a crash
+ * can leave a shorter log but no gaps. A truncated part that contains a corrupt range is quarantined instead of
+ * deleted. On a full disk, each write waits for space.
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { DerivedFiles } from "../files/derived-files.js";
@@ -19,7 +20,7 @@ import { Segment } from "../segment.js";
 import { quarantine, unusedName } from "../recover/quarantine.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 
-/** The batches that stay end at `position` of `segment`, and at `end`, which is at most `to`. */
+/** The retained batches end at byte `position` of `segment` and at offset `end`, which is at most `to`. */
 interface CutPoint {
   readonly to: number;
   readonly segment: Segment;
@@ -37,7 +38,10 @@ export class Truncation {
     readonly lane: LogLane,
   ) {}
 
-  /** If it finds damage below `wanted` that was not known, it only marks that: the controller has to hear of it before committed records go. */
+  /**
+   * If this finds new corruption below `wanted`, it only marks the log as corrupt, because the controller must learn of
+   * it before committed records are removed.
+   */
   async truncateTo(wanted: number): Promise<void> {
     const state = this.state;
     await this.lane.patiently(() => this.writer.settle());
@@ -49,11 +53,14 @@ export class Truncation {
     }
     const copiesAgain = this.#mustCopyAgain(to);
     if (to < state.end) await (copiesAgain || point.end <= state.start ? this.#empty(state.start) : this.#cut(point));
-    state.truncateEpochs(copiesAgain ? state.end : to); // also when nothing was cut (KAFKA-10706)
+    state.truncateEpochs(copiesAgain ? state.end : to); // even if no batch was removed (KAFKA-10706)
     await this.lane.patiently(() => this.files.saveEpochs(state));
   }
 
-  /** Verifies the batches that a cut relies on: those since the last snapshot of producers. If one is damaged, the cut is made there. */
+  /**
+   * Finds the truncation point, and verifies the batches since the last producer snapshot, which the truncation relies
+   * on. If one is corrupt, the point moves to that batch.
+   */
   async #cutPoint(to: number): Promise<CutPoint> {
     const { segments, start, end, active } = this.state;
     if (to >= end) return { to, segment: active, position: active.written, end };
@@ -76,9 +83,10 @@ export class Truncation {
   }
 
   /**
-   * Whether the rest would be useless without the truncated part, so that the log has to be copied again from its start. After an unclean election, compaction may have removed
-   * values below `to` whose newer ones are truncated now. And if a compacted log is damaged, the other replicas may have removed tombstones that this one never applied: deleted
-   * keys would come back.
+   * Whether truncating to `to` would leave an inconsistent log, which must be refetched from its start. After an
+   * unclean election, compaction may have removed values below `to` whose replacements are now being truncated. And if
+   * a compacted log is corrupt, other replicas may have removed tombstones that this replica never applied, so deleted
+   * keys would reappear.
    */
   #mustCopyAgain(to: number): boolean {
     const { compactedTo, end, key, settings } = this.state;
@@ -98,17 +106,17 @@ export class Truncation {
     const { to, segment } = point;
     const { indexes, disk } = this.services;
     const quarantined = this.#damagedFrom(to);
-    // Even if none of it is cut: it takes the next batch.
+    // Copy a hard-linked segment even if none of it is truncated, because it receives the next batch.
     if (segment.file.isLinked) await this.lane.patiently(() => replaceByCopy(this.services, segment.file));
     await this.lane.patiently(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, segment.base));
     const place = { to, size: point.position, indexIntervalBytes: this.state.indexIntervalBytes };
     const kept = await this.services.searches.later(truncatedSegment(indexes, segment, place));
-    // In memory within one turn, so that no reader sees a part of the change.
+    // Update the in-memory state without an await, so that no reader sees a partial change.
     assert(kept.bytes === point.position, "the walk ends where the cut is made");
     indexes.releaseSparse(segment);
     const gone = this.state.truncate(segment, kept);
     this.writer.restart(segment);
-    // On disk the newest segment first: a crash leaves a shorter log without holes.
+    // Remove the newest segment first, so that a crash leaves a shorter log without gaps.
     await this.files.removeSnapshots((at) => at > this.state.end);
     segment.file.removePlaceholders(segment.written);
     const rest = { file: segment.file, from: segment.written, to: segment.file.size() };
@@ -121,8 +129,8 @@ export class Truncation {
     if (segment.file.size() > segment.written) await this.lane.patiently(() => segment.file.truncate(segment.written));
     await segment.file.sync();
     await this.lane.patiently(() => indexes.write(segment));
-    await indexes.sync(segment); // entries of truncated batches must not come back and point at new ones
-    await this.lane.patiently(() => this.files.saveAborted(this.state)); // likewise
+    await indexes.sync(segment); // after a crash, stale entries must not point into new batches
+    await this.lane.patiently(() => this.files.saveAborted(this.state)); // the same applies to transaction indexes
     const at = {
       folder: this.files.folder,
       snapshots: this.files.snapshots,
@@ -139,10 +147,11 @@ export class Truncation {
   async #empty(start: number): Promise<void> {
     const quarantined = this.#damagedFrom(this.state.start);
     await this.lane.patiently(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, 0));
-    // First: with it a crash from here on leads to the same empty log.
+    // Save the log start offset first, so that a crash at any later step recovers to the same empty log.
     await this.lane.patiently(() => this.services.checkpoints.saveLogStart(this.state.key, start));
-    this.logStart.dropSegments(); // one that was still being sealed when the start passed it
-    await this.logStart.removeDropped(); // without delay: after a crash they would seem to be part of the new log, with a hole between
+    this.logStart.dropSegments(); // drops any segment that was still being sealed when the start passed it
+    // Delete them now: after a crash, they would appear to be part of the new log, followed by a gap.
+    await this.logStart.removeDropped();
     const segment = new Segment(start, this.services.files.existing(this.files.path(segmentName(start, "log")), 0), {
       next: start,
       bytes: 0,
@@ -152,7 +161,7 @@ export class Truncation {
     await this.files.removeSnapshots(() => true);
     await this.#removeSegments(gone, quarantined);
     await this.services.disk.syncDirectory(this.files.folder);
-    await this.files.compacted.remove(); // when no compacted segment is left
+    await this.files.compacted.remove(); // only after all compacted segments are gone
     this.state.forgetCompaction();
     if (this.services.checkpoints.cleanedTo(this.state.key) !== null)
       await this.lane.patiently(() => this.services.checkpoints.saveCleaned(this.state.key, 0));
@@ -164,7 +173,7 @@ export class Truncation {
     return this.state.damaged.some((place) => place.next > from);
   }
 
-  /** The newest first. */
+  /** Deletes or quarantines the segments, newest first. */
   async #removeSegments(gone: readonly Segment[], quarantined: boolean): Promise<void> {
     const { indexes, disk } = this.services;
     for (const segment of [...gone].reverse()) {
@@ -174,7 +183,8 @@ export class Truncation {
       if (quarantined && segment.written > 0)
         await this.lane.patiently(async () => disk.rename(path, await unusedName(disk, `${path}.damaged`)));
       await this.files.removeSegment(segment.base);
-      if (segment !== gone[0]) await disk.syncDirectory(this.files.folder); // or a power loss may bring this one back, and not the one before
+      // Without this sync, a power loss could restore this segment but not its predecessor.
+      if (segment !== gone[0]) await disk.syncDirectory(this.files.folder);
     }
   }
 }

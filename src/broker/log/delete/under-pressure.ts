@@ -1,29 +1,38 @@
-/** Decides which segments are deleted before their time when a disk is near its reserve, and which are closed early so that there are some to delete. Pure. */
+/**
+ * Decides which segments are deleted before their retention expires when free disk space is near the reserve, and which
+ * active segments are rolled early so that they become deletable. No I/O.
+ */
 import type { LogSettings } from "../types.js";
 
-/** Of the disk, the logs that may be deleted always keep this much together. If they hold no more, something else has filled it. */
+/**
+ * Early deletion never shrinks the eligible logs below this fraction of the disk in total. If they are that small,
+ * something else has filled the disk.
+ */
 export const FLOOR_SHARE = 1 / 4;
-/** Of the disk, active segments may hold this much together: with segments of 1 GiB, a small disk would be full before any is closed. */
+/**
+ * The fraction of the disk that all active segments together may use. With 1 GiB segments, a small disk would otherwise
+ * fill up before any segment rolls.
+ */
 export const ACTIVE_SHARE = 1 / 16;
 
-/** Of the reserve, the active segments of logs whose compaction is urgent may hold this much together. */
+/** The fraction of the reserve that the active segments of all logs with urgent compaction may use together. */
 export const SHRINKABLE_SHARE = 1 / 16;
-/** Ten years. Tools write such a retention, up to the largest long, where they mean -1. */
+/** Ten years. A retention of at least this counts as unlimited, because tools write such values instead of -1. */
 const FOR_EVER_MS = 3_650 * 86_400_000;
 
 export interface PressedSegment {
   readonly base: number;
   readonly next: number;
   readonly bytes: number;
-  /** By the broker's clock. Timestamps are up to producers: a backfill would go first, before anybody has read it. */
+  /** The broker's time of the last append. With producers' timestamps, a backfill would be deleted first, unread. */
   readonly lastAppendMs: number;
 }
 
-/** A log that may be deleted from. */
+/** A log that is eligible for early deletion. */
 export interface PressedLog {
   /** Oldest first; the last one is active. */
   readonly segments: readonly PressedSegment[];
-  /** Nothing at or above it is deleted: the last stable offset. */
+  /** The last stable offset. Records at or above it are not deleted. */
   readonly upTo: number;
 }
 
@@ -32,7 +41,10 @@ export interface Doomed<Log> {
   readonly segment: PressedSegment;
 }
 
-/** A topic that says how many bytes to keep, or to keep all for ever, is taken at its word. A compacted one holds state, not history. */
+/**
+ * Whether a topic's settings permit early deletion. An explicit retention.bytes or an unlimited retention is honored,
+ * and compacted topics are exempt because they hold state, not history.
+ */
 export function yieldsToPressure(
   settings: Pick<LogSettings, "cleanupDelete" | "cleanupCompact" | "retentionMs" | "retentionBytes">,
 ): boolean {
@@ -40,7 +52,10 @@ export function yieldsToPressure(
   return settings.cleanupDelete && !settings.cleanupCompact && expires && settings.retentionBytes < 0;
 }
 
-/** The closed segments that free `wantedBytes`, or as much as the floor allows: the oldest of all logs first, and those of one log in their order. */
+/**
+ * Selects closed segments that free `wantedBytes`, or as much as `FLOOR_SHARE` allows. The oldest segments across all
+ * logs come first, and each log's segments stay in order.
+ */
 export function segmentsToDelete<Log extends PressedLog>(
   logs: readonly Log[],
   disk: { readonly totalBytes: number; readonly wantedBytes: number },
@@ -49,7 +64,7 @@ export function segmentsToDelete<Log extends PressedLog>(
   let wantedBytes = disk.wantedBytes;
   const doomed: Doomed<Log>[] = [];
   for (const { log, segment } of logs.flatMap(deletable).sort((a, b) => a.writtenMs - b.writtenMs)) {
-    // Newer segments do not go in place of an older one that is too large.
+    // Never skip a segment that is too large in order to delete newer ones.
     if (wantedBytes <= 0 || segment.bytes > spareBytes) break;
     wantedBytes -= segment.bytes;
     spareBytes -= segment.bytes;
@@ -58,7 +73,7 @@ export function segmentsToDelete<Log extends PressedLog>(
   return doomed;
 }
 
-/** `writtenMs` never falls within a log, whatever the clock did, so a stable sort keeps its order. */
+/** `writtenMs` never decreases within a log, even if the clock went back, so a stable sort preserves segment order. */
 function deletable<Log extends PressedLog>(log: Log): readonly (Doomed<Log> & { readonly writtenMs: number })[] {
   let writtenMs = -Infinity;
   return log.segments
@@ -67,7 +82,10 @@ function deletable<Log extends PressedLog>(log: Log): readonly (Doomed<Log> & { 
     .map((segment) => ({ log, segment, writtenMs: (writtenMs = Math.max(writtenMs, segment.lastAppendMs)) }));
 }
 
-/** The logs whose active segment is closed now, the largest first, until the others hold `allowedBytes` together. Quiet logs keep theirs, and with it their records. */
+/**
+ * Selects the logs to roll, largest active segment first, until the remaining active segments total at most
+ * `allowedBytes`. Low-traffic logs are not rolled, so they keep their records.
+ */
 export function segmentsToClose<Log extends PressedLog>(logs: readonly Log[], allowedBytes: number): readonly Log[] {
   const active = logs.map((log) => ({ log, bytes: log.segments.at(-1)?.bytes ?? 0 }));
   let excessBytes = sum(active) - allowedBytes;

@@ -1,6 +1,6 @@
 /**
- * Kafka's checkpoint files of a log directory: one offset per partition. Text: version 0, the count, then `<topic> <partition> <offset>`
- * lines. Null means a corrupt file; a missing one is an empty map.
+ * Kafka's checkpoint files of a log directory: one offset per partition. Text: version 0, the count, then `<topic>
+ * <partition> <offset>` lines. Null means a corrupt file; a missing one is an empty map.
  */
 import { crc32c } from "../../../platform/base/crc32c.js";
 
@@ -8,12 +8,13 @@ export type OffsetCheckpoint = ReadonlyMap<string, number>; // key "<topic>-<par
 
 export const RECOVERY_POINTS = "recovery-point-offset-checkpoint";
 export const HIGH_WATERMARKS = "replication-offset-checkpoint";
-export const CLEANED = "compacted-offset-checkpoint"; // Kafka's has another name, which identifies a folder as Kafka's
+// Kafka uses a different file name, which is one way to recognize a Kafka directory.
+export const CLEANED = "compacted-offset-checkpoint";
 export const LOG_STARTS = "log-start-offset-checkpoint";
 
 /**
- * Log start offsets get a last line with a checksum, since a wrong one deletes records. To older builds it is a partition that they do not have. They write it back without the
- * leading zero, and then it no longer counts.
+ * The log start offset checkpoint ends with a checksum line, because a wrong offset would delete records. Older builds
+ * read that line as an unknown partition. They write it back without the leading zero, which disables the check.
  */
 const SEAL = "~crc32c";
 const sealOf = (text: string): string => `${SEAL} 0 0${crc32c(Buffer.from(text))}`;

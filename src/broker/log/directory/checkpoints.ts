@@ -1,11 +1,15 @@
 /**
- * The checkpoint files of a log directory, and when they are written.
+ * Writes the checkpoint files of a log directory.
  *
- *   recovery-point-offset-checkpoint   durable end of each log, written a while after it has moved: recovery scans from there, and offsets missing below are a loss
- *   compacted-offset-checkpoint        up to where a log was compacted and when its next tombstone expires, written after each pass
- *   log-start-offset-checkpoint        log start offsets that were raised, written at once: what was deleted must not come back
+ * - recovery-point-offset-checkpoint: each log's durable end offset, written some time after it changes. Recovery scans
+ *   from this offset, and treats missing records below it as lost.
+ * - compacted-offset-checkpoint: how far each log is compacted and when its next tombstone expires, written after each
+ *   pass.
+ * - log-start-offset-checkpoint: advanced log start offsets, written immediately so that deleted records cannot
+ *   reappear.
  *
- * What is to be durable throws DiskFault "full" if there is no room. The offsets in memory have changed then, and the file follows with the next checkpoint.
+ * On a full disk, durable updates throw DiskFault "full". The in-memory offsets still change, and the next checkpoint
+ * retries the write.
  */
 import { Coalesced } from "../../../platform/base/coalesced.js";
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
@@ -17,7 +21,7 @@ import type { RoomWatch } from "./room-watch.js";
 
 export interface CheckpointedLog {
   readonly key: string;
-  /** Makes durable what the next checkpoint relies on, then records its offset. */
+  /** Persists the files that the next checkpoint relies on, then records the log's recovery point. */
   saveForCheckpoint(): Promise<void>;
 }
 
@@ -41,13 +45,14 @@ export async function readCheckpoints({ disk, logger }: World, path: string): Pr
       { path, file: LOG_STARTS },
       "checkpoint file is corrupt: resetting each log start offset to the first batch on disk",
     );
-  const cleaned = decodeCheckpoint(await disk.readFile(`${path}/${CLEANED}`)); // without it the next compaction indexes all keys again
+  // If this file is corrupt, the next compaction simply indexes all keys again.
+  const cleaned = decodeCheckpoint(await disk.readFile(`${path}/${CLEANED}`));
   return { recoveryPoints, logStarts, cleaned };
 }
 
 /**
- * A log's compaction deadline is an extra entry, which older builds keep as a partition that they do not have. Its name
- * includes the compacted offset, so it no longer applies once such a build has compacted further.
+ * A log's compaction deadline is stored as an extra entry, which older builds preserve as an unknown partition. The
+ * entry's name includes the compacted offset, so it becomes invalid once an older build compacts further.
  */
 const DUE_PREFIX = /^~due@\d+:/;
 const NEVER_MS = Number.MAX_SAFE_INTEGER;
@@ -64,7 +69,7 @@ export class Checkpoints {
   readonly #saveCleaned: Coalesced;
   /** Logs that have to be saved for the next checkpoint. */
   readonly #changed = new Set<CheckpointedLog>();
-  /** Of files that have found no room. */
+  /** The writes that the next checkpoint must perform, because they failed or were deferred. */
   readonly #owed = new Set<Coalesced>();
   #timer: Timer | null = null;
   #running: Promise<void> = Promise.resolve();
@@ -98,7 +103,7 @@ export class Checkpoints {
     this.#saveCleaned = saver(CLEANED, this.#cleaned);
   }
 
-  /** By the last checkpoint, or for the next; null for an unknown log. */
+  /** The log's latest recovery point, which may not be written yet. Null for an unknown log. */
   recoveryPoint(key: string): number | null {
     return this.#recoveryPoints.get(key) ?? null;
   }
@@ -107,7 +112,7 @@ export class Checkpoints {
     return this.#logStarts.get(key) ?? null;
   }
 
-  /** The offset up to which it was compacted; null if unknown. */
+  /** The offset up to which the log was compacted, or null if unknown. */
   cleanedTo(key: string): number | null {
     return this.#cleaned.get(key) ?? null;
   }
@@ -124,7 +129,7 @@ export class Checkpoints {
     this.#schedule();
   }
 
-  /** Durable when it resolves. */
+  /** Durably saves the log's compacted offset and its next compaction deadline. */
   async saveCleaned(key: string, to: number, dueMs: number | null = null): Promise<void> {
     this.#cleaned.delete(this.#dueName(key));
     this.#cleaned.set(key, to);
@@ -136,7 +141,7 @@ export class Checkpoints {
     return `~due@${this.cleanedTo(key) ?? 0}:${key}`;
   }
 
-  /** Anything but digits would make the whole file unreadable. */
+  /** Clamps the deadline to a non-negative integer, because any other value would make the file unparsable. */
   #setDue(key: string, dueMs: number): void {
     this.#cleaned.set(this.#dueName(key), Math.min(Math.max(0, Math.ceil(dueMs)), NEVER_MS));
   }
@@ -146,7 +151,7 @@ export class Checkpoints {
     this.#recoveryPoints.set(key, point);
   }
 
-  /** Lowers this log's recovery point to `to`, durably: before a truncation below it. */
+  /** Durably lowers the log's recovery point to `to`. Call before truncating below the recovery point. */
   async lowerRecoveryPoint(key: string, to: number): Promise<void> {
     const known = this.#recoveryPoints.get(key);
     if (known !== undefined && known > to) this.#recoveryPoints.set(key, to);
@@ -154,13 +159,13 @@ export class Checkpoints {
     await this.#saveRecoveryPoints.run();
   }
 
-  /** Durable when it resolves. */
+  /** Durably saves the log start offset. */
   async saveLogStart(key: string, start: number): Promise<void> {
     this.#logStarts.set(key, start);
     await this.#saveLogStarts.run();
   }
 
-  /** The log has to be saved for the next checkpoint. */
+  /** Schedules a checkpoint that includes this log. */
   changed(log: CheckpointedLog): void {
     this.#changed.add(log);
     this.#schedule();
@@ -175,17 +180,17 @@ export class Checkpoints {
     });
   }
 
-  /** The log is closed, and has nothing to save. */
+  /** Removes a closed log from the next checkpoint. */
   abandon(log: CheckpointedLog): void {
     this.#changed.delete(log);
   }
 
-  /** Before a folder is created: the files may have entries of an earlier log of that name. */
+  /** Performs pending writes. Call before creating a log, because the files may list an earlier log with its name. */
   async saveOwed(): Promise<void> {
     for (const save of [...this.#owed]) await save.run();
   }
 
-  /** The log's folder was renamed: removes its entries, durably if there is room. */
+  /** Removes a log's entries after its directory was renamed. This is durable unless the disk is full. */
   async forget(key: string): Promise<void> {
     this.#recoveryPoints.delete(key);
     this.#logStarts.delete(key);
@@ -195,7 +200,10 @@ export class Checkpoints {
     await Promise.all(saves.map((save) => ifRoom(() => save.run())));
   }
 
-  /** Saves the logs that have changed and writes the recovery points. On a full disk that can wait: it only shortens a recovery. */
+  /**
+   * Saves the changed logs and writes the recovery points. On a full disk this is postponed, because it only shortens
+   * recovery.
+   */
   async run(): Promise<void> {
     if (this.#room.isFull) return this.#schedule();
     const changed = [...this.#changed];
@@ -216,7 +224,7 @@ export class Checkpoints {
     await this.#running;
   }
 
-  /** Also the last checkpoint of a clean stop, when all logs have recorded their end. */
+  /** Writes the recovery points and any pending files. A clean shutdown calls this after all logs have closed. */
   async saveRecoveryPoints(): Promise<void> {
     await this.#saveRecoveryPoints.run();
     await this.saveOwed();

@@ -1,13 +1,16 @@
-/** Deletes files `file.delete.delay.ms` after they left their log, since reads may be in progress; at once while room is short, and at the latest when the directory closes. */
+/**
+ * Deletes files `file.delete.delay.ms` after their removal from a log, because reads may be in progress. The delay is
+ * skipped when disk space is low or the log directory closes.
+ */
 import { Semaphore } from "../../../platform/base/semaphore.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";
 import type { Reclaimer } from "../pace/reclaimer.js";
 import type { Room } from "./room.js";
 
-/** Unlinking a large file occupies a thread for long, and reads and syncs need the others. */
+/** The limit on concurrent removals. Unlinking a large file ties up a pool thread that reads and syncs need. */
 const RUNNING_MAX = 2;
-/** By then the node serves clients, and the removal is paced. */
+/** The delay for large leftovers found at startup. By then, the node serves clients and the removal is paced. */
 const LEFTOVER_DELAY_MS = 60_000;
 
 export class DelayedRemovals {
@@ -39,7 +42,9 @@ export class DelayedRemovals {
     this.add(() => this.reclaimer.removeDeleted(path), delayMs);
   }
 
-  /** Removes a `-delete` directory that the start has found. A large one does not delay the start. */
+  /**
+   * Removes a `-delete` directory found at startup. A large one is removed later, so that it does not delay startup.
+   */
   async removeLeftover(path: string): Promise<void> {
     const mayWait = this.room.level === "ample" && (await this.reclaimer.largeFiles(path)).length > 0;
     if (mayWait) this.addDirectory(path, LEFTOVER_DELAY_MS);

@@ -17,7 +17,7 @@ import type { Reserve } from "./room.js";
 import { PageCache } from "../read/page-cache.js";
 import { CacheTraffic } from "../read/recent-writes.js";
 
-/** What all log directories of a node share. */
+/** Creates the caches that all log directories of a node share. */
 export function nodeCaches({ memoryBudget }: World) {
   return {
     indexPages: new PageCache(memoryBudget.shares["index-cache"]),
@@ -32,14 +32,14 @@ export interface LogDirectoryOptions {
   readonly nodeId: NodeId;
   /** Null until this node knows its cluster: see adoptCluster. */
   readonly clusterId: string | null;
-  readonly caches?: NodeCaches; // left out: its own
-  readonly openFilesMax?: number; // of .log files
+  readonly caches?: NodeCaches; // default: private caches
+  readonly openFilesMax?: number; // the limit on open .log files
   readonly checkpointMs?: number; // log.flush.offset.checkpoint.interval.ms
-  /** Asked at each measurement. */
+  /** Called at each disk space measurement. */
   readonly reserve?: () => Reserve; // kontiki.disk.reserve.percent
-  readonly journalBytes?: () => number; // kontiki.log.journal.bytes; left out: 0
-  readonly journalGrownMaxBytes?: () => number; // left out: it does not grow
-  readonly journalHasHalves?: () => boolean; // left out: true
+  readonly journalBytes?: () => number; // kontiki.log.journal.bytes; default: 0
+  readonly journalGrownMaxBytes?: () => number; // default: the journal does not grow
+  readonly journalHasHalves?: () => boolean; // default: true
 }
 
 export interface DirectoryServices {
@@ -58,12 +58,15 @@ export interface DirectoryServices {
   readonly journal: Journal;
   readonly checkpoints: Checkpoints;
   readonly diskSpace: RoomWatch;
-  /** Writes a small file and awaits its sync. Only some run at a time: each keeps a file open, and a stopping node writes one for every log. */
+  /**
+   * Runs a synced write of a small file with limited concurrency. Each write holds a file descriptor, and a shutdown
+   * starts one for every log.
+   */
   inTurn(write: () => Promise<void>): Promise<void>;
   /** Removes files after a delay, or when the directory closes. */
   removeLater(remove: () => Promise<void>, delayMs: number): void;
-  /** False once the node stops: nothing may wait for room any more. */
+  /** False once the node is shutting down, when operations must no longer wait for disk space. */
   mayWait(): boolean;
-  /** An fdatasync failed: leaves a marker and halts the process. */
+  /** Handles a failed fdatasync: writes a marker file, then takes the directory offline or halts the node. */
   syncFailed(path: string, cause: unknown): void;
 }

@@ -71,7 +71,7 @@ async function readDirectory(world: World, options: DirectoryOwner, room: RoomWa
   await patiently(world, () => redoJournal(world, path));
   await patiently(world, () => spreadSyncFailure(world, path));
   const saveBootId = async () => {
-    // Without it, the next start takes the end of this process for a power failure.
+    // If this write fails, the next startup treats a crash of this process as a power failure.
     if (!sameBoot) await ifRoom(() => writeFileAtomically(disk, `${path}/${BOOT_ID}`, Buffer.from(bootId)));
   };
   const unrecovered = new Unrecovered(clean === null ? await logFolders(disk, path) : [], saveBootId);
@@ -117,7 +117,8 @@ export function writeCleanShutdown(disk: Disk, path: string, brokerEpoch: bigint
 }
 
 /**
- * The broker epoch of a clean stop, or null. The clean-shutdown file is removed, durably, before any log is opened.
+ * Returns the broker epoch of the last clean shutdown, or null. Durably removes the clean-shutdown file, which must
+ * happen before any log is opened.
  */
 async function takeCleanShutdown(world: World, path: string): Promise<bigint | null> {
   const bytes = await world.disk.readFile(`${path}/${CLEAN_SHUTDOWN}`);
@@ -127,7 +128,7 @@ async function takeCleanShutdown(world: World, path: string): Promise<bigint | n
   return match?.[1] === undefined ? -1n : BigInt(match[1]);
 }
 
-/** Copies the markers of failed syncs to every log. Each keeps its own until its recovery is complete. */
+/** Copies the sync failure markers into every partition directory, where they stay until that log is recovered. */
 async function spreadSyncFailure(world: World, path: string): Promise<void> {
   const { disk } = world;
   for (const name of [SYNC_FAILED, UNSYNCED]) {
@@ -145,10 +146,9 @@ async function spreadSyncFailure(world: World, path: string): Promise<void> {
 const BLOCK_BYTES = 4096;
 
 /**
- * The last resort of a start on a disk without a byte and without ballast, as an older release leaves it: indexes of
- * closed segments are removed, which are
- * rebuilt in memory when they are needed. That is room for the few writes that come before retention, those of a
- * controller on the same disk included.
+ * The last resort for starting on a completely full disk without a ballast file, as an older release may leave it.
+ * Removes indexes of closed segments, which are rebuilt in memory on demand. This frees enough space for the few writes
+ * that precede retention, including those of a controller on the same disk.
  */
 async function removeSpareIndexes({ disk, logger }: World, path: string, wantedBytes: number): Promise<void> {
   let bytes = 0;

@@ -1,6 +1,6 @@
 /**
- * Checks that the data folders belong to this node, before anything is written there. Apache Kafka refuses to start in a folder with an entry that it does not know, and two nodes
- * in one folder would mix up their records.
+ * Checks that the data directories belong to this node before anything is written to them. Apache Kafka fails to start
+ * in a directory with unknown entries, and two nodes that share a directory would mix their records.
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import { metaValues } from "./meta-properties.js";
@@ -11,26 +11,26 @@ export class LogDirectoryRefused extends Error {
 
 export interface FolderView {
   readonly path: string;
-  /** Its entries; none if the folder does not exist yet. */
+  /** The directory's entries. Empty if it does not exist yet. */
   readonly names: readonly string[];
-  /** The text of its `meta.properties`; null without one. */
+  /** The contents of `meta.properties`, or null if there is no such file. */
   readonly meta: string | null;
 }
 
 export interface NodeFolders {
   readonly node: NodeId;
   readonly data: FolderView;
-  /** Where the quorum's folder is, or will be; the same as `data` unless the settings say otherwise. */
+  /** The directory that contains or will contain the quorum directory. Defaults to `data`. */
   readonly metadata: FolderView;
-  /** The parent folders of those two. */
+  /** The parent directories of `data` and `metadata`. */
   readonly above: readonly FolderView[];
-  /** The quorum's own folder; null without the controller role. */
+  /** The quorum directory, or null if the node is not a controller. */
   readonly quorum: FolderView | null;
-  /** This node is the only voter: without the quorum's folder it would bootstrap a new cluster. */
+  /** Whether this node is the only voter, and would therefore bootstrap a new cluster if its metadata were missing. */
   readonly alone: boolean;
 }
 
-/** Why this node must not start there, and what to do; null if it may. */
+/** Returns an error message with a remedy if this node must not start in these directories, otherwise null. */
 export function ownershipProblem({ node, data, metadata, above, quorum, alone }: NodeFolders): string | null {
   for (const folder of [data, metadata, ...above]) {
     if (isKafkas(folder)) {
@@ -53,7 +53,10 @@ export function ownershipProblem({ node, data, metadata, above, quorum, alone }:
   return null;
 }
 
-/** Entries that only Kafka creates. Its meta.properties differs from ours by a date comment from Java, and by the old key broker.id. */
+/**
+ * Entries that only Kafka creates. Kafka's meta.properties is also recognizable, by Java's date comment or the legacy
+ * broker.id key.
+ */
 const KAFKAS: ReadonlySet<string> = new Set([
   "__cluster_metadata-0",
   "bootstrap.checkpoint",

@@ -1,7 +1,9 @@
 /**
- * One `log.dirs` entry on a disk: opens and keeps partition logs, their shared pools, the sync scheduler and the checkpoints.
+ * One directory in `log.dirs`. It opens and owns the partition logs, their shared pools, the sync scheduler and the
+ * checkpoints. It contains:
  *
- *   meta.properties · .lock · .ballast · .kafka_cleanshutdown · kontiki-journal, -2, -room · recovery-point-, log-start-, replication-offset-checkpoint · <topic>-<n>/
+ *   meta.properties · .lock · .ballast · .kafka_cleanshutdown · kontiki-journal, -2, -room
+ *   recovery-point-, log-start- and replication-offset-checkpoint · <topic>-<n>/
  */
 import { assert } from "../../../platform/base/assert.js";
 import { uuid, uuidToBytes, type Uuid } from "../../../platform/base/ids.js";
@@ -40,14 +42,18 @@ import { Semaphore } from "../../../platform/base/semaphore.js";
 
 const SMALL_WRITES_MAX = 16;
 /**
- * Each disk call takes a turn of the event loop, and a busy broker has few turns. So logs that wait for the shared sync of
- * the log directory do not keep others from recovery.
+ * Concurrency limits for opening logs. Each disk call takes an event loop iteration, and iterations are slow on a busy
+ * broker. The limits are therefore separate, so that logs waiting for the shared directory sync do not block the
+ * recovery of other logs.
  */
 const OPENS_MAX = { all: 64, recovering: 16 };
 const SYNCS_MAX = 8;
 const READ_BUFFERS_MAX_BYTES = 32 * 1024 * 1024;
 
-/** An empty folder waits for room. @throws LogDirectoryRefused if another process uses it, or if it belongs to another cluster or node */
+/**
+ * Opens a log directory. If it is new and the disk is full, this waits for space.
+ * @throws LogDirectoryRefused if another process uses it, or if it belongs to another cluster or node
+ */
 export async function openLogDirectory(world: World, options: LogDirectoryOptions): Promise<LogDirectory> {
   return new LogDirectory(world, options, await startDirectory(world, options));
 }
@@ -55,12 +61,12 @@ export async function openLogDirectory(world: World, options: LogDirectoryOption
 export class LogDirectory {
   readonly path: string;
   readonly directoryId: Uuid;
-  /** The last process closed all logs. */
+  /** Whether the previous process shut down cleanly. */
   readonly cleanShutdown: boolean;
-  /** The broker epoch by its clean stop; -1 without. */
+  /** The broker epoch recorded by the last clean shutdown, or -1. */
   readonly previousBrokerEpoch: bigint;
   readonly room: Room;
-  /** For all that is written into this directory: it draws on the ballast, and tells `room` of a full disk. */
+  /** The `Disk` for all writes to this directory. On a full disk, it frees ballast space and updates `room`. */
   readonly disk: Disk;
   readonly #world: World;
   readonly #lock: DiskLock;
@@ -69,7 +75,7 @@ export class LogDirectory {
   readonly #checkpoints: Checkpoints;
   readonly services: DirectoryServices;
   readonly #logs = new Map<string, PartitionLog>();
-  /** Folders created here whose log is not open yet, for lack of file descriptors or room. */
+  /** Newly created partition directories whose log could not be opened yet, for lack of descriptors or disk space. */
   readonly #unopened = new Set<string>();
   readonly #removals: DelayedRemovals;
   readonly #syncRoot: Coalesced;
@@ -143,20 +149,21 @@ export class LogDirectory {
     await ifRoom(() => this.patiently(() => writeMetaProperties(this.disk, this.path, this.#meta)));
   }
 
-  /** Repeats a write until it finds room. @throws DiskFault "full" after `stopWaiting` */
+  /** Retries a write until disk space is available. @throws DiskFault "full" after `stopWaiting` */
   patiently<T>(step: () => T | Promise<T>): Promise<T> {
     return untilRoom(this.#world.clock, step, () => this.#mayWait);
   }
 
-  /** The node stops: see `PartitionLog.stopWaiting`. */
+  /** Stops all waits for disk space at shutdown: see `PartitionLog.stopWaiting`. */
   stopWaiting(): void {
     this.#mayWait = false;
     this.services.reclaimer.stop();
   }
 
   /**
-   * Opens the folder, or creates it: its topic id is durable before the first append. A folder of another topic id is renamed to `-stray`.
-   * @throws DiskFault "full", "crowded": try again later
+   * Opens or creates a partition's log. Its topic id is durable before the first append. An existing directory with a
+   * different topic id is renamed to `-stray`.
+   * @throws DiskFault "full" or "crowded", after which the call can be retried
    */
   async openLog(which: {
     readonly topic: string;
@@ -178,7 +185,7 @@ export class LogDirectory {
       const recovered = await recoverLog(this.services, {
         folder,
         fresh: isNew,
-        recoveryPoint: this.#checkpoints.recoveryPoint(key), // known for a missing folder: its data is lost
+        recoveryPoint: this.#checkpoints.recoveryPoint(key), // if set for a missing directory, data was lost
         start: this.#checkpoints.logStart(key),
         cleanedTo: this.#checkpoints.cleanedTo(key),
         clean: this.cleanShutdown || isNew || before?.parts.state.abandoned === false,
@@ -191,13 +198,15 @@ export class LogDirectory {
     };
     const open = async () => {
       const { isNew, recovered } = await this.#recoveries.run(recover);
-      // Nothing is appended before a creation is complete, so only that of an empty log can have been interrupted.
+      // Nothing is appended until creation completes, so only an empty log can be the result of an interrupted
+      // creation.
       const isDoubtful = !isNew && !this.cleanShutdown && before === undefined && recovered.end === 0;
       if (isDoubtful) await confirmTopicId(this.disk, folder, which.topicId);
       if (isNew || isDoubtful) await this.#syncRoot.run();
       this.#unopened.delete(key);
+      // The marker file in the partition directory now records the loss.
       if (recovered.report.lostBelowDurable)
-        await ifRoom(() => this.#checkpoints.lowerRecoveryPoint(key, recovered.end)); // its folder has the marker now
+        await ifRoom(() => this.#checkpoints.lowerRecoveryPoint(key, recovered.end));
       await this.#unrecovered.settled(key);
       const log = new PartitionLog(this.services, { ...which, folder }, recovered);
       this.#logs.set(key, log);
@@ -218,7 +227,11 @@ export class LogDirectory {
     return which.isUrgent === true ? use() : this.#opens.run(use);
   }
 
-  /** Creates the folder if there is none for this topic id. Its name and files are durable after recovery and the sync of the parent folder. */
+  /**
+   * Creates the partition directory unless one exists with this topic id. A new directory is durable only after
+   * recovery and a sync of its parent.
+   * @returns whether the directory was created
+   */
   async #settleFolder(key: string, folder: string, topicId: Uuid): Promise<boolean> {
     const { disk } = this;
     const id = readTopicId(disk, folder);
@@ -242,7 +255,7 @@ export class LogDirectory {
     return true;
   }
 
-  /** Closes it and moves the folder out of the way at once; its files are removed after `fileDeleteDelayMs`. */
+  /** Closes the log and renames its directory immediately. The files are deleted after `fileDeleteDelayMs`. */
   async deleteLog(log: PartitionLog): Promise<void> {
     const own = this.#logs.get(folderName(log.topic, log.partition));
     assert(own === log, "the log is of this directory");
@@ -256,14 +269,20 @@ export class LogDirectory {
     this.#logs.delete(own.key);
   }
 
-  /** There is no room even for a longer name. Without its topic id, what a crash leaves of the folder is never opened. */
+  /**
+   * Deletes a partition directory without renaming it, which a full disk may not allow. The topic id is removed first,
+   * so that the remains of an interrupted deletion are never opened.
+   */
   async removeInPlace(key: string): Promise<void> {
     await unlinkDurably(this.disk, `${this.path}/${key}/${PARTITION_METADATA}`);
     await this.disk.removeTree(`${this.path}/${key}`);
     await this.#forget(key);
   }
 
-  /** Renames the folder to `-stray` and removes nothing: the metadata does not know this replica. Without room for the name, a later start does it. */
+  /**
+   * Renames the directory of a replica that is not in the metadata to `-stray`, and deletes nothing. If the disk is too
+   * full for the rename, a later startup retries it.
+   */
   async moveToStray(topic: string, partition: number): Promise<void> {
     const key = folderName(topic, partition);
     const open = this.#logs.get(key);
@@ -275,7 +294,10 @@ export class LogDirectory {
     if (await this.disk.exists(`${this.path}/${key}`)) await ifRoom(() => this.moveAside(key, "stray"));
   }
 
-  /** @returns the folder's new name. @throws DiskFault "full": it may be called again */
+  /**
+   * @returns the directory's new name
+   * @throws DiskFault "full", after which the call can be retried
+   */
   async moveAside(key: string, suffix: "delete" | "stray"): Promise<string> {
     const unique = Buffer.from(uuidToBytes(this.#world.random.uuid())).toString("hex");
     const aside = await setAside(this.disk, this.path, key, retiredFolderName(key, unique, suffix));
@@ -293,18 +315,18 @@ export class LogDirectory {
     return this.#logs.get(log.key) === log;
   }
 
-  /** The log has moved here from another directory. */
+  /** Takes ownership of a log that was moved here from another log directory. */
   adopt(log: PartitionLog): void {
     this.#logs.set(log.key, log);
   }
 
-  /** The log has moved to another directory. Its folder stays until `moveAside`. */
+  /** Releases a log that was moved to another log directory. Its old files remain until `moveAside`. */
   letGo(log: PartitionLog): void {
     this.#logs.delete(log.key);
     this.#checkpoints.abandon(log);
   }
 
-  /** Folders found at start, for the caller to compare with the metadata. */
+  /** Lists the partition directories at startup, for the caller to compare with the metadata. */
   async found(): Promise<
     readonly { readonly topic: string; readonly partition: number; readonly topicId: Uuid | null }[]
   > {
@@ -321,7 +343,8 @@ export class LogDirectory {
       if (name === null) continue;
       const id = readTopicId(disk, `${this.path}/${entry.name}`);
       const isLeaving = id === null && leavingFor(disk, `${this.path}/${entry.name}`) !== null;
-      if (isLeaving && (await ifRoom(() => this.moveAside(entry.name, "stray")))) continue; // as what it was meant to be
+      // Completes an interrupted rename, using its original target name.
+      if (isLeaving && (await ifRoom(() => this.moveAside(entry.name, "stray")))) continue;
       found.push({ ...name, topicId: id === null ? null : uuid(id) });
       if (id === null) await this.#unrecovered.settled(entry.name);
       if (slice.isOver(100)) await slice.next();
@@ -330,18 +353,18 @@ export class LogDirectory {
     return found;
   }
 
-  /** By `<topic>-<partition>`. */
+  /** Returns the checkpointed high watermarks by `<topic>-<partition>`. */
   async readHighWatermarks(): Promise<ReadonlyMap<string, number>> {
     return decodeCheckpoint(await this.disk.readFile(`${this.path}/${HIGH_WATERMARKS}`)) ?? new Map<string, number>();
   }
 
-  /** Left out on a full disk: older marks do no harm. */
+  /** Skipped on a full disk, because stale high watermarks are harmless. */
   async writeHighWatermarks(marks: ReadonlyMap<string, number>): Promise<void> {
     if (this.services.diskSpace.isFull) return;
     await ifRoom(() => writeFileAtomically(this.disk, `${this.path}/${HIGH_WATERMARKS}`, encodeCheckpoint(marks)));
   }
 
-  /** Free bytes and the strays, for DescribeLogDirs and status. */
+  /** Returns the free disk space and the `-stray` directories, for DescribeLogDirs and `kontiki status`. */
   async usage(): Promise<{
     readonly freeBytes: number;
     readonly strays: readonly { readonly name: string; readonly bytes: number }[];
@@ -349,12 +372,12 @@ export class LogDirectory {
     return { strays: await listStrays(this.disk, this.path), freeBytes: await this.disk.freeBytes(this.path) };
   }
 
-  /** Resolves when the files of deleted segments and logs are off the disk, without their delay. */
+  /** Removes the files of deleted segments and logs now, skipping the deletion delay. */
   finishRemovals(): Promise<void> {
     return this.#removals.finish();
   }
 
-  /** Progress of the start: open logs, of those that were found. */
+  /** Startup progress: the numbers of logs opened and found. */
   get recovery(): { readonly open: number; readonly found: number } {
     return { open: Math.min(this.#logs.size, this.#foundCount), found: this.#foundCount };
   }
@@ -369,12 +392,15 @@ export class LogDirectory {
     };
   }
 
-  /** For tests; otherwise a timer runs it after changes. */
+  /** Runs a checkpoint now, for tests. Normally a timer runs it after changes. */
   checkpoint(): Promise<void> {
     return this.#checkpoints.run();
   }
 
-  /** A clean stop; all logs must be closed. `brokerEpoch` goes into the clean-shutdown file. Without room for all that, it counts as a crash. */
+  /**
+   * Shuts down cleanly and records `brokerEpoch` in the clean-shutdown file. All logs must already be closed. If the
+   * disk is too full for the final writes, the shutdown counts as a crash.
+   */
   async close(brokerEpoch: bigint): Promise<void> {
     assert(
       [...this.#logs.values()].every((log) => log.isClosed),
@@ -394,15 +420,15 @@ export class LogDirectory {
     await this.#lock.release();
   }
 
-  // ---- for the logs
 
   /**
-   * A failed fdatasync is never retried: the kernel may have dropped the pages and marked them clean. Data of earlier syncs is on the disk; the marker records how far
-   * that is in each log, for the next start.
+   * A failed fdatasync is never retried, because the kernel may have dropped the pages and marked them clean.
+   * Previously synced data is safe, so a marker file records each log's durable end offset for the next startup.
    */
   #syncFailed(file: string, cause: unknown): void {
+    // No marker is needed: no sync was attempted, so the pages are still dirty.
     if (cause instanceof DiskFault && cause.code === "crowded")
-      return this.#world.halt(`${file} could not be opened for fsync`, cause); // no sync was attempted: the pages are still dirty
+      return this.#world.halt(`${file} could not be opened for fsync`, cause);
     try {
       const marker = this.disk.open(`${this.path}/${SYNC_FAILED}`, { create: true });
       marker.writeAt(0, [encodeCheckpoint(new Map([...this.#logs].map(([key, log]) => [key, log.durableEnd])))]);

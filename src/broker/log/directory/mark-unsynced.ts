@@ -3,14 +3,14 @@ import { UNSYNCED } from "../files/file-names.js";
 import { writeSmallFile } from "../files/small-files.js";
 
 /**
- * For the first sign that a disk fails, whatever file it is about. Syncs of segments that are in flight may fail too,
- * with nobody left to hear of it, and the kernel then calls their pages clean. The marker goes to the page cache, which
- * is where those pages are: it has the next start write them again.
+ * Writes the `UNSYNCED` marker at the first disk error on any file. Segment syncs in flight may also fail unobserved,
+ * and the kernel then marks their pages clean. The marker makes the next startup rewrite those pages. It needs no sync,
+ * because the pages also exist only in the page cache.
  */
 export function markUnsynced(disk: Disk, directory: string): void {
   try {
     writeSmallFile(disk, `${directory}/${UNSYNCED}`, new Uint8Array(0));
   } catch {
-    // The caller has a failure of its own to report, and a note on another disk may stand in for the marker.
+    // The caller is already reporting a failure, and a note on another disk can replace the marker.
   }
 }

@@ -1,4 +1,4 @@
-/** `meta.properties`: which cluster, node and directory this is. Kafka's names, version 1. */
+/** Reads and writes `meta.properties`, which stores the cluster, node and directory ids in Kafka's version 1 format. */
 import { uuid, type Uuid } from "../../../platform/base/ids.js";
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { Disk } from "../../../platform/world/disk.js";
@@ -22,7 +22,7 @@ export function metaValues(text: string): ReadonlyMap<string, string> {
   return values;
 }
 
-/** Null where there is no such file. @throws Error if it is unusable, which an operator has to resolve */
+/** Returns null if the file does not exist. @throws Error if it is invalid, which an operator must resolve */
 export async function readMetaProperties(disk: Disk, directory: string): Promise<MetaProperties | null> {
   const path = `${directory}/${META_PROPERTIES}`;
   const bytes = await disk.readFile(path);

@@ -1,30 +1,30 @@
-/** A partition's folder: the topic id that its log belongs to, and names that differ only in letter case. */
+/** Helpers for partition directories: their topic id, and name collisions on case-insensitive file systems. */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { isFull, type Disk, type DiskEntry } from "../../../platform/world/disk.js";
 import { decodePartitionMetadata, encodePartitionMetadata, isStray, PARTITION_METADATA } from "../files/file-names.js";
 import { readSmallFile, syncFile, writeSmallFile, writeTail } from "../files/small-files.js";
 import { FolderTaken } from "../types.js";
 
-// A partition's folder says in `partition.metadata` to which topic id its log belongs.
+// Each partition directory stores its topic id in `partition.metadata`.
 
-/** Returns null if the folder has no readable topic id. */
+/** Returns null if the directory has no readable topic id. */
 export function readTopicId(disk: Disk, folder: string): string | null {
   const bytes = readSmallFile(disk, `${folder}/${PARTITION_METADATA}`);
   return bytes === null ? null : decodePartitionMetadata(bytes);
 }
 
-/** @param entries of a partition's folder */
+/** @param entries the files of a partition directory */
 export function hasRecords(entries: readonly DiskEntry[]): boolean {
   return entries.some((entry) => entry.name.includes(".log") && entry.bytes > 0);
 }
 
-/** The folder's own name and its list of files are not durable yet. */
+/** Creates the directory and its topic id file. The caller must sync both the directory and its parent. */
 export async function createPartitionFolder(disk: Disk, folder: string, topicId: Uuid): Promise<void> {
   await disk.makeDirectory(folder);
   try {
     writeSmallFile(disk, `${folder}/${PARTITION_METADATA}`, encodePartitionMetadata(topicId));
   } catch (error) {
-    // Without a topic id the folder would stay for ever, if the replica is moved away meanwhile.
+    // A directory without a topic id would never be removed if the replica is reassigned before the retry.
     if (isFull(error)) await disk.removeTree(folder);
     throw error;
   }
@@ -32,15 +32,15 @@ export async function createPartitionFolder(disk: Disk, folder: string, topicId:
 }
 
 /**
- * Makes the topic id durable in a folder whose creation the end of a process may have interrupted: it may be in the
- * page cache alone. It is written again, in case its sync had failed.
+ * Makes the topic id durable after a crash may have interrupted the directory's creation and left the id only in the
+ * page cache. The id is rewritten in case its sync had failed.
  */
 export async function confirmTopicId(disk: Disk, folder: string, topicId: Uuid): Promise<void> {
   writeTail(disk, `${folder}/${PARTITION_METADATA}`, 0, encodePartitionMetadata(topicId));
   await syncFile(disk, `${folder}/${PARTITION_METADATA}`);
 }
 
-/** The folders of a log directory that were set aside, with their sizes. */
+/** Lists the `-stray` directories of a log directory, with their sizes. */
 export async function listStrays(disk: Disk, path: string): Promise<{ name: string; bytes: number }[]> {
   const strays: { name: string; bytes: number }[] = [];
   for (const { name } of await disk.list(path, isStray)) {
@@ -51,19 +51,19 @@ export async function listStrays(disk: Disk, path: string): Promise<{ name: stri
 }
 
 /**
- * On a disk that ignores letter case, the topics `Orders` and `orders` share a folder: the second log must not take
- * the first one's folder for a stray of its own.
+ * Detects name collisions. On a case-insensitive file system, the topics `Orders` and `orders` map to the same
+ * directory, and the second log must not rename the first log's directory as a stray.
  */
 export class FolderNames {
-  /** Folders of logs that are being opened. */
+  /** The directory names of logs that are being opened. */
   readonly #opening = new Set<string>();
 
   constructor(readonly disk: Pick<Disk, "ignoresCase">) {}
 
   /**
-   * Opens a log in its folder.
-   * @param held the folders of other logs
-   * @throws FolderTaken while one of them is the same
+   * Reserves a directory name while `open` runs.
+   * @param held the directory names of open logs
+   * @throws FolderTaken if the name collides with another log's
    */
   async use<T>(name: string, held: Iterable<string>, open: () => Promise<T>): Promise<T> {
     const other = this.disk.ignoresCase === true ? this.#sameAs(name, held) : undefined;

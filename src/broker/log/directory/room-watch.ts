@@ -1,8 +1,10 @@
 /**
- * Keeps the Room of a log directory up to date. Appends count it down, so that a fast producer cannot jump over the reserve. The disk is asked when
- * they have used a part of what was left, since others write there too, and by a timer only while room is short.
+ * Tracks a log directory's free disk space. Appends are subtracted immediately, so that a fast producer cannot overrun
+ * the reserve. Other writers also use the disk, so it is measured again after appends consume part of the remaining
+ * space. A timer polls it only while space is low.
  *
- * A call that finds no room outweighs all numbers: the level is "none" until the ballast is whole again and a new file can be written.
+ * A disk-full error overrides all measurements: the level stays "none" until the ballast file is restored and a new
+ * file can be written.
  */
 import { Coalesced } from "../../../platform/base/coalesced.js";
 import { Ballast } from "../../../platform/world/ballast.js";
@@ -22,11 +24,11 @@ import {
 } from "./room.js";
 
 const POLL_MS = { near: 1000, reserve: 200, none: 200 } as const;
-/** A write has the disk measured if the numbers are older. */
+/** A write triggers a measurement if the last one is older than this. */
 const STALE_MS = 1000;
 const STRIDE_MIN_BYTES = 64 * 1024;
 const STRIDE_MAX_BYTES = 64 * 1024 * 1024;
-/** Segments and copies of them. */
+/** Matches the names of bulk data files: segments, their copies, and the journal. */
 const BULK = /(\.log(\.tmp)?|-journal(-2)?|\.cleaned|\.damaged[.\w]*)$/;
 
 export class RoomWatch implements Room {
@@ -35,18 +37,20 @@ export class RoomWatch implements Room {
   totalBytes = 0;
   reserveBytes = 0;
   nearBytes = 0;
-  /** The disk has refused a call. Queued batches wait, and so does whatever can: the rest of the ballast is for what cannot. */
+  /**
+   * Whether an operation failed because the disk is full. Queued batches and other deferrable writes then wait, which
+   * leaves the remaining ballast for essential writes.
+   */
   isFull = false;
   readonly ballast: Ballast;
-  /** For all writes of the directory. */
+  /** The `Disk` to use for all writes to this directory. */
   readonly disk: Disk;
   readonly #listeners = new Set<() => void>();
   readonly #measuring = new Coalesced(() => this.#measure());
-  /** Accepted by the logs, and not written yet. */
+  /** The bytes that logs have accepted but not yet written. */
   #queuedBytes = 0;
-  /** Ever. */
   #writtenBytes = 0;
-  /** Appends that are left until the next measurement. */
+  /** The bytes that may be appended before the next measurement. */
   #strideBytes = 0;
   #staleAtMs = 0;
   #timer: Timer | null = null;
@@ -82,7 +86,7 @@ export class RoomWatch implements Room {
     return this.#stopped ? Promise.resolve() : (this.#lastMeasuring = this.#measuring.run());
   }
 
-  /** A log has accepted so much. */
+  /** Subtracts bytes that a log has accepted from the free space. */
   take(bytes: number): void {
     this.#queuedBytes += bytes;
     this.freeBytes = Math.max(0, this.freeBytes - bytes);
@@ -91,18 +95,18 @@ export class RoomWatch implements Room {
     if (this.#strideBytes <= 0) this.#measureSoon();
   }
 
-  /** Called with each write, and not with each batch: the clock has its price. */
+  /** Called per write instead of per batch, because reading the clock has a cost. */
   measureIfStale(): void {
     if (this.world.clock.nowMs() >= this.#staleAtMs) this.#measureSoon();
   }
 
-  /** So much of what was taken has left a write queue. */
+  /** Records that bytes passed to `take` have left their write queue. */
   written(bytes: number): void {
     this.#queuedBytes -= bytes;
     this.#writtenBytes += bytes;
   }
 
-  /** The disk is left alone when it resolves. */
+  /** Stops measuring. Resolves when the last measurement has finished. */
   stop(): Promise<void> {
     this.#stopped = true;
     this.#timer?.cancel();
@@ -116,7 +120,7 @@ export class RoomWatch implements Room {
   }
 
   #measureSoon(): void {
-    this.#strideBytes = this.#staleAtMs = Infinity; // until it is done
+    this.#strideBytes = this.#staleAtMs = Infinity; // no further triggers until this measurement finishes
     this.world.own(this.measure(), "measuring the room on the disk");
   }
 

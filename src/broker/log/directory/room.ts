@@ -1,47 +1,47 @@
 /**
- * How much room the disk of a log directory has, as a level. Pure; room-watch.ts measures.
+ * Classifies a log directory's free disk space into levels. No I/O: room-watch.ts takes the measurements.
  *
  *   free   ──── ample ────┤ 2 × reserve ├──── near ────┤ reserve ├──── reserve ────┤ reserve / 4 ├──── none ──── 0
  *
- *   near      retention under pressure deletes, and files are removed without `file.delete.delay.ms`
- *   reserve   clients' topics are refused; internal topics go on
- *   none      these are refused too: only the metadata log and small files still have room
+ *   near      early deletion starts, and files are removed without waiting for `file.delete.delay.ms`
+ *   reserve   writes to user topics are rejected, but internal topics continue
+ *   none      internal topics are rejected too; only the metadata log and small files can be written
  */
 export type RoomLevel = "ample" | "near" | "reserve" | "none";
 
 export interface Room {
   readonly level: RoomLevel;
-  /** By the last measurement, less what the logs have taken since. */
+  /** The free space at the last measurement, minus the bytes appended since. */
   readonly freeBytes: number;
   readonly totalBytes: number;
   readonly reserveBytes: number;
-  /** With so much free, the level is "ample" whatever it was before. */
+  /** With at least this much free space, the level is "ample" regardless of the previous level. */
   readonly nearBytes: number;
-  /** Calls `listener` soon after each change of the level, never from within an append. @returns what ends that */
+  /** Calls `listener` soon after each level change, never from within an append. @returns an unsubscribe function */
   onChange(listener: () => void): () => void;
-  /** Brings the numbers up to date: an idle directory with ample room does not look at its disk. */
+  /** Measures the disk now. An idle directory with ample space is not measured automatically. */
   measure(): Promise<void>;
 }
 
 export interface Reserve {
-  /** Of the disk, from 0 to 1. With 0, writes go on until the disk refuses them. */
+  /** The reserved fraction of the disk, from 0 to 1. With 0, writes continue until the disk is completely full. */
   readonly share: number;
-  /** Default: 1 GiB, so that a large disk with many GB free takes writes however full it is. */
+  /** Caps the reserve (default: 1 GiB), so that a large disk with many GB free still accepts writes. */
   readonly maxBytes?: number;
 }
 
 export const DEFAULT_RESERVE: Reserve = { share: 0.05 };
 
 const RESERVE_MAX_BYTES = 2 ** 30;
-/** A few requests must fit; of a tiny disk it is an eighth. */
+/** The minimum reserve, enough for a few requests. On a tiny disk, the minimum is an eighth of its size. */
 const RESERVE_MIN_BYTES = 16 * 2 ** 20;
-/** From the worst to the best: each ends at this multiple of the reserve. */
+/** The levels from worst to best. Each applies while free space is below its multiple of the reserve. */
 const LEVELS = [
   { level: "none", below: 1 / 4 },
   { level: "reserve", below: 1 },
   { level: "near", below: 2 },
 ] as const;
-/** A level is left only this much of the reserve above its bound, so that it does not change with each batch. */
+/** Hysteresis: the level improves only when free space exceeds its bound by this fraction of the reserve. */
 const MARGIN = 1 / 8;
 
 export function reserveBytesOf(totalBytes: number, { share, maxBytes = RESERVE_MAX_BYTES }: Reserve): number {
@@ -63,7 +63,7 @@ export function levelOf(room: Pick<Room, "level" | "freeBytes" | "reserveBytes">
   return "ample";
 }
 
-/** Bytes that can be written before the level falls; Infinity at the lowest. */
+/** The bytes that can be written before the level worsens, or Infinity at the worst level. */
 export function bytesToNextLevel(room: Pick<Room, "level" | "freeBytes" | "reserveBytes">): number {
   const at = room.level === "ample" ? LEVELS.length : LEVELS.findIndex(({ level }) => level === room.level);
   const next = LEVELS[at - 1];

@@ -1,10 +1,11 @@
 /**
- * Frees the name of a log's folder, which becomes a `-stray` or a `-delete`. That is one rename, where the file system can do it. Elsewhere:
+ * Renames a partition directory to `-stray` or `-delete`, which frees its name. If the file system cannot rename the
+ * directory, these steps are used instead:
  *
- *   1  the folder gets a marker with its new name                  it is a log as before: the marker does not count beside a topic id
- *   2  its topic id leaves                                         no build opens it any more, and a start goes on from here
- *   3  the other files follow; those of a deleted log are removed
- *   4  the folder is removed, with the marker
+ * 1. Write a marker file with the new name. The marker is ignored as long as the topic id exists.
+ * 2. Move or delete the topic id. No build opens the log after this, and a restart resumes from here.
+ * 3. Move the other files, or delete them if the log is being deleted.
+ * 4. Remove the directory, including the marker.
  */
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import type { Disk } from "../../../platform/world/disk.js";
@@ -12,13 +13,14 @@ import { moveFiles, tryRenameFolder } from "../../../platform/world/move-folder.
 import { isDeleted, isStray, PARTITION_METADATA } from "../files/file-names.js";
 import { markFolder, readSmallFile } from "../files/small-files.js";
 
-/** By its suffix, recovery removes it from a log that goes on after step 1. */
+/** The marker's `.tmp` suffix makes recovery remove it if the log is reopened after step 1. */
 const LEAVING = "leaving.tmp";
 
 /**
- * The caller syncs the directory.
- * @returns the new name: `wanted`, or that of an attempt that was interrupted. No folder has it if the files were removed at once
- * @throws DiskFault "full": it may be called again
+ * The caller must sync the log directory.
+ * @returns the new name: `wanted`, or the name from an interrupted attempt. No such directory exists if the files were
+ *   deleted directly.
+ * @throws DiskFault "full", after which the call can be retried
  */
 export async function setAside(disk: Disk, directory: string, name: string, wanted: string): Promise<string> {
   const from = `${directory}/${name}`;
@@ -33,7 +35,7 @@ export async function setAside(disk: Disk, directory: string, name: string, want
   return aside;
 }
 
-/** The new name of a folder that has come as far as step 2; null for any other. */
+/** Returns the target name of a rename that was interrupted after the topic id was removed, otherwise null. */
 export function leavingFor(disk: Disk, folder: string): string | null {
   const marker = readSmallFile(disk, `${folder}/${LEAVING}`);
   if (marker === null || readSmallFile(disk, `${folder}/${PARTITION_METADATA}`) !== null) return null;
@@ -41,7 +43,7 @@ export function leavingFor(disk: Disk, folder: string): string | null {
   return /^[\w.-]+$/.test(name) && (isDeleted(name) || isStray(name)) ? name : null;
 }
 
-/** They are not moved first, since overlayfs would copy them. */
+/** Deletes the files in place, because moving them first would make overlayfs copy them. */
 async function removeFiles(disk: Disk, folder: string): Promise<void> {
   await unlinkDurably(disk, `${folder}/${PARTITION_METADATA}`);
   for (const { name } of await disk.list(folder, (name) => name !== LEAVING))

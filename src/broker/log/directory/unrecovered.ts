@@ -1,6 +1,7 @@
 /**
- * Logs that were not recovered yet since a crash or power failure. Until all are, the directory must not get a clean-shutdown file or this boot's id: if the process ends before,
- * the next start has to recover the rest in the same way.
+ * Tracks the logs that still need recovery after a crash or power failure. Until all are recovered, neither the
+ * clean-shutdown file nor the current boot id may be written, so that another restart recovers the remaining logs in
+ * the same way.
  */
 import type { Disk } from "../../../platform/world/disk.js";
 import { parseFolderName } from "../files/file-names.js";
@@ -8,7 +9,10 @@ import { parseFolderName } from "../files/file-names.js";
 export class Unrecovered {
   readonly #keys: Set<string>;
 
-  /** @param keys those found; @param whenNone called once, when the last of several is recovered */
+  /**
+   * @param keys the logs that need recovery
+   * @param whenNone called when the last log is recovered; never called if `keys` is empty
+   */
   constructor(
     keys: Iterable<string>,
     readonly whenNone: () => Promise<void>,
@@ -20,22 +24,22 @@ export class Unrecovered {
     return this.#keys.size;
   }
 
-  /** It is recovered, or not one of our logs. */
+  /** Removes a log that has been recovered or will not be opened. */
   async settled(key: string): Promise<void> {
     if (this.#keys.delete(key) && this.#keys.size === 0) await this.whenNone();
   }
 }
 
-/** Apache Kafka's metadata log, which no broker here opens. */
+/** Apache Kafka's metadata log, which Kontiki's brokers never open. */
 const KAFKA_METADATA = "__cluster_metadata";
 
-/** The partition whose log a folder may hold; null for anything else. */
+/** Parses a partition directory name. Returns null for other names and for Kafka's metadata log. */
 export function partitionOf(folder: string): ReturnType<typeof parseFolderName> {
   const name = parseFolderName(folder);
   return name?.topic === KAFKA_METADATA ? null : name;
 }
 
-/** Names of folders that may hold a log. */
+/** Lists the names of the partition directories in a log directory. */
 export async function logFolders(disk: Disk, path: string): Promise<readonly string[]> {
   const entries = await disk.list(path);
   return entries.filter(({ kind, name }) => kind === "directory" && partitionOf(name) !== null).map(({ name }) => name);

@@ -1,6 +1,6 @@
 /**
- * Files that are derived from a log's segments: producer snapshots, leader epoch checkpoint, index of aborted transactions. Tracks which snapshots
- * exist, and removes old ones.
+ * Files that are derived from a log's segments: producer snapshots, leader epoch checkpoint, index of aborted
+ * transactions. Tracks which snapshots exist, and removes old ones.
  */
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import { CompactedMark } from "../compact/compacted-mark.js";
@@ -13,7 +13,10 @@ import type { DirectoryServices } from "../directory/directory-services.js";
 import { writeSmallFile } from "./small-files.js";
 import { segmentOf } from "../read/place.js";
 
-/** Snapshots between segment bases. The newest may still be above the recovery point, so the one before it is kept. */
+/**
+ * How many snapshots are kept besides those at segment base offsets. The newest may still be above the recovery point,
+ * so its predecessor is kept too.
+ */
 const BETWEEN_MAX = 2;
 
 export interface DerivedFile {
@@ -21,7 +24,7 @@ export interface DerivedFile {
   readonly bytes: Uint8Array;
 }
 
-/** The current producer state, for the offset `at`. */
+/** Encodes the current producer state as snapshot files for offset `at`. */
 export function snapshotFiles(at: number, producers: Producers): readonly DerivedFile[] {
   return [
     { name: segmentName(at, "producers"), bytes: encodeBatches(producers) },
@@ -31,7 +34,7 @@ export function snapshotFiles(at: number, producers: Producers): readonly Derive
 
 export class DerivedFiles {
   readonly #services: DirectoryServices;
-  /** A move to another directory replaces both. */
+  /** The partition directory. A move to another log directory replaces this field and `compacted`. */
   folder: string;
   compacted: CompactedMark;
   #snapshots: number[];
@@ -57,7 +60,7 @@ export class DerivedFiles {
     return `${this.folder}/${name}`;
   }
 
-  /** To the page cache. */
+  /** Writes a producer snapshot without syncing it, and removes old snapshots. */
   writeSnapshot(at: number, files: readonly DerivedFile[], segments: readonly Segment[]): void {
     for (const file of files) writeSmallFile(this.#services.disk, this.path(file.name), file.bytes);
     if (!this.#snapshots.includes(at)) this.#snapshots.push(at);
@@ -73,11 +76,11 @@ export class DerivedFiles {
     await this.#remove(this.#snapshots.filter(which));
   }
 
-  /** Durable when it resolves. */
+  /** Durably writes the leader epoch checkpoint if it has changed. */
   async saveEpochs(state: LogState): Promise<void> {
     if (this.#savedEpochsVersion === state.epochsVersion) return;
     const { checkpoints, disk, inTurn } = this.#services;
-    // Epochs below the start are gone, and would be missed if the start fell back.
+    // Persist the log start offset first: earlier epochs are omitted, and would be missing if a crash reverted it.
     if (state.durableStart < state.start) await checkpoints.saveLogStart(state.key, state.start);
     this.#savedEpochsVersion = state.epochsVersion;
     try {
@@ -88,7 +91,10 @@ export class DerivedFiles {
     }
   }
 
-  /** Durable when it resolves. Must come before the recovery point moves on: recovery reads no batch below it, and consumers would see aborted records as committed. */
+  /**
+   * Durably writes the transaction indexes. This must happen before the recovery point advances: recovery reads no
+   * batches below that point, so consumers would otherwise see aborted records as committed.
+   */
   async saveAborted({ segments }: Pick<LogState, "segments">): Promise<void> {
     for (const segment of segments.filter(({ aborted }) => aborted?.isDirty === true)) {
       await this.#services.indexes.syncAborted(segment);

@@ -1,32 +1,36 @@
-/** Names of files and folders below a log directory, as Kafka writes them. */
+/** The names of files and directories in a log directory. They match Kafka's unless marked as Kontiki-specific. */
 
 export const PARTITION_METADATA = "partition.metadata";
 export const EPOCH_CHECKPOINT = "leader-epoch-checkpoint";
-/** Written by a clean stop, removed at the next start. */
+/** Written by a clean shutdown and removed at the next startup. */
 export const CLEAN_SHUTDOWN = ".kafka_cleanshutdown";
 /**
- * Ours: an fdatasync failed in this directory, and what was not synced by then may be in the page cache alone. The text has the durable end of each log that was
- * open, and in a log's own folder that of this one. Without it, all that the next start can read is written again.
+ * Kontiki-specific marker: an fdatasync failed, so unsynced data may exist only in the page cache. In a log directory,
+ * the file lists each open log's durable end offset. In a partition directory, it contains that log's offset. If the
+ * offset is missing, the next startup rewrites everything that it can read.
  */
 export const SYNC_FAILED = "sync-failed";
-/** Ours: a damaged batch was found, so the next start checks all of this log. */
+/** Kontiki-specific marker: a corrupt batch was found, so the next startup verifies the whole log. */
 export const SUSPECT = "suspect";
-/** Ours: this directory's disk has failed with syncs in flight, so the next start rewrites each log before it syncs. */
+/**
+ * Kontiki-specific marker: the disk failed with syncs in flight, so the next startup rewrites each log before syncing
+ * it.
+ */
 export const UNSYNCED = "unsynced";
-/** Ours: recovery may have lost acknowledged records, and nothing was appended since. */
+/** Kontiki-specific marker: recovery may have lost acknowledged records, and nothing has been appended since. */
 export const LOST = "lost";
 
-/** Ours: copies of what was written to segments of this directory, and not synced there (journal/). */
+/** Kontiki-specific: the write-ahead log, with copies of segment writes that are not synced yet (journal/). */
 export const JOURNAL = "kontiki-journal";
-/** Ours: the journal's halves. The second exists only beside the first. */
+/** Kontiki-specific: the journal's two files. The second exists only if the first does. */
 export const JOURNAL_HALVES = [JOURNAL, "kontiki-journal-2"] as const;
-/** Ours: keeps room for what is in the journal and not yet in the segments. */
+/** Kontiki-specific: reserves disk space for journaled bytes that have not been written to their segments. */
 export const JOURNAL_ROOM = "kontiki-journal-room";
 
-/** Ours: the offset below which compaction may have removed values. */
+/** Kontiki-specific: stores the offset below which compaction may have removed values. */
 export const COMPACTED = "compacted";
 
-/** All files of a segment. Renames begin with the `.log`. */
+/** The suffixes of a segment's files. The `.log` file is renamed first. */
 export const SEGMENT_KINDS: readonly string[] = ["log", "index", "timeindex", "txnindex", "txnsum"];
 export const INDEX_KINDS = SEGMENT_KINDS.slice(1);
 

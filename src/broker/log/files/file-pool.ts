@@ -1,6 +1,6 @@
 /**
- * Bounds how many files of a log directory are open at once. A PooledFile stands for one path: it opens when used, and the pool may
- * close it when others need the descriptor, so a read plan stays valid as long as its file exists.
+ * Limits the number of open files in a log directory. A `PooledFile` represents one path: it opens on demand, and the
+ * pool may close it to free the descriptor. A read plan therefore stays valid as long as its file exists.
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
@@ -8,7 +8,7 @@ import { DiskFault, withDescriptor, type Disk, type DiskFile, type FileRegion } 
 import { overlayPlaceholders, type Placeholder } from "../recover/damaged-range.js";
 import { HeldBytes } from "./held-bytes.js";
 
-/** Even if the process may open only few files. */
+/** Descriptor exhaustion never lowers the pool's limit below this. */
 const LEAST = 8;
 const NOTHING = new Uint8Array(0);
 
@@ -37,7 +37,7 @@ export class FilePool {
     return new PooledFile(this, path, bytes);
   }
 
-  /** Creates the file for a PooledFile from `existing`. It is empty, whatever a crash left under its name. */
+  /** Creates an empty file for a `PooledFile` from `existing`, truncating any file that a crash left behind. */
   create(file: PooledFile): void {
     assert(file.size() === 0 && !this.#open.has(file), `${file.path} is new`);
     const handle = this.disk.open(file.path, { create: true });
@@ -70,13 +70,16 @@ export class FilePool {
     handle.close();
   }
 
-  /** Halves the limit for good: the process has run out of descriptors, and other parts may need them again. */
+  /** Permanently halves the pool after the process ran out of descriptors, which other components also need. */
   #giveBack(): void {
     this.#limit = Math.min(this.#limit, Math.max(LEAST, Math.floor(this.#open.size / 2)));
     this.#makeRoom();
   }
 
-  /** Second chance: a file used since the last look goes to the back. Files with unsynced bytes stay open, so that no write error is missed. */
+  /**
+   * Closes files using second-chance eviction: a file used since the last scan moves to the back. Files with unsynced
+   * data stay open, so that no write error is missed.
+   */
   #makeRoom(): void {
     let looks = this.#open.size >= this.#limit ? this.#open.size * 2 : 0;
     for (const [file, handle] of this.#open) {
@@ -96,15 +99,15 @@ export class PooledFile implements DiskFile {
   #pool: FilePool;
   #bytes: number;
   #gone = false;
-  /** Returned by reads of damaged ranges. */
+  /** The placeholder batches that reads return in place of corrupt ranges. */
   #placeholders: readonly Placeholder[] = [];
   #held: HeldBytes | null = null;
   used = false;
   /** Written since the last sync began. */
   dirty = false;
-  /** Bytes below the size change only after a truncation. */
+  /** The number of truncations. Existing bytes can change only after a truncation. */
   truncations = 0;
-  /** The start found that it has a second name: linked-file.ts. */
+  /** Whether the file had another hard link at startup (linked-file.ts). */
   isLinked = false;
 
   constructor(
@@ -138,7 +141,7 @@ export class PooledFile implements DiskFile {
     this.#bytes = Math.max(this.#bytes, end);
   }
 
-  /** Appends in memory, until `writeHeld`. Reads cannot tell. */
+  /** Buffers an append in memory until `writeHeld` is called. Reads include the buffered bytes. */
   hold(position: number, parts: readonly Uint8Array[], buffers: BufferPool): void {
     assert(position === this.#bytes, "only the end of a file is held");
     this.dirty = true;
@@ -148,7 +151,7 @@ export class PooledFile implements DiskFile {
     this.#bytes = held.position + held.length;
   }
 
-  /** After "full" it may be called again. */
+  /** Writes the buffered bytes to the file. May be retried after a "full" error. */
   writeHeld(): void {
     const held = this.#held;
     if (held === null) return;
@@ -182,21 +185,21 @@ export class PooledFile implements DiskFile {
     return isPlain ? (this.#handle().region?.(position, length) ?? null) : null;
   }
 
-  /** The part of a read that lies before the held bytes. */
+  /** The part of a read that precedes the buffered bytes. */
   #inFile(position: number, into: Uint8Array): Uint8Array {
     const bytes = (this.#held?.position ?? Infinity) - position;
     if (bytes <= 0) return NOTHING;
     return bytes >= into.length ? into : into.subarray(0, bytes);
   }
 
-  /** @returns the length of a read that has got `count` bytes from the file, and `held` from memory */
+  /** Applies placeholders. @returns the length of a read that got `count` bytes from the file and `held` from memory */
   #shown(position: number, inFile: Uint8Array, count: number, held: number): number {
     const shown =
       this.#placeholders.length === 0 ? count : overlayPlaceholders(this.#placeholders, position, inFile, count);
     return shown < inFile.length ? shown : shown + held;
   }
 
-  /** Reads return it from now on in place of the bytes on the disk. */
+  /** Makes reads return the placeholder instead of the bytes on disk. */
   addPlaceholder(placeholder: Placeholder): void {
     this.#placeholders = [...this.#placeholders, placeholder];
   }
@@ -210,7 +213,7 @@ export class PooledFile implements DiskFile {
     assert(this.#held === null, "held bytes are written before a sync");
     return withDescriptor(this.#pool.disk, () => {
       const handle = this.#handle();
-      this.dirty = this.#held !== null; // bytes may have been held while this waited for a descriptor
+      this.dirty = this.#held !== null; // bytes may have been buffered during the wait for a descriptor
       return handle.sync();
     });
   }
@@ -225,7 +228,7 @@ export class PooledFile implements DiskFile {
     this.#bytes = bytes;
   }
 
-  /** Renames it. The handle stays open until then, for reads in progress. */
+  /** Renames the file. Its handle stays open during the rename, for reads in progress. */
   async moveTo(path: string, disk: Disk): Promise<void> {
     this.#handle();
     this.dirty = true;
@@ -234,7 +237,7 @@ export class PooledFile implements DiskFile {
     this.dirty = false;
   }
 
-  /** From now on it stands for its copy in another directory. */
+  /** Points this object at a copy of the file, possibly in another log directory. */
   relocate(pool: FilePool, path: string): void {
     this.close();
     this.#pool = pool;
@@ -248,7 +251,7 @@ export class PooledFile implements DiskFile {
     this.#pool.drop(this);
   }
 
-  /** Closes it for good: the file is about to be removed. */
+  /** Closes the file permanently, before it is deleted. */
   retire(): void {
     this.#gone = true;
     this.dirty = false;

@@ -1,16 +1,18 @@
-/** The newest bytes of a file, while they are only in memory. They are kept in chunks, so that growth copies nothing. */
+/**
+ * The newest bytes of a file, while they are only in memory. They are kept in chunks, so that growth copies nothing.
+ */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 
 /** Chunks double up to this size, which limits the unused space. */
 const CHUNK_MAX_BYTES = 64 * 1024;
 
 export class HeldBytes {
-  /** All but the last are full. */
+  /** All chunks except the last are full. */
   readonly #chunks: Buffer[] = [];
   #capacity = 0;
   #length = 0;
 
-  /** @param position of the first in the file */
+  /** @param position the file position of the first buffered byte */
   constructor(
     private readonly pool: BufferPool,
     readonly position: number,
@@ -48,7 +50,7 @@ export class HeldBytes {
     this.#capacity += chunk.length;
   }
 
-  /** Fills the part of `into` that is held, for a read from `position` on. @returns how many bytes that is */
+  /** Copies the buffered part of a read at `position` into `into`. @returns the number of bytes copied */
   copyInto(position: number, into: Uint8Array): number {
     const first = position - this.position;
     const end = Math.min(this.#length, first + into.length);

@@ -1,19 +1,23 @@
 /**
- * A segment that has a second name, as after a takeover from Kafka, is never changed: the change would show there too.
- * It gets a copy of its own first.
+ * A hard-linked segment, such as one taken over from Kafka, must never be modified, because the change would also
+ * affect the other link. It is first replaced by a private copy.
  */
 import { parentFolder } from "../../../platform/world/atomic-file.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { copyRange } from "../recover/quarantine.js";
 import type { PooledFile } from "./file-pool.js";
 
-/** Durable when it resolves; a crash leaves the same bytes under the name. @throws DiskFault "full": it may be called again */
+/**
+ * Durably replaces a hard-linked file with a copy. The path has the same contents after a crash at any point.
+ * @throws DiskFault "full", after which the call can be retried
+ */
 export async function replaceByCopy({ disk, buffers, files }: DirectoryServices, file: PooledFile): Promise<void> {
   if (!file.isLinked) return;
   const { path } = file;
   const temporary = `${path}.tmp`;
   try {
-    const linked = disk.open(path, { readOnly: true }); // the log's handle returns placeholders in damaged ranges
+    // The log's own handle would return placeholders for corrupt ranges.
+    const linked = disk.open(path, { readOnly: true });
     try {
       const copy = disk.open(temporary, { create: true });
       try {
@@ -25,12 +29,12 @@ export async function replaceByCopy({ disk, buffers, files }: DirectoryServices,
     } finally {
       linked.close();
     }
-    file.relocate(files, temporary); // reads go on, and Windows replaces no open file
+    file.relocate(files, temporary); // reads continue on the copy, because Windows cannot replace an open file
     await file.moveTo(path, disk);
   } catch (error) {
     file.relocate(files, path);
     file.isLinked = true;
-    await disk.unlink(temporary); // others need its room meanwhile
+    await disk.unlink(temporary); // frees the disk space until the retry
     throw error;
   }
   await disk.syncDirectory(parentFolder(path));

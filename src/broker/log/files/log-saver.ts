@@ -1,4 +1,7 @@
-/** Saves what a start would else have to read from the batches: indexes, producers, leader epochs, aborted transactions. */
+/**
+ * Saves the state that startup would otherwise rebuild from the batches: indexes, producer state, leader epochs and
+ * aborted transactions.
+ */
 import { ifRoom, untilRoom } from "../../../platform/world/full-disk.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { LogLane } from "../log-lane.js";
@@ -7,7 +10,10 @@ import { snapshotFiles, type DerivedFiles } from "./derived-files.js";
 import { SUSPECT } from "./file-names.js";
 import { markFolder } from "./small-files.js";
 
-/** A checkpoint saves producers and indexes once so much was appended since: it bounds what recovery reads beyond the unsynced part. */
+/**
+ * A checkpoint saves producer state and indexes after this many appended bytes. This bounds how much synced data
+ * recovery must read.
+ */
 const SAVE_EVERY_BYTES = 1024 * 1024;
 /** Fewer expired producers are not worth a new snapshot. */
 const EXPIRED_MIN = 64;
@@ -22,7 +28,7 @@ export class LogSaver {
     readonly files: DerivedFiles,
   ) {}
 
-  /** Durable when it resolves, and recorded for the next checkpoint. @throws DiskFault "full" */
+  /** Persists the log's derived files, then records its recovery point. @throws DiskFault "full" */
   async saveForCheckpoint(): Promise<void> {
     const { checkpoints, indexes } = this.services;
     const { active, durableEnd, end, key, segments } = this.state;
@@ -39,7 +45,8 @@ export class LogSaver {
   }
 
   /**
-   * For a clean stop. Indexes and producers go to the page cache: if power fails before they are on the disk, or it is full, the next start rebuilds them, a little slower.
+   * Saves all state for a clean shutdown. Indexes and producer state are not synced: after a power failure or on a full
+   * disk, the next startup rebuilds them.
    * @throws DiskFault "full"
    */
   async saveAll(): Promise<void> {
@@ -49,7 +56,7 @@ export class LogSaver {
     await this.files.saveEpochs(this.state);
     const slice = this.services.world.slices.task("closing logs"); // a broker closes all of its logs concurrently
     if (slice.isOver(100)) await slice.next();
-    if (diskSpace.isFull) return; // the next start needs the ballast more
+    if (diskSpace.isFull) return; // leave the ballast space for the next startup
     active.noteMaxTimestamp();
     await ifRoom(() => {
       indexes.write(active);
@@ -63,7 +70,7 @@ export class LogSaver {
     if (active.offsets.unsavedBytes > 0) this.services.indexes.write(active);
   }
 
-  /** Replaces the snapshot once most of its producers have expired: the next start would load them all again. */
+  /** Expires producers. Rewrites the snapshot once most have expired, so that a restart does not reload them. */
   async expireProducers(nowMs: number): Promise<void> {
     const { state, services } = this;
     const { producers } = state;
@@ -74,7 +81,7 @@ export class LogSaver {
     if (state.end > (state.segments[0]?.base ?? 0)) await ifRoom(() => this.#writeSnapshot());
   }
 
-  /** Marks the folder, durably; on a full disk once there is room. */
+  /** Durably writes the `SUSPECT` marker. On a full disk, it retries in the background. */
   async markSuspect(lane: LogLane): Promise<void> {
     const mark = () => lane.run(() => markFolder(this.services.disk, this.files.folder, SUSPECT));
     if (await ifRoom(mark)) return;

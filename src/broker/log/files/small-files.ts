@@ -1,4 +1,7 @@
-/** Small files are read synchronously: a few system calls cost less than the thread pool, which matters when a thousand logs open. */
+/**
+ * Small files are read synchronously: a few system calls cost less than the thread pool, which matters when a thousand
+ * logs open.
+ */
 import { DiskFault, withDescriptor, type Disk, type DiskFile } from "../../../platform/world/disk.js";
 
 /** The content, or null if the file does not exist. */
@@ -17,7 +20,7 @@ export function readSmallFile(disk: Disk, path: string): Uint8Array | null {
   }
 }
 
-/** To the page cache; for derived files that are verified when read. */
+/** Writes a file without syncing it. Intended for derived files that are verified when read. */
 export function writeSmallFile(disk: Disk, path: string, bytes: Uint8Array): void {
   const file = disk.open(path, { create: true });
   try {
@@ -28,7 +31,7 @@ export function writeSmallFile(disk: Disk, path: string, bytes: Uint8Array): voi
   }
 }
 
-/** Writes in place from `position` on, and truncates what lies behind. To the page cache; a crash leaves no empty file. */
+/** Overwrites a file from `position` and truncates the rest, without syncing. A crash cannot empty the file. */
 export function writeTail(disk: Disk, path: string, position: number, bytes: Uint8Array): void {
   const file = disk.open(path, { create: true });
   try {
@@ -39,7 +42,7 @@ export function writeTail(disk: Disk, path: string, position: number, bytes: Uin
   }
 }
 
-/** Makes durable what was written to the page cache. */
+/** Opens and fsyncs a file. */
 export async function syncFile(disk: Disk, path: string): Promise<void> {
   await withDescriptor(disk, () => syncAndClose(disk.open(path)));
 }

@@ -21,9 +21,9 @@ export const dueShare = (filledShare: number, elapsedMs: number): number =>
 
 export class Checkpoint {
   readonly #beganMs: number;
-  /** The syncs that have a turn but are not due yet. */
+  /** The syncs that hold a concurrency slot but are not due yet. */
   readonly #waiting: { readonly share: number; readonly start: () => void }[] = [];
-  /** Never decreases. */
+  /** The fraction of syncs that may start. It never decreases. */
   #dueShare = 0;
   #isFinished = false;
 
@@ -42,7 +42,8 @@ export class Checkpoint {
       if (share > this.#dueShare) await new Promise<void>((start) => this.#waiting.push({ share, start }));
       await sync();
     };
-    const deadline = this.clock.after(SPREAD.ms, () => this.advance(1)); // writes may stop
+    // In case writes stop and no longer call `advance`.
+    const deadline = this.clock.after(SPREAD.ms, () => this.advance(1));
     await Promise.all(syncs.map((sync, i) => turns.run(() => syncWhenDue(sync, i / syncs.length))));
     deadline.cancel();
     this.#isFinished = true;

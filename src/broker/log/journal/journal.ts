@@ -415,7 +415,7 @@ export class Journal {
     return taken;
   }
 
-  /** Extends a full half if its logs would otherwise sync their segments for few bytes each. */
+  /** Grows a full journal file if a checkpoint now would sync many segments with only a few bytes each. */
   #grow({ file, members }: Generation): boolean {
     const { diskSpace } = this.services;
     const maxBytes = this.settings.grownMaxBytes();

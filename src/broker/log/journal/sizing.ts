@@ -1,6 +1,6 @@
 /**
- * Sizes the journal for the number of logs that use it. A full half costs one segment sync for each of its logs, so at
- * a fixed size the syncs per byte rise with the number of partitions.
+ * Sizes the journal for the number of logs that use it. Each time one of its two files ("halves") fills up, every log
+ * in it needs a segment sync. At a fixed size, the syncs per byte would therefore rise with the partition count.
  */
 const MIB = 2 ** 20;
 

@@ -1,6 +1,6 @@
 /**
- * Cleans up after moves between directories that the end of a process interrupted, before any log is opened. log-move.ts has the steps. A folder is deleted only
- * where another one has all that it has.
+ * Recovers moves between log directories that a crash or shutdown interrupted. Runs before any log is opened.
+ * log-move.ts describes the steps of a move. A copy is deleted only if another copy has all of its data.
  */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { uuid } from "../../../platform/base/ids.js";
@@ -16,18 +16,18 @@ import type { Side } from "./side.js";
 const MARKERS = [MOVING_IN, MOVING_OUT] as const;
 type Marker = (typeof MARKERS)[number];
 
-/** "doubt": it is kept, and its replica does not count as in sync. */
+/** The action for one copy of a log. "doubt" keeps the copy, but its replica does not count as in sync. */
 export type Fate = "keep" | "doubt" | "delete" | "stray";
 
 /**
- * What becomes of the folders of one log.
- * @param isComplete no directory is offline, so there is no other folder
+ * Decides the action for each copy of one log.
+ * @param isComplete whether all log directories are online, so that no other copy can exist
  */
 export function fatesOf(markers: readonly (Marker | null)[], isComplete: boolean): readonly Fate[] {
   if (markers.includes(null)) return markers.map((marker) => (marker === null ? "keep" : "delete"));
   if (markers.length === 2 && markers[0] !== markers[1])
     return markers.map((marker) => (marker === MOVING_IN ? "delete" : isComplete ? "keep" : "doubt"));
-  // The other folder is on a disk that has failed. If that may come back, this one must not take writes meanwhile.
+  // The other copy is on a failed disk. If that disk may return, this copy must not accept writes meanwhile.
   const best = Math.max(0, markers.indexOf(MOVING_OUT));
   return markers.map((_, i) => (isComplete && i === best ? "doubt" : "stray"));
 }
@@ -43,12 +43,15 @@ interface Folder {
   readonly name: string;
   readonly topic: string;
   readonly partition: number;
-  /** The name of a copy of it: the same for all folders of one log. */
+  /** The log's `-future` directory name, which is the same for all copies of the log. */
   readonly future: string;
   readonly marker: Marker | null;
 }
 
-/** @returns the moves that were still copying: they begin again. @throws MoveEnded, or a DiskFault, if a directory fails */
+/**
+ * @returns the moves that were still copying and must be restarted
+ * @throws MoveEnded or DiskFault if a log directory fails
+ */
 export async function finishMoves(sides: readonly Side[], isComplete: boolean): Promise<readonly InterruptedMove[]> {
   const found = await Promise.all(sides.map((side) => side.wait(look(side))));
   const folders = found.flatMap((one) => one.folders);
@@ -63,7 +66,7 @@ export async function finishMoves(sides: readonly Side[], isComplete: boolean): 
     if (original === undefined) await side.wait(keepOrphan(side, name));
     else if (original.side === side || interrupted.has(name))
       await side.wait(side.services.disk.removeTree(side.path(name)));
-    // A move to a disk that is full by now is given up.
+    // The move is abandoned if the target disk is now full.
     else if (await side.wait(ifRoom(() => makeFuture(side.services.disk, side.directory.path, name))))
       interrupted.set(name, { topic: original.topic, partition: original.partition, target: side.directory });
   }
@@ -85,7 +88,11 @@ async function look(side: Side) {
   return { folders, futures: names.filter(isFuture).map((name) => ({ side, name })) };
 }
 
-/** The folder that stays loses its marker first, so that a crash leads to the same result. @returns that folder */
+/**
+ * Resolves the copies of one log. The surviving copy's marker is removed first, so that a crash leads to the same
+ * result.
+ * @returns the surviving copy, or null
+ */
 async function settle(copies: readonly Folder[], isComplete: boolean): Promise<Folder | null> {
   const markers = copies.map(({ marker }) => marker);
   const fates = fatesOf(markers, isComplete);
@@ -94,7 +101,8 @@ async function settle(copies: readonly Folder[], isComplete: boolean): Promise<F
   for (const [i, { side, name }] of copies.entries()) {
     const fate = fates[i];
     if (fate !== "delete" && fate !== "stray") continue;
-    const aside = await side.wait(side.directory.patiently(() => side.directory.moveAside(name, fate))); // the directory removes deleted folders when it looks for its logs
+    // `-delete` directories are removed later, when the log directory lists its logs.
+    const aside = await side.wait(side.directory.patiently(() => side.directory.moveAside(name, fate)));
     if (fate === "stray") warnOfStray(side, aside);
   }
   return kept;

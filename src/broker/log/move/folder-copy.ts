@@ -1,6 +1,6 @@
 /**
- * The copy of a log's folder in another directory, brought up to date in passes while the log is in use. Bytes are copied as they are, damaged ones too. All that
- * a pass has copied is durable when it ends.
+ * Copies a partition directory to another log directory in incremental passes while the log is in use. Bytes are copied
+ * verbatim, including corrupt ones. Each pass is durable when it ends.
  */
 import { DiskFault, type DiskFile } from "../../../platform/world/disk.js";
 import { segmentName } from "../files/file-names.js";
@@ -10,18 +10,18 @@ import { READ_MAX_BYTES } from "../read/log-reads.js";
 import { planCopyInSteps, type CopyPlan, type FileState } from "./plan-copy.js";
 import { MoveEnded, type Side } from "./side.js";
 
-/** The same thread serves clients. */
+/** Writes are small because the same thread serves clients. */
 const WRITE_BYTES = 256 * 1024;
-/** A sync of a whole segment at its end would delay those of producers. */
+/** The copy is synced in steps of this size, because one large fsync would delay producers' fsyncs. */
 const UNSYNCED_MAX_BYTES = 16 * 1024 * 1024;
 const SYNCS_MAX = 8;
 
-/** Called with the bytes just copied; resolves when the pass may go on. @throws MoveEnded */
+/** Throttles the copy after `bytes` were copied. Resolves when it may continue. @throws MoveEnded */
 export type Pace = (bytes: number) => Promise<void>;
 
 export class FolderCopy {
   readonly #copied = new Map<string, FileState>();
-  /** Written, and not synced yet. */
+  /** The files that have been written but not yet synced. */
   #open: DiskFile[] = [];
   #unsyncedBytes = 0;
 
@@ -32,7 +32,7 @@ export class FolderCopy {
     readonly folder: string,
   ) {}
 
-  /** Bytes of the segments that are copied, and about how many offsets are not. */
+  /** The segment bytes copied so far, and the approximate number of offsets remaining. */
   get progress(): { readonly bytes: number; readonly lag: number } {
     let bytes = 0;
     let lag = 0;
@@ -45,7 +45,7 @@ export class FolderCopy {
     return { bytes, lag };
   }
 
-  /** What the copy lacks. Called while nothing changes the log's shape. */
+  /** Determines what remains to be copied. Must run in the log's serial queue. */
   async plan(): Promise<CopyPlan> {
     const { state, files } = this.log.parts;
     const entries = await this.source.wait(this.source.services.disk.list(files.folder));
@@ -61,7 +61,7 @@ export class FolderCopy {
     }
   }
 
-  /** Files that have changed since the plan are left to the next one. @throws MoveEnded, DiskFault */
+  /** Executes a plan. Changes made since the plan are left for the next pass. @throws MoveEnded, DiskFault */
   async pass(plan: CopyPlan, pace: Pace, job: PacedJob | null = null): Promise<void> {
     const { disk } = this.target.services;
     const buffer = this.target.services.buffers.take(READ_MAX_BYTES);
@@ -78,10 +78,10 @@ export class FolderCopy {
     } finally {
       this.#close();
     }
-    this.target.services.buffers.give(buffer); // not after a failure: a read into it may be pending
+    this.target.services.buffers.give(buffer); // skipped on failure, when a read into the buffer may be pending
   }
 
-  /** After a pass over a log at rest. @throws MoveEnded if a file is missing, or shorter than the log knows it */
+  /** Verifies the final pass over a paused log. @throws MoveEnded if a file is missing or shorter than expected */
   checkComplete(plan: CopyPlan): void {
     const segments = this.log.parts.state.segments.filter(({ file }) => file.size() > 0);
     const wanted = segments.map(({ base, file }) => ({ name: segmentName(base, "log"), bytes: file.size() }));
@@ -112,8 +112,9 @@ export class FolderCopy {
   }
 
   /**
-   * With a handle of its own: the log's returns placeholders in damaged ranges. It is closed with each read, since an open file keeps its room on the disk, and on Windows
-   * its name. @returns nothing if the file is gone
+   * Reads through a separate handle, because the log's handle returns placeholders for corrupt ranges. The handle is
+   * closed after each read, because an open file keeps its disk space, and on Windows also its name.
+   * @returns an empty buffer if the file no longer exists
    */
   async #read(name: string, position: number, into: Buffer): Promise<Buffer> {
     let file: DiskFile;

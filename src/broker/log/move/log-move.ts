@@ -1,14 +1,17 @@
 /**
- * Moves a log to another directory while it is written and read. The PartitionLog stays the same object with the same memory, so its users notice nothing but one slow sync.
+ * Moves a log to another log directory while reads and writes continue. The `PartitionLog` object and its in-memory
+ * state stay the same, so callers notice only one slow sync.
  *
- *   copy       passes into <log>.<id>-future, until little is left                    the original counts
- *   hold       the log's writer waits; the rest is copied
- *   1          the copy gets the marker `moving-in`, its final name, its checkpoints  the original counts: it has no marker
- *   2          the original gets the marker `moving-out`                              both are the same
- *   3          the log uses the copy, whose marker is removed; the writer goes on     the copy counts: it has no marker
- *   4          the original is deleted
+ *   step    action                                                            authoritative copy
+ *   copy    copy to <log>.<id>-future in passes, until little is left         the original
+ *   pause   pause the writer and copy the rest                                the original
+ *   1       give the copy a `moving-in` marker, its name and checkpoints      the original, which has no marker
+ *   2       give the original a `moving-out` marker                           either: they are identical
+ *   3       switch to the copy, remove its marker, and resume the writer      the copy, which has no marker
+ *   4       delete the original                                               the copy
  *
- * Each step is durable before the next begins, and finish-moves.ts cleans up after a crash. No folder is renamed while the log uses it.
+ * Each step is durable before the next begins, and finish-moves.ts cleans up after a crash. No directory is renamed
+ * while the log uses it.
  */
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { isFull } from "../../../platform/world/disk.js";
@@ -23,7 +26,7 @@ import { FolderCopy, type Pace } from "./folder-copy.js";
 import { futureName, makeFuture, MOVING_IN, MOVING_OUT, strayFuture } from "./move-names.js";
 import { MoveEnded, type Side } from "./side.js";
 
-/** The writer is held for a rest of this size, or for what came in during a pass this short. */
+/** The writer is paused for the final copy once this few bytes remain, or a pass takes at most `SHORT_PASS_MS`. */
 const REST_MAX_BYTES = 4 * 1024 * 1024;
 const SHORT_PASS_MS = 200;
 
@@ -50,23 +53,29 @@ export class LogMove {
     return this.#copy.progress;
   }
 
-  /** The log is in the target. */
+  /** Whether the log now uses the target directory. */
   get isSwitched(): boolean {
     return this.#stage === "switched";
   }
 
-  /** Ends the wait for the log, now and later: a truncation on a full disk keeps it for as long as that lasts. */
+  /** Cancels current and future waits for the log's serial queue, which a truncation on a full disk can block. */
   interrupt(): void {
     this.#isInterrupted = true;
     this.#endWait();
   }
 
-  /** From now on a restart resumes the move. All methods throw MoveEnded, and faults of the two disks. */
+  /**
+   * Creates the `-future` directory, after which a restart resumes the move. Like the other methods, it throws
+   * MoveEnded or a fault of either disk.
+   */
   begin(): Promise<void> {
     return this.target.wait(makeFuture(this.target.services.disk, this.target.directory.path, this.#future));
   }
 
-  /** Both disks work, and the target is not short of room: retention under pressure would delete records there for this copy. */
+  /**
+   * Throws unless both disks are online and the target has ample space. Otherwise, the copy could trigger early
+   * deletion of records on the target.
+   */
   check(): void {
     this.source.check();
     this.target.check();
@@ -79,7 +88,7 @@ export class LogMove {
     if (room.freeBytes - this.log.bytes < room.nearBytes) throw this.#noRoom();
   }
 
-  /** Copies until little is left, which is never if the log grows faster than `pace` allows. */
+  /** Copies until little is left. Never finishes if the log grows faster than `pace` allows. */
   async catchUp(pace: Pace): Promise<void> {
     const { clock } = this.source.services.world;
     // The copy has to outrun the log's growth, which is a part of what the source directory ingests.
@@ -96,7 +105,9 @@ export class LogMove {
     }
   }
 
-  /** Meanwhile the log must not be closed or deleted, and no log of its name may be opened. */
+  /**
+   * Switches the log to the copy. Meanwhile, it must not be closed or deleted, and no log with its name may be opened.
+   */
   switchOver(): Promise<void> {
     const { log, source, target } = this;
     const { writer, logStart } = log.parts;
@@ -114,14 +125,14 @@ export class LogMove {
         if ((this.isSwitched ? target : source).isOnline) writer.resume();
       }
       target.services.checkpoints.changed(log);
-      log.requestSync(); // the timer of flush.ms is gone
+      log.requestSync(); // the switch cancelled the flush.ms timer
     });
   }
 
   /**
-   * Frees the log's name in the directory that it is not in: after `switchOver`, under the same conditions, however that has ended. If the log's own disk has failed,
-   * the folder is kept as a stray.
-   * @returns removes the files, which may take long
+   * Renames the unused copy to free the log's name in that log directory. Call after `switchOver`, even if it failed,
+   * and under the same restrictions. If the disk that the log uses has failed, the unused copy is kept as `-stray`.
+   * @returns a function that deletes the files, which may be slow
    */
   async vacate(): Promise<() => Promise<void>> {
     const [kept, left] = this.isSwitched ? [this.target, this.source] : [this.source, this.target];
@@ -137,7 +148,10 @@ export class LogMove {
     return () => Promise.resolve();
   }
 
-  /** Gives up a move that has not come as far as `vacate`. A copy of a log on a failed disk is kept as a stray: it may be all that is left. */
+  /**
+   * Removes the `-future` directory of an abandoned move. If the source disk has failed, the partial copy is kept as
+   * `-stray`, because it may be the only remaining data.
+   */
   async discard(): Promise<void> {
     const { source, target } = this;
     if (this.#stage !== "future" || !target.isOnline) return;
@@ -160,7 +174,7 @@ export class LogMove {
     await side.wait(diskSpace.measure());
   }
 
-  /** On a disk that ignores letter case, that folder may even be another log's. */
+  /** On a case-insensitive file system, an existing directory with this name may even belong to another log. */
   async #checkNameIsFree(): Promise<void> {
     const folder = this.target.path(this.log.key);
     if (await this.target.wait(this.target.services.disk.exists(folder)))
@@ -169,7 +183,8 @@ export class LogMove {
 
   async #copyRest(): Promise<void> {
     const plan = await this.#copy.plan();
-    writeSmallFile(this.target.services.disk, `${this.#copy.folder}/${MOVING_IN}`, new Uint8Array(0)); // its name is synced with the pass
+    // The pass below syncs the marker's directory entry.
+    writeSmallFile(this.target.services.disk, `${this.#copy.folder}/${MOVING_IN}`, new Uint8Array(0));
     await this.#copy.pass(plan, NO_PACE);
     this.#copy.checkComplete(plan);
   }
@@ -181,7 +196,8 @@ export class LogMove {
     if (!(await target.wait(tryRenameFolder(disk, this.#copy.folder, target.path(log.key)))))
       throw new MoveEnded(`the file system of ${target.directory.path} cannot rename directories: choose another disk`);
     this.#stage = "named";
-    await target.wait(disk.syncDirectory(target.directory.path)); // entries without a folder would apply to the next log of this name
+    // Sync the rename first: checkpoint entries without a directory would apply to the next log with this name.
+    await target.wait(disk.syncDirectory(target.directory.path));
     const cleanedTo = source.services.checkpoints.cleanedTo(log.key);
     checkpoints.recordRecoveryPoint(log.key, source.services.checkpoints.recoveryPoint(log.key) ?? 0);
     await target.wait(
@@ -211,13 +227,13 @@ export class LogMove {
     this.#switch();
   }
 
-  /** In one turn, and without a call of either disk. */
+  /** Switches the in-memory state synchronously, without any disk I/O. */
   #switch(): void {
     const { log, source, target } = this;
     const { services, state, files, writer, appender } = log.parts;
     files.folder = target.path(log.key);
     files.compacted = new CompactedMark(target.services.disk, files.folder);
-    files.compacted.raise(state.compactedTo); // queued batches may have raised it
+    files.compacted.raise(state.compactedTo); // queued batches may have raised the compaction mark
     state.finishMove();
     for (const segment of state.segments)
       segment.file.relocate(target.services.files, files.path(segmentName(segment.base, "log")));
@@ -230,7 +246,10 @@ export class LogMove {
     this.#stage = "switched";
   }
 
-  /** Runs `work` while nothing else changes the log's shape. Only the wait for that ends with the source: `work` must look after its own. */
+  /**
+   * Runs `work` in the log's serial queue. A failure of the source disk cancels only the wait for the queue, so `work`
+   * must handle disk failures itself.
+   */
   async #alone<T>(work: () => Promise<T>): Promise<T> {
     let leave = (): void => undefined;
     const left = new Promise<void>((resolve) => (leave = resolve));
@@ -250,7 +269,7 @@ export class LogMove {
   }
 }
 
-/** A folder must not take writes while it has a marker, so a disk that does not remove it has failed. */
+/** Removes a move marker. A marked copy must not accept writes, so an error takes the log directory offline. */
 function unmark(side: Side, marker: string): Promise<void> {
   return side.wait(unlinkDurably(side.services.disk, marker)).catch((cause: unknown) => side.fail(cause));
 }

@@ -1,13 +1,14 @@
 /**
- * Decides what a pass copies of a log's folder. Pure.
+ * Decides which files and byte ranges one pass of a log move copies. No I/O.
  *
- * A segment's `.log` only grows between truncations, so a pass appends what is new. Other files are small, and are copied whole when they have changed.
+ * A `.log` file only grows between truncations, so a pass appends its new bytes. Other files are small, and are copied
+ * whole if they have changed.
  */
 import type { DiskEntry } from "../../../platform/world/disk.js";
 import { INDEX_KINDS, parseSegmentName } from "../files/file-names.js";
 import { MOVING_IN, MOVING_OUT } from "./move-names.js";
 
-/** A log between two changes of its shape. */
+/** A consistent snapshot of a log's files, taken in its serial queue. */
 export interface LogView {
   readonly entries: readonly DiskEntry[];
   /** By base offset. `file` is compared by identity: compaction and a reset give another file the same name. */
@@ -23,19 +24,19 @@ export interface LogView {
 export interface FileState {
   readonly name: string;
   readonly bytes: number;
-  /** While it is the same, so are the bytes that were copied. Null: the file may change without a sign. */
+  /** Copied bytes stay valid while the version is unchanged. Null if changes cannot be detected. */
   readonly version: readonly unknown[] | null;
 }
 
 export interface CopyPlan {
-  /** Names that the copy has, and must not have. */
+  /** The obsolete files to delete from the copy. */
   readonly remove: readonly string[];
-  /** In the order of offsets. With `from` 0 the file is begun again. */
+  /** The files to copy, in offset order. A `from` of 0 copies the whole file. */
   readonly copy: readonly (FileState & { readonly from: number })[];
   readonly bytes: number;
 }
 
-/** What a start would remove. */
+/** Temporary files, which startup would remove anyway. */
 const TRANSIENT = /\.(tmp|deleted|cleaned|swap)$/;
 
 /** Yields after each file, so that the caller can pause. */
@@ -59,7 +60,7 @@ export function* planCopyInSteps(log: LogView, copied: ReadonlyMap<string, FileS
   return { remove, copy, bytes: copy.reduce((sum, { from, bytes }) => sum + bytes - from, 0) };
 }
 
-/** Null for a file that is no part of the log. */
+/** Returns null for a file that is not part of the log. */
 function stateOf(log: LogView, { kind, name, bytes, modifiedMs }: DiskEntry): FileState | null {
   if (kind !== "file" || TRANSIENT.test(name) || name === MOVING_IN || name === MOVING_OUT) return null;
   const { base, suffix } = parseSegmentName(name) ?? {};

@@ -1,8 +1,11 @@
-/** One of the two directories of a move. Work in a directory that has gone offline may never end, so a move waits for them through `wait`. */
+/**
+ * The source or target log directory of a move. I/O in an offline directory may never complete, so a move awaits it
+ * through `wait`.
+ */
 import { DiskFault } from "../../../platform/world/disk.js";
 import type { LogDirectory } from "../directory/log-directory.js";
 
-/** Ends a move and nothing else. Its message is for the administrator. */
+/** An error that aborts only the move. Its message is shown to the administrator. */
 export class MoveEnded extends Error {
   override readonly name = "MoveEnded";
 }

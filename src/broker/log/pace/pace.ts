@@ -1,16 +1,15 @@
 /**
- * Decides how large the next step of background I/O is, and how long the pause before it. An fsync waits for the
- * writes and discards that the device already has: the size of a step bounds that wait, and the pause how many fsyncs
- * suffer it.
+ * Decides the size of the next background I/O step and the pause before it. An fsync waits for the writes and discards
+ * already queued on the device. The step size bounds that wait, and the pause limits how many fsyncs are affected.
  */
 export const STEP_MIN_BYTES = 1024 * 1024;
 export const STEP_MAX_BYTES = 16 * 1024 * 1024;
-/** A shutdown, or a disk that runs short of space, waits for one pause at most. */
+/** The maximum pause, which bounds how long pacing can delay a shutdown or the reaction to low disk space. */
 export const PAUSE_MAX_MS = 100;
 /** Background work gets at least a fifth of the time, however slow fsyncs are. */
 const PAUSE_RATIO_MAX = 4;
 const RECOVERY = 1.1;
-/** Work does not pause unless it is this many times as fast as the writes that create more of it. */
+/** Background work pauses only if it runs at least this many times as fast as the writes that create it. */
 export const KEEP_UP = 2;
 
 export interface Pace {
@@ -38,7 +37,8 @@ export function nextPace(pace: Pace, step: Step): Pace {
   const wantedBytes = Math.floor(pace.stepBytes * (step.hasDelayed ? 1 / 2 : RECOVERY));
   const pauseRatio = step.hasDelayed ? Math.min(PAUSE_RATIO_MAX, pace.pauseRatio + 1) : pace.pauseRatio / RECOVERY;
   return {
-    // The debt overrides the largest step, since a slow disk may take as long for a small step as for a large one.
+    // `owedBytes` may exceed the maximum step, because a slow disk may take as long for a small step as for a large
+    // one.
     stepBytes: Math.max(owedBytes, STEP_MIN_BYTES, Math.min(STEP_MAX_BYTES, wantedBytes)),
     pauseRatio,
     pauseMs: owedBytes > 0 ? 0 : Math.min(PAUSE_MAX_MS, Math.floor(pauseRatio * step.tookMs)),

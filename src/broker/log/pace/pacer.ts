@@ -6,7 +6,7 @@ import { FIRST_PACE, isDelayed, nextPace, nextQuietMs, STEP_MAX_BYTES } from "./
 
 /** Pacing ends this long after the last fsync that an acknowledgement waited for. */
 export const IDLE_MS = 5_000;
-/** With less of the disk free, space matters more than latency. */
+/** Pacing stops below this fraction of free disk space, because space then matters more than latency. */
 const FREE_MIN_SHARE = 0.05;
 
 export type BackgroundWork = "deletion" | "compaction" | "move" | "catch-up";
@@ -15,7 +15,7 @@ export class Pacer {
   readonly pausedMs: Record<BackgroundWork, number> = { deletion: 0, compaction: 0, move: 0, "catch-up": 0 };
   /** Number of fsyncs that were slow while background I/O ran. */
   delayedSyncs = 0;
-  /** All other fsyncs, which show the disk's own speed. */
+  /** The durations of fsyncs that background I/O did not delay, which show the disk's own speed. */
   readonly syncTimes = new SyncTimes();
   /** Bytes appended to the logs, except by replicas that are catching up. */
   appendedBytes = 0;
@@ -44,7 +44,7 @@ export class Pacer {
     return this.#isAwaited || this.clock.nowMs() - this.#awaitedMs < IDLE_MS;
   }
 
-  /** The node is shutting down. */
+  /** Disables pacing at shutdown. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -58,7 +58,7 @@ export class Pacer {
     if (this.#isAwaited) this.#awaitedMs = endedMs;
     this.#isAwaited = false;
     const tookMs = endedMs - beganMs;
-    // An fsync that began between two steps is ahead of the second, so even a slow disk shows its own latency.
+    // An fsync that starts between two steps does not queue behind the second, so it shows the disk's own latency.
     const isUndisturbed = beganMs >= this.#gap.fromMs && beganMs < this.#gap.endMs;
     if (isUndisturbed) this.#quietMs = nextQuietMs(this.#quietMs, tookMs);
     if (!isUndisturbed && isDelayed(this.#quietMs, tookMs)) this.delayedSyncs++;
@@ -76,7 +76,7 @@ export class Pacer {
   }
 }
 
-/** One sequence of steps. */
+/** One background job, whose I/O is split into paced steps. */
 export class PacedJob {
   #pace = FIRST_PACE;
   /** The counters at the end of the previous step. */

@@ -1,11 +1,11 @@
 /**
- * Frees the space of deleted files in paced steps. Unlinking a large file frees all its blocks in one call, and fsyncs
- * wait while the device discards them.
+ * Frees the disk space of deleted files in paced steps. Unlinking a large file frees all its blocks in one call, and
+ * fsyncs wait while the device discards them.
  *
- *   pin the file ─▶ unlink it ─▶ sync its directory ─▶ queue ─▶ shrink, pause, shrink … ─▶ release
+ *   pin (open) the file ─▶ unlink it ─▶ sync its directory ─▶ queue ─▶ shrink, pause, shrink … ─▶ release
  *
- * Names disappear in the same order as without pacing, and only a file without a name shrinks. So recovery never sees
- * a shortened segment: after a crash, the file system frees the rest.
+ * Files are unlinked in the same order as without pacing, and only unlinked files are shrunk. Recovery therefore never
+ * sees a shortened segment: after a crash, the file system frees the remaining blocks.
  */
 import { parentFolder } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type PinnedFile } from "../../../platform/world/disk.js";
@@ -16,11 +16,11 @@ import { PacedJob, type Pacer } from "./pacer.js";
 
 /** Each pinned file takes a descriptor. Beyond this limit, files are unlinked without pacing. */
 export const PINNED_MAX = 16;
-/** One file waits while another shrinks, so that a backlog is one job. */
+/** Keeps one file queued while another shrinks, so that a backlog is paced as one continuous job. */
 const READY_BELOW = 2;
 
 export class Reclaimer {
-  /** The first file is being shrunk. */
+  /** The unlinked files whose space is not yet free. The first one is being shrunk. */
   readonly #queue: PinnedFile[] = [];
   #pinned = 0;
   #isInterrupted = false;
@@ -33,7 +33,7 @@ export class Reclaimer {
     readonly pacer: Pacer,
   ) {}
 
-  /** Callers with many files wait for this before each, while they hold no lock. */
+  /** Waits for queue capacity. Callers that remove many files await this before each one, without holding a lock. */
   async ready(): Promise<void> {
     while (this.#queue.length >= READY_BELOW) await this.#freeing;
   }
@@ -43,7 +43,7 @@ export class Reclaimer {
     while (this.#queue.length > 0) await this.#freeing;
   }
 
-  /** Never pauses. @param unlink removes the file, and is called in this turn */
+  /** Unlinks a file without waiting for pacing. @param unlink performs the removal, and is called synchronously */
   remove(path: string, unlink = () => this.room.disk.unlink(path)): Promise<void> {
     const file = this.#pin(path);
     return file === null ? unlink() : this.#removePinned(path, file, unlink);
@@ -60,7 +60,7 @@ export class Reclaimer {
     if (!this.#isInterrupted) await disk.removeTree(directory);
   }
 
-  /** The paths of the segments that take more than one step. */
+  /** Returns the paths of the segments that are too large to free in one step. */
   async largeFiles(directory: string): Promise<readonly string[]> {
     const entries = await this.room.disk.list(directory, (name) => name.includes(".log"));
     return entries.filter(({ bytes }) => bytes > STEP_MIN_BYTES).map(({ name }) => `${directory}/${name}`);
@@ -104,7 +104,7 @@ export class Reclaimer {
   async #free(file: PinnedFile, job: PacedJob): Promise<void> {
     let { bytes } = file;
     while (this.pacer.isPacing && bytes > job.stepBytes) {
-      // The cut is aligned, or the file system would write the block in which it falls.
+      // Align the new size, because the file system would otherwise rewrite the partial block.
       const rest = Math.ceil((bytes - job.stepBytes) / STEP_MIN_BYTES) * STEP_MIN_BYTES;
       if (!(await job.step(bytes - rest, () => file.shrink(rest)))) break;
       bytes = rest;

@@ -35,7 +35,7 @@ export interface ProducerLookup {
 
 export type BatchContext = Pick<LeaderAppend, "origin" | "guard" | "orderFacts">;
 
-/** Row 1. `isPrecaution` means that no rejection of this producer is remembered yet. */
+/** The result for row 1 of the table above. `isPrecaution` means that no rejection of this producer is on record. */
 type Retry = {
   readonly kind: "retry";
   readonly error: AppendError;
@@ -45,7 +45,7 @@ type Retry = {
 
 const APPEND: Verdict = { kind: "append" };
 
-/** Reads only its arguments, and changes nothing. */
+/** Applies the table above. Has no side effects. */
 export function decideBatch(
   header: BatchHeader,
   producers: ProducerLookup,
@@ -69,7 +69,7 @@ export function decideBatch(
   return checkNextSequence(header, known) ?? checkTransaction(header, known, producers, context) ?? APPEND;
 }
 
-/** Row 1. */
+/** Whether the batch may have overtaken an earlier batch that is still in flight (row 1). */
 function mayOvertake(sequence: number, order: OrderFacts): boolean {
   // The earlier batch may have gone to the previous leader, or its rejection may not have been remembered.
   if (order.rejected === null) return order.retriesInOrder && (order.isNewLeader || order.isIncomplete);
@@ -78,7 +78,7 @@ function mayOvertake(sequence: number, order: OrderFacts): boolean {
   return precedes(order.rejected, sequence) && order.recentlyRejected === null;
 }
 
-/** Rows 3 and 4. */
+/** Detects duplicates and out-of-order sequences (rows 3 and 4). */
 function checkNextSequence(header: BatchHeader, known: Readonly<Producer>): Verdict | null {
   const { producerEpoch, baseSequence } = header;
   if (producerEpoch !== known.epoch)
@@ -97,7 +97,7 @@ function checkNextSequence(header: BatchHeader, known: Readonly<Producer>): Verd
   return outOfOrder(header, `sent sequence ${baseSequence}, expected ${expected}`);
 }
 
-/** Rows 5 to 7 (KIP-890). */
+/** Checks the producer epoch and the transaction state (rows 5 to 7, KIP-890). */
 function checkTransaction(
   header: BatchHeader,
   known: Readonly<Producer> | undefined,
@@ -118,7 +118,7 @@ function checkTransaction(
     : reject("INVALID_TXN_STATE", `producer ${id} has an open transaction on this partition`);
 }
 
-/** Rows 8 and 9. */
+/** Checks the sequence of a producer that has no previous batch in this partition (rows 8 and 9). */
 function checkFirstSequence(header: BatchHeader, { guard }: BatchContext, order?: OrderFacts): Verdict | null {
   const { baseSequence } = header;
   const rejected = order?.recentlyRejected ?? null;

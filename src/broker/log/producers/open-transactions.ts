@@ -1,7 +1,10 @@
-/** Tracks a partition's open transactions, and ended ones whose marker is not committed yet: together they limit what a read-committed reader may see. */
+/**
+ * Tracks a partition's open transactions, and ended ones whose marker is not committed yet: together they limit what a
+ * read-committed reader may see.
+ */
 import type { AbortedTransaction } from "./transactions.js";
 
-/** Its marker may still be lost with the leader. */
+/** A transaction whose marker is not committed yet, and could be lost if the leader fails. */
 export interface EndedTransaction {
   readonly first: number;
   readonly marker: number;
@@ -12,16 +15,18 @@ interface Opened {
   readonly first: number;
 }
 
-/** Closed transactions that may stay in the order before it is rebuilt. */
+/** Slack for stale entries of closed transactions in `#order` before it is rebuilt. */
 const CLOSED_MAX = 64;
 
-/** Called for each fetch and each move of the high watermark, so every lookup has a constant cost, however many transactions are open. */
+/** Lookups take amortized constant time, because they run for every fetch and every high watermark change. */
 export class OpenTransactions {
   /** First offset of each producer's open transaction. */
   readonly #since = new Map<bigint, number>();
-  /** The same by offset, with some that are closed already; null if it has to be rebuilt. */
+  /** The open transactions ordered by first offset, plus stale closed ones. Null if the order must be rebuilt. */
   #order: Fifo<Opened> | null = new Fifo([]);
-  /** In order of their markers. One that began earlier and ends later replaces those before it, so first offsets rise as well. */
+  /**
+   * Ended transactions in marker order. A new entry replaces those that began after it, so first offsets also increase.
+   */
   readonly #ended = new Fifo<EndedTransaction>([]);
 
   get size(): number {
@@ -43,7 +48,10 @@ export class OpenTransactions {
     return null;
   }
 
-  /** First offset that a read-committed reader may not see yet. Drops transactions whose marker lies below the high watermark. */
+  /**
+   * First offset that a read-committed reader may not see yet. Drops transactions whose marker lies below the high
+   * watermark.
+   */
   unstableFrom(highWatermark: number): number | null {
     while ((this.#ended.first?.marker ?? Infinity) < highWatermark) this.#ended.shift();
     const ended = this.#ended.first;
@@ -72,7 +80,7 @@ export class OpenTransactions {
     return { producerId, firstOffset: first, lastOffset: end.marker, lastStable: this.first ?? end.marker + 1 };
   }
 
-  /** For snapshots: recovery does not read the log before them. */
+  /** The ended transactions, which a snapshot must store because recovery does not read the log before the snapshot. */
   get ended(): readonly EndedTransaction[] {
     return this.#ended.items;
   }

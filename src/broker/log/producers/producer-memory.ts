@@ -1,17 +1,17 @@
-/** Counts the producer state of all logs of a broker, led or followed. */
+/** Accounts for the memory used by producer state in all leader and follower logs of a broker. */
 import type { MemoryShare } from "../../../platform/world/memory.js";
 import type { World } from "../../../platform/world/world.js";
 import type { ProducerKey } from "./producer-table.js";
 
-/** One producer in one partition: its row and its entry in the table's Map. */
+/** The memory per producer and partition: a table row and its Map entry. */
 export const ENTRY_BYTES = 216;
-/** One producer id, however many partitions it writes to. */
+/** The memory per producer id, regardless of how many partitions it writes to. */
 export const ID_BYTES = 40;
-/** A partition's snapshot is taken between two batches and cannot be sliced, so its size is limited. */
+/** The producer limit per partition, because a snapshot is taken synchronously between two batches. */
 export const PARTITION_ENTRIES_MAX = 1_000_000;
-/** Every partition may have this many entries under any limit. */
+/** Every partition may have this many producers, regardless of memory limits. */
 export const PARTITION_ENTRIES_MIN = 8;
-/** Growing a single Map of a million ids would block the event loop. */
+/** The ids are sharded over this many Maps, because resizing one Map of a million ids would block the event loop. */
 const MAPS = 31;
 const LOG_INTERVAL_MS = 60_000;
 

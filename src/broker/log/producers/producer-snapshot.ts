@@ -25,7 +25,7 @@ const BATCHES_AT = 8;
 const BATCHES_HEAD_BYTES = 9;
 const PAIR_BYTES = 16;
 
-/** Work that yields after each producer. */
+/** A generator that yields after each producer, so that the caller can pause. */
 type Steps<Result> = Generator<void, Result>;
 
 const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -51,7 +51,7 @@ export function encodeSnapshot({ table }: Producers): Buffer {
   return bytes;
 }
 
-/** What does not fit into Kafka's snapshot. */
+/** Encodes the `.producers` file, which holds the state that Kafka's snapshot format lacks. */
 export function encodeBatches({ table, transactions: { ended } }: Producers): Buffer {
   const { size } = table;
   let pairAt = BATCHES_AT;
@@ -87,7 +87,7 @@ export function encodeBatches({ table, transactions: { ended } }: Producers): Bu
   return bytes;
 }
 
-/** Null for a corrupt file: an older snapshot and the log give the same state. */
+/** Returns null for a corrupt file. The state can then be rebuilt from an older snapshot and the log. */
 export function decodeSnapshot(bytes: Uint8Array, nowMs: number): Producers | null {
   return finish(readEntries(bytes, nowMs));
 }

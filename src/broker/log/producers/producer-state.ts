@@ -28,13 +28,16 @@ import { VerificationGuards } from "./verification-guards.js";
 
 export { CACHED_BATCHES, type CachedBatch, type Producer };
 
-/** How late a marker of an earlier coordinator may arrive, as TCP retries for so long. Only the state of its producer refuses it: it would end the next transaction. */
+/**
+ * How late a previous coordinator's marker may arrive, given TCP retransmissions. Producer state is kept at least this
+ * long to fence such a marker, which would otherwise end the producer's next transaction.
+ */
 const MARKER_LATE_MS = 15 * 60_000;
 /** A record's timestamp precedes its append by up to the producer's delivery timeout. */
 const DELIVERY_MS = 120_000;
-/** Above this fraction of a limit, producers that are known only from history expire by their timestamps. */
+/** Above this fraction of a memory limit, producers known only from replayed batches expire by record timestamp. */
 const HISTORY_FILL = 0.4;
-/** Rows that are checked for each producer that history adds. At most about a quarter of the table is then stale. */
+/** Rows checked for expiry whenever replay adds a producer. At most about a quarter of the table is then stale. */
 const HISTORY_CHECKS = 4;
 const SEQUENCE_MAX = 0x7fffffff;
 
@@ -66,7 +69,9 @@ export class Producers {
     await world.slices.forEach("loading producers", this.table.rows.keys(), (key) => memory.count(key, 1));
   }
 
-  /** Frees the producers of a log that is closed. Open transactions still hold back its last readers. */
+  /**
+   * Frees the producer state of a closed log. Open transactions are kept, because they still limit remaining readers.
+   */
   release(): void {
     const { rows } = this.table;
     const memory = this.#memory;
@@ -141,7 +146,8 @@ export class Producers {
         "TRANSACTION_COORDINATOR_FENCED",
         `transaction marker has coordinator epoch ${coordinatorEpoch}, but the current coordinator epoch is ${known.coordinatorEpoch}`,
       );
-    // If epochs rise, a marker has the next epoch already. One with the open transaction's epoch belongs to the transaction before, and is late.
+    // With an epoch bump per transaction, a marker carries the next epoch. A marker with the open transaction's own
+    // epoch is a late marker of the previous transaction.
     const least = end.epochRises && known.openSince !== null ? known.epoch + 1 : known.epoch;
     if (producerEpoch >= least) return APPEND;
     return refusal(
@@ -151,10 +157,10 @@ export class Producers {
   }
 
   /**
-   * Updates the state by a batch that is in the log. Refuses nothing.
-   * @param marker of a control batch that ends a transaction, else null
-   * @param history set if the leader may have accepted the batch long ago
-   * @returns the aborted transaction that its marker closes, for the index of aborted transactions
+   * Updates the state for a batch that is already in the log, without validating it.
+   * @param marker the transaction marker in a control batch, otherwise null
+   * @param history set if the batch is replayed, so that the leader may have accepted it long ago
+   * @returns the entry for the aborted transaction index if the marker aborts a transaction, otherwise null
    */
   apply(
     header: BatchHeader,
@@ -199,7 +205,10 @@ export class Producers {
     return this.transactions.close(header.producerId, known.openSince, end);
   }
 
-  /** Drops producers that sent nothing for `expirationMs` and have no open transaction. Those that had one stay until no marker of it can be under way. */
+  /**
+   * Removes producers that have been idle for `expirationMs` and have no open transaction. Transactional producers are
+   * kept until no late marker can arrive.
+   */
   expire(nowMs: number, expirationMs: number): void {
     for (let row = this.size - 1; row >= 0; row--) this.#expireRow(row, nowMs, expirationMs);
     this.guards.expire(nowMs);
@@ -224,9 +233,10 @@ export class Producers {
   }
 
   /**
-   * A log has every producer of its retention period, and the leader only those of the last day. The log does not say
-   * when a batch arrived, so a replica that runs short of memory while it replays history uses timestamps, as Kafka
-   * always does. Using the log's largest timestamp protects a producer that writes old records among current ones.
+   * Expires producers while old batches are replayed. A log contains every producer of its retention period, whereas
+   * the leader keeps only the last day's. Arrival times are not stored, so a replica that runs low on memory during
+   * replay uses record timestamps, as Kafka always does. Using the log's largest timestamp protects a producer that
+   * writes old timestamps among current records.
    */
   #expireHistory(nowMs: number, expirationMs: number): void {
     for (let i = 0; i < HISTORY_CHECKS && this.#isCrowded(); i++) {

@@ -19,9 +19,9 @@ export interface Producer {
   epoch: number;
   coordinatorEpoch: number;
   lastTimestampMs: number;
-  /** When its last batch or marker arrived; for expiry. */
+  /** The arrival time of the producer's last batch or marker, used for expiration. */
   usedMs: number;
-  /** The log's largest timestamp at its last batch, if that batch was replayed as history; otherwise -1. */
+  /** The log's largest timestamp as of the producer's last batch, if that was a replayed old batch; otherwise -1. */
   historyMs?: number;
   /** First offset of its open transaction. */
   openSince: number | null;
@@ -193,7 +193,8 @@ export function getLong(view: DataView, at: number): number {
 }
 
 export function setLong(view: DataView, at: number, value: number): void {
-  view.setInt32(at, Math.min(0x7fffffff, Math.floor(value / 2 ** 32))); // the largest int64 rounds up as a number
+  // Clamp, because the largest int64 rounds up when it is converted to a number.
+  view.setInt32(at, Math.min(0x7fffffff, Math.floor(value / 2 ** 32)));
   view.setUint32(at + 4, value);
 }
 

@@ -1,4 +1,7 @@
-/** The index of aborted transactions, whose records a read-committed reader skips. `.txnindex` files have Kafka's format. */
+/**
+ * The index of aborted transactions, whose records a read-committed reader skips. `.txnindex` files have Kafka's
+ * format.
+ */
 import { crc32c } from "../../../platform/base/crc32c.js";
 import { CodecError } from "../../../protocol/records/codec-support.js";
 import { readControlRecord } from "../../../protocol/records/control.js";
@@ -8,7 +11,7 @@ import { readRecords, RecordFault } from "../../../protocol/records/record.js";
 export interface Marker {
   readonly commit: boolean;
   readonly coordinatorEpoch: number;
-  /** Only the leader knows it: the marker has the epoch of the next transaction. */
+  /** Whether the marker carries the next transaction's epoch. Only the leader knows this. */
   readonly epochRises?: boolean;
 }
 
@@ -17,7 +20,7 @@ export interface AbortedTransaction {
   readonly firstOffset: number;
   /** The marker's offset. */
   readonly lastOffset: number;
-  /** Last stable offset once this one was closed. */
+  /** The last stable offset after this transaction ended. */
   readonly lastStable: number;
 }
 
@@ -58,14 +61,14 @@ export function encodeAborted(entries: readonly AbortedTransaction[]): Buffer {
   return bytes;
 }
 
-/** Stored in a file beside the entries: Kafka's format has no checksum, and a flipped bit would show readers aborted data. */
+/** Computes the `.txnsum` contents. Kafka's format has no checksum, and a bit flip could expose aborted records. */
 export function abortedChecksum(entries: Uint8Array): Buffer {
   const sum = Buffer.alloc(4);
   sum.writeUInt32BE(crc32c(entries));
   return sum;
 }
 
-/** Stops before an incomplete entry, and before one that does not rise. */
+/** Decodes entries up to the first incomplete, invalid or out-of-order one. */
 export function decodeAborted(bytes: Uint8Array): AbortedTransaction[] {
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const entries: AbortedTransaction[] = [];
@@ -88,11 +91,15 @@ export function decodeAborted(bytes: Uint8Array): AbortedTransaction[] {
   return entries;
 }
 
-/** The end of a transaction in a control batch. Null for other kinds, and for a damaged one, which its checksum reveals. */
+/**
+ * Parses the transaction marker in a control batch. Returns null for other control types, and for a corrupt batch,
+ * which checksum verification reports separately.
+ */
 export function readMarker(batch: Uint8Array, position: number, bytes: number): Marker | null {
   try {
     const [record] = readRecords(batch.subarray(position, position + bytes));
-    const { type, coordinatorEpoch } = readControlRecord(record ?? { key: null, value: null }); // compaction may have removed the record
+    // Compaction may have removed the record.
+    const { type, coordinatorEpoch } = readControlRecord(record ?? { key: null, value: null });
     return coordinatorEpoch === null ? null : { commit: type === "commit", coordinatorEpoch };
   } catch (error) {
     if (error instanceof RecordFault || error instanceof CodecError) return null;

@@ -1,11 +1,14 @@
-/** Producers whose transactions are being verified with their coordinator, so that a response that comes after the transaction's end is ignored (KIP-890). */
+/**
+ * Producers whose transactions are being verified with their coordinator, so that a response that comes after the
+ * transaction's end is ignored (KIP-890).
+ */
 import type { VerificationGuard, VerifiedProducer } from "../types.js";
 
-/** Pending verifications of a broker. Beyond it a partition drops its oldest, which is then verified again. */
+/** The limit on a broker's pending verifications. Above it, a partition evicts its oldest, which must be repeated. */
 const GUARDS_MAX = 10_000;
-/** A partition keeps this many, however many the others have. */
+/** Each partition may keep this many guards, even above the broker's limit. */
 const PARTITION_GUARDS_MIN = 16;
-/** A refused producer may never retry. */
+/** Guards expire after this time, because a rejected producer may never retry. */
 const KEPT_MS = 10 * 60_000;
 
 export class VerificationGuards {
@@ -14,7 +17,7 @@ export class VerificationGuards {
   /** Oldest first. */
   readonly #byProducer = new Map<bigint, { readonly guard: VerificationGuard; sinceMs: number }>();
 
-  /** Batches of one epoch share a guard: they may come on several connections. */
+  /** Batches of the same producer epoch share a guard, because they may arrive on different connections. */
   begin(producer: VerifiedProducer, nowMs: number): VerificationGuard {
     const { producerId, producerEpoch } = producer;
     const before = this.#byProducer.get(producerId);
@@ -36,14 +39,14 @@ export class VerificationGuards {
     return guard !== null && guard === this.#byProducer.get(producerId)?.guard && guard.producerEpoch === producerEpoch;
   }
 
-  /** The transaction has begun here: its next batches need no guard. */
+  /** Removes the producer's guard, for example because its transaction has begun in this partition. */
   end(producerId: bigint): void {
     if (this.#byProducer.delete(producerId)) this.total.guards--;
   }
 
   /**
-   * A marker invalidates the guards of the transaction that it ends and of earlier ones. If epochs rise with each transaction, the marker has the next epoch, whose first batch
-   * may be waiting for verification already: that guard stays.
+   * A marker invalidates the guards of its own and earlier transactions. With an epoch bump per transaction, the marker
+   * carries the next epoch. That epoch's guard is kept, because its first batch may already be awaiting verification.
    */
   onMarker({ producerId, producerEpoch }: VerifiedEpoch, epochRises: boolean): void {
     const guard = this.#byProducer.get(producerId)?.guard;

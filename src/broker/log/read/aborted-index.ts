@@ -1,6 +1,7 @@
 /**
- * The aborted transactions whose markers lie in one segment. Saved entries stay in the `.txnindex` file; memory holds a
- * summary of each block of them. No batch confirms an entry, so each block is verified by its checksum when it is read.
+ * The aborted transactions whose markers are in one segment. Saved entries stay in the `.txnindex` file, and memory
+ * holds only a summary of each block of entries. Entries cannot be cross-checked against a batch, so each block's
+ * checksum is verified when it is read.
  */
 import { crc32c } from "../../../platform/base/crc32c.js";
 import { DiskFault } from "../../../platform/world/disk.js";
@@ -15,25 +16,25 @@ import {
 import type { PageCache, PageTable } from "./page-cache.js";
 import type { Search } from "./search.js";
 
-/** An entry as an object. */
+/** The estimated heap size of one decoded entry. */
 const HEAP_BYTES = 128;
 const LOAD_BYTES = 4096 * ENTRY_BYTES;
 
 interface Block {
   readonly count: number;
-  /** The lowest of its entries. */
+  /** The lowest first offset of the block's entries. */
   readonly firstOffset: number;
-  /** The highest of its entries. */
+  /** The highest marker offset of the block's entries. */
   readonly lastOffset: number;
   readonly lastStable: number;
-  /** Covers the file from its start to the end of this block. */
+  /** The CRC of the file from its start to the end of this block. */
   readonly crc: number;
 }
 
 export class AbortedIndex {
   /** The file lacks entries, has surplus ones, or is not synced. */
   isDirty = true;
-  /** Read in place of the path while compaction renames the file. */
+  /** The handle to read from, instead of the path, while compaction renames the file. */
   renamedFile: PooledFile | null = null;
   /** All but the last have `cache.pageEntries` entries. */
   #blocks: Block[] = [];
@@ -94,7 +95,7 @@ export class AbortedIndex {
 
   /** Adds the transactions that overlap [from, upTo) to `found`. @returns whether later segments may have more */
   *collect(path: string, from: number, upTo: number, found: AbortedTransaction[]): Search<boolean> {
-    // Entries may be saved between two reads, so the search keeps to the present division.
+    // Capture the current split between saved and unsaved entries, because a save may happen between two reads.
     const unsaved = this.#unsaved;
     const last = this.#blocks.at(-1);
     const count = this.#blocks.length;
@@ -107,7 +108,7 @@ export class AbortedIndex {
     return (unsaved.at(-1)?.lastStable ?? -1) < upTo;
   }
 
-  /** An index of the same file with the markers below `end`: this one if it has no others. */
+  /** Returns an index of the same file with only the markers below `end`, or `this` if none are excluded. */
   *below(path: string, end: number): Search<AbortedIndex> {
     if (((this.#unsaved.at(-1) ?? this.#blocks.at(-1))?.lastOffset ?? -1) < end) return this;
     const kept = new AbortedIndex(this.cache);

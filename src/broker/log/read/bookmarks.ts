@@ -1,6 +1,6 @@
 /**
- * Where the last cold reads of a log have ended. Such a read also gets the next header, so that a sequential reader's
- * next fetch needs one trip through the thread pool instead of two or three.
+ * Caches the positions at which a log's last cold reads ended. A cold read also reads the next batch header, so a
+ * sequential reader's next fetch needs one thread pool round trip instead of two or three.
  */
 import { HEADER_BYTES, MAGIC, readBatchHeader } from "../../../protocol/records/batch.js";
 import type { Segment } from "../segment.js";
@@ -19,7 +19,10 @@ export interface Place {
 export class Bookmarks {
   #marks: readonly (Place & { readonly file: object; readonly layout: number })[] = [];
 
-  /** @param header follows the plan's bytes. @param layout the log's when the read began */
+  /**
+   * @param header the batch header that follows the plan's bytes
+   * @param layout the log's layout version when the read began
+   */
   note({ ranges, next, stamps }: ReadPlan, header: Uint8Array, layout: number): void {
     const range = ranges.at(-1);
     const {
@@ -30,7 +33,7 @@ export class Bookmarks {
       magic,
       recordCount,
     } = readBatchHeader(header);
-    // A rough plan ends at an index entry, which has to agree with its batch.
+    // An approximate (`isRough`) plan ends at an index entry, which must match its batch.
     if (range === undefined || stamps?.isRough !== true || last !== next) return;
     if (magic !== MAGIC || bytes < HEADER_BYTES || recordCount <= 0) return;
     const others = this.#marks.filter((mark) => mark.base !== stamps.first).slice(1 - BOOKMARKS_MAX);
@@ -40,7 +43,7 @@ export class Bookmarks {
     ];
   }
 
-  /** The batch that begins at `from`, if it is known. It has records. */
+  /** Returns the cached position of the non-empty batch that begins at `from`, or null. */
   find({ file, written }: Segment, from: number, layout: number): Place | null {
     const mark = this.#marks.find((one) => one.base === from && one.file === file && one.layout === layout);
     return mark !== undefined && mark.position + mark.bytes <= written ? mark : null;

@@ -1,19 +1,24 @@
-/** Verifies the batches of a read: the fields that no checksum covers always, and checksums if they come from the disk. */
+/**
+ * Verifies the batches of a read. Header fields outside the checksum are always checked, and checksums are verified if
+ * the data came from disk.
+ */
 import { crc32c } from "../../../platform/base/crc32c.js";
 import { CHECKSUM_FROM, FIELD_AT, HEADER_BYTES, LOG_OVERHEAD_BYTES, MAGIC } from "../../../protocol/records/batch.js";
 import { LogError, type PlanStamps, type ReadPlan } from "../types.js";
 
 /**
- * A rough plan ends before the first batch in doubt, which may only be a wrong index entry: the next read begins there, and finds out.
+ * An approximate (`isRough`) plan is cut short before the first suspect batch, because the cause may only be a bad
+ * index entry. The next read starts at that batch and resolves the question.
  *
- * @param parts the plan's bytes, split anywhere
- * @returns how many of them may be served
- * @throws LogError "corrupt-batch" with the first offset in doubt
+ * @param parts the plan's bytes, split at arbitrary positions
+ * @returns the number of bytes that may be served
+ * @throws LogError "corrupt-batch" with the first suspect offset
  */
 export function checkBatches(parts: readonly Uint8Array[], plan: ReadPlan, stamps: PlanStamps): number {
   const bytes = new Pieces(parts);
   let next = stamps.first;
-  // Of the batches that are right. One behind a gap is so once its successor is seen to begin after it: ordered-walk.ts.
+  // The size and end offset of the verified prefix. A batch after an offset gap counts as verified only once the next
+  // batch is known to start after it (ordered-walk.ts).
   let goodBytes = 0;
   let goodNext = next;
   while (bytes.left >= HEADER_BYTES) {
@@ -51,7 +56,7 @@ const NO_HEADER: DataView = new DataView(new ArrayBuffer(0));
 
 class Pieces {
   left: number;
-  /** After `peek`. */
+  /** The view that contains the next batch header. Set by `peek`. */
   header = NO_HEADER;
   #viewed: Uint8Array | null = null;
   #part = 0;
@@ -63,7 +68,7 @@ class Pieces {
 
   /** Puts the next header into `header`, copied only if it is split. @returns its position there */
   peek(): number {
-    const here = this.parts[this.#part] as Uint8Array; // a header is left
+    const here = this.parts[this.#part] as Uint8Array; // the caller has checked that a header remains
     const isSplit = here.length - this.#at < HEADER_BYTES;
     const bytes = isSplit
       ? Buffer.concat([here.subarray(this.#at), ...this.parts.slice(this.#part + 1)], HEADER_BYTES)
@@ -83,7 +88,8 @@ class Pieces {
   sum(count: number): number {
     let sum = 0;
     for (let wanted = count; wanted > 0;) {
-      const bytes = (this.parts[this.#part] as Uint8Array).subarray(this.#at, this.#at + wanted); // `count` are left
+      // The cast is safe, because at least `count` bytes remain.
+      const bytes = (this.parts[this.#part] as Uint8Array).subarray(this.#at, this.#at + wanted);
       sum = crc32c(bytes, sum);
       wanted -= bytes.length;
       this.skip(bytes.length);

@@ -1,16 +1,16 @@
 /**
- * Verifies the leader epoch of batches, which no checksum covers, by the log's list of epochs. That list comes from a file without a checksum: where two batches in a row
- * agree with each other and not with it, they are right.
+ * Verifies the leader epoch in batch headers, which the checksum does not cover, against the leader epoch cache. The
+ * cache's file has no checksum either, so two consecutive batches that agree with each other override the cache.
  */
 import type { LogState } from "../log-state.js";
 import { unlessDamaged } from "../recover/damaged-range.js";
 import type { Segment } from "../segment.js";
 import { placeIn, segmentOf } from "./place.js";
 
-/** For one read, whose batches come in order. */
+/** Checks the batches of one read, in order. */
 export class EpochCheck {
   readonly #cuts: number;
-  /** The epoch of the last batch that was right, and where that epoch ends. */
+  /** The epoch of the last verified batch, and the end offset of that epoch. */
   #epoch = -1;
   #end = -1;
 
@@ -21,7 +21,8 @@ export class EpochCheck {
   accepts(base: number, last: number, epoch: number): boolean {
     if (epoch === this.#epoch && base < this.#end) return true;
     const { log } = this;
-    if (log.closed || log.cuts !== this.#cuts || last < log.start) return true; // the list no longer describes this batch
+    // The leader epoch cache no longer covers this batch.
+    if (log.closed || log.cuts !== this.#cuts || last < log.start) return true;
     if (this.#contradicts(base, epoch))
       return this.#isWitness(last + 1, epoch) || this.#isWitness(base - 1, epoch, base);
     this.#epoch = epoch;

@@ -5,7 +5,7 @@ import { siblingPath } from "./index-files.js";
 import { segmentOf } from "./place.js";
 import type { Search } from "./search.js";
 
-/** Those that overlap [from, upTo), in the order of their markers. */
+/** Returns the aborted transactions that overlap [from, upTo), in marker order. */
 export function* findAborted(segments: readonly Segment[], from: number, upTo: number): Search<AbortedTransaction[]> {
   const found: AbortedTransaction[] = [];
   for (let i = segmentOf(segments, from); i < segments.length; i++) {

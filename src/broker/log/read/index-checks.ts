@@ -1,6 +1,6 @@
 /**
- * Loads the largest timestamps of a log's segments, and rebuilds indexes that turn out to be wrong. A rebuild waits for
- * the log's serial queue, so work in that queue must not await these methods.
+ * Loads the largest timestamps of a log's segments, and rebuilds indexes that are found to be corrupt. A rebuild waits
+ * for the log's serial queue, so tasks in that queue must not await these methods.
  */
 import type { LogLane } from "../log-lane.js";
 import type { LogState } from "../log-state.js";
@@ -21,7 +21,7 @@ export class IndexChecks {
     readonly lane: LogLane,
   ) {}
 
-  /** Afterwards `segment.max` is known, unless the segment has left the log. */
+  /** Ensures that `segment.max` is loaded, unless the segment has been removed from the log. */
   loadMax(segment: Segment): Promise<void> {
     if (this.#loading?.segment !== segment)
       this.#loading = { segment, done: this.#load(segment).finally(() => (this.#loading = null)) };
@@ -34,7 +34,7 @@ export class IndexChecks {
     if (!wasOpen && segment.sealed && !segment.file.dirty) segment.file.close();
   }
 
-  /** Precedes a deletion by time. */
+  /** Verifies a segment's largest timestamp before time-based retention deletes the segment. */
   async verifyMax(segment: Segment, depth: "complete" | "every-batch"): Promise<void> {
     if (segment.maxCheck === "partial" && segment.written === segment.bytes) await this.#check(segment, depth);
   }
@@ -72,7 +72,7 @@ export class IndexChecks {
     await this.repair(segment);
   }
 
-  /** Batches that are appended meanwhile get no entries, which only makes a search among them longer. */
+  /** Rebuilds a segment's indexes. Batches appended meanwhile get no entries, which only slows searches among them. */
   async #rebuild(segment: Segment): Promise<void> {
     const { services, indexIntervalBytes, key } = this.state;
     const isCurrent = this.#guard(segment);
@@ -85,7 +85,7 @@ export class IndexChecks {
     const isWhole =
       (await services.searches.later(unlessCorrupt(indexAll(walk, rebuilt, intervalBytes)), isCurrent)) !== null;
     if (!isCurrent()) return;
-    // The records behind a corrupt header may be as young as the file.
+    // Records after a corrupt header are unreadable, so assume that they are as recent as the last write.
     if (!isWhole && segment.max === undefined)
       rebuilt.max = {
         timestampMs: Math.max(rebuilt.max?.timestampMs ?? 0, segment.lastAppendMs),
@@ -95,7 +95,7 @@ export class IndexChecks {
     rebuilt.seal();
     if ((last?.timestampMs ?? -1) >= (segment.max?.timestampMs ?? -1)) segment.max = last;
     segment.maxCheck = isWhole ? "complete" : "unreadable";
-    // Only the old offset index leads to the batches behind a corrupt header.
+    // Batches after a corrupt header can be reached only through the old offset index.
     const keepsOffsets = !isWhole && !segment.offsets.needsRebuild;
     await this.lane.unlessWaiting(async () => {
       if (!isCurrent()) return;

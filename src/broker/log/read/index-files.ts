@@ -10,13 +10,15 @@ import type { IndexSource, PagedIndex } from "./paged-index.js";
 import { AbortedIndex } from "./aborted-index.js";
 import type { AbortedTransaction } from "../producers/transactions.js";
 
-/** A segment's unsaved entries are written at this size; at the smaller one while the node's share is tight. */
+/**
+ * A segment's unsaved index entries are written at this size. `tight` applies while the index cache is low on memory.
+ */
 const UNSAVED_MAX_BYTES = { usual: 32 * 1024, tight: 128 } as const;
 
 export class IndexFiles {
-  /** A rebuild holds the whole indexes of a segment in memory. */
+  /** Limits concurrent rebuilds, because each holds a segment's complete indexes in memory. */
   readonly rebuilds = new Semaphore(1);
-  /** A search by timestamp holds a scan buffer and a decompressed batch. */
+  /** Limits concurrent timestamp searches, because each holds a scan buffer and a decompressed batch. */
   readonly timeSearches = new Semaphore(4);
 
   constructor(
@@ -34,22 +36,23 @@ export class IndexFiles {
     segment.aborted?.release();
   }
 
-  /** Precedes the replacement of a segment's offset and time index. */
+  /** Frees the memory of a segment's offset and time indexes. Call before replacing them. */
   releaseSparse({ offsets, times }: Segment): void {
     offsets.release(this.cache);
     times.release(this.cache);
   }
 
-  /** Appends new entries to the files, in the page cache, and truncates surplus ones. */
+  /** Appends new entries to the index files and truncates stale ones, without syncing. */
   write(segment: Segment): void {
-    // Times first: if the disk fills up in between they must not lag behind, since a start takes the largest from them.
+    // Write the time index first. Startup reads the largest timestamp from it, so it must not lag behind the offset
+    // index if the disk fills up.
     for (const index of [segment.times, segment.offsets]) {
       writeTail(this.disk, pathOf(segment, index), index.bytes - index.unsavedBytes, index.encode());
       index.markSaved(this.cache);
     }
   }
 
-  /** As `write`. @returns false if the disk is full: the files then have fewer entries, or are rebuilt */
+  /** Like `write`. @returns false if the disk is full, which leaves the files incomplete or in need of a rebuild */
   writeIfRoom(segment: Segment): boolean {
     try {
       this.write(segment);
@@ -61,8 +64,8 @@ export class IndexFiles {
   }
 
   /**
-   * Called after appends, to bound the unsaved entries. A recovery may be interrupted, so for it nothing is truncated,
-   * and no checksum declares an incomplete transaction index valid.
+   * Writes index entries after appends to bound their memory. Recovery may be interrupted, so during recovery this
+   * truncates nothing, and writes no checksum that would validate an incomplete transaction index.
    */
   spill(segment: Segment, during: "appends" | "recovery" = "appends"): void {
     const { offsets, times, aborted } = segment;
@@ -85,7 +88,7 @@ export class IndexFiles {
     (segment.aborted ??= new AbortedIndex(this.cache)).append(entry);
   }
 
-  /** Makes the transaction index durable, except for the name of a new file. */
+  /** Writes and syncs the transaction index. The caller must sync the directory if the file is new. */
   async syncAborted(segment: Segment): Promise<void> {
     const { aborted } = segment;
     if (aborted === null) return;
@@ -104,7 +107,7 @@ export class IndexFiles {
     await syncFile(this.disk, pathOf(segment, segment.times));
   }
 
-  /** The checksum goes to the page cache only: if it does not match, the next start reads the batches. */
+  /** The checksum file is not synced. On a mismatch, the next startup rebuilds the index from the batches. */
   #writeAborted(segment: Segment, aborted: AbortedIndex): void {
     aborted.save((position, bytes) => writeTail(this.disk, siblingPath(segment, "txnindex"), position, bytes));
     writeTail(this.disk, siblingPath(segment, "txnsum"), 0, aborted.checksum);

@@ -1,11 +1,14 @@
-/** Reads what a plan says into pooled memory. */
+/** Executes read plans, reading into pooled buffers. */
 import { assert } from "../../../platform/base/assert.js";
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { HEADER_BYTES } from "../../../protocol/records/batch.js";
 import { checkBatches } from "./checksums.js";
 import { LogError, type FileRange, type LentBytes, type ReadPlan } from "../types.js";
 
-/** The most that one call reads: a longer range comes in several parts, so that none blocks the event loop and every buffer fits the pool. */
+/**
+ * The maximum size of one read call. Longer ranges are split, so that no read blocks the event loop for long and every
+ * buffer fits the pool.
+ */
 export const READ_MAX_BYTES = 1 << 20;
 
 /** Reads synchronously, from memory or the page cache. */
@@ -27,8 +30,8 @@ export function readNow(plan: ReadPlan, pool: BufferPool): LentBytes {
 }
 
 /**
- * Through the thread pool. All reads start in this turn, while the files exist.
- * @param onNextHeader gets the header after the plan's bytes, if the last buffer has space for it
+ * Reads through the thread pool. All reads start synchronously, while the files are known to exist.
+ * @param onNextHeader receives the batch header after the plan's bytes, if it fits into the last buffer
  */
 export async function readLater(
   plan: ReadPlan,
@@ -43,7 +46,7 @@ export async function readLater(
     buffers.push(buffer);
     return file.read(position, buffer.subarray(0, i === wanted.length - 1 ? bytes + HEADER_BYTES : bytes));
   });
-  const settled = await Promise.allSettled(reads); // all have ended: none writes into a released buffer
+  const settled = await Promise.allSettled(reads); // so that no read can write into a released buffer
   const parts: Uint8Array[] = [];
   for (let i = 0; i < wanted.length; i++) {
     const result = settled[i];

@@ -9,8 +9,9 @@ import type { TimeEntry } from "./time-index.js";
 const PARTIAL_BYTES = 64 * 1024;
 
 /**
- * A flipped bit shows in the batch that the entry names. Lost entries show in a later batch with a larger timestamp.
- * Timestamps usually rise, so that few batches follow; otherwise a complete check reads much of the segment.
+ * Checks `max` against its own batch, which detects a bit flip, and against later batches, where a larger timestamp
+ * reveals lost index entries. Timestamps usually increase, so few batches follow. Otherwise, a complete check reads
+ * much of the segment.
  */
 export function* checkMax(
   walk: OrderedWalk,
@@ -22,8 +23,8 @@ export function* checkMax(
 }
 
 /**
- * Also checks the batches before `max`. If a start has missed lost entries, later appends have added entries behind
- * the gap, and their timestamps may be lower than the lost ones.
+ * Like `checkMax`, but also checks the batches before `max`. If recovery overlooked lost index entries, later appends
+ * have added entries after the gap, whose timestamps may be lower than the lost ones.
  */
 export function* checkMaxForDeletion(
   walk: OrderedWalk,
@@ -61,7 +62,7 @@ function* holdsBefore(walk: OrderedWalk, max: TimeEntry): Search<boolean> {
   return true;
 }
 
-/** Reads the headers between time entries that are more than PARTIAL_BYTES apart. A start finds any shorter gap. */
+/** Checks the batches between time index entries more than `PARTIAL_BYTES` apart. Recovery detects shorter gaps. */
 function* holdsInGaps(walk: OrderedWalk, times: PagedIndex<TimeEntry>, max: TimeEntry): Search<boolean> {
   const { batch, indexes, segment } = walk;
   const { offsets } = segment;

@@ -1,6 +1,7 @@
 /**
- * Where batches lie in a segment, sparsely: an entry for one batch in every `index.interval.bytes`. Kafka's format: 8 bytes an
- * entry, the batch's last offset relative to the segment's base and its position, both int32, both strictly rising.
+ * A segment's sparse offset index, with one entry per `index.interval.bytes`. In Kafka's format, an entry has two
+ * strictly increasing int32 values: the batch's last offset relative to the segment's base offset, and its file
+ * position.
  */
 import { assert } from "../../../platform/base/assert.js";
 
@@ -17,13 +18,13 @@ export class OffsetIndex {
     this.#count = count;
   }
 
-  /** Stops at the first entry that does not rise: a preallocated file, or one that lost pages in a crash, ends with such entries. */
+  /** Decodes up to the first out-of-order entry, as found in a preallocated file or after a crash lost pages. */
   static decode(base: number, bytes: Uint8Array): OffsetIndex {
     const whole = bytes.length - (bytes.length % OFFSET_ENTRY_BYTES);
     const swapped = new Int32Array(whole / 4);
     const copy = Buffer.from(swapped.buffer, 0, whole);
     copy.set(bytes.subarray(0, whole));
-    copy.swap32(); // to the machine's order; all that Node runs on is little-endian
+    copy.swap32(); // converts to native byte order, which is assumed to be little-endian
     let count = 0;
     let lastRelative = -1;
     let lastPosition = 0;
@@ -68,13 +69,19 @@ export class OffsetIndex {
     return { offset: this.base + this.#relative(i), position: this.#position(i) };
   }
 
-  /** Position of an indexed batch that ends at or before `offset`; 0 when there is none. A scan from there finds `offset`. */
+  /**
+   * Position of an indexed batch that ends at or before `offset`; 0 when there is none. A scan from there finds
+   * `offset`.
+   */
   positionBefore(offset: number): number {
     const i = this.#floor(0, offset - this.base);
     return i < 0 ? 0 : this.#position(i);
   }
 
-  /** Last indexed batch that begins at or before `position` in the file: where, and its last offset. The segment's begin when there is none. */
+  /**
+   * Returns the last offset and position of the last indexed batch that begins at or before `position`, or else the
+   * start of the segment.
+   */
   batchBefore(position: number): { readonly offset: number; readonly position: number } {
     const i = this.#floor(1, position);
     return i < 0 ? { offset: this.base, position: 0 } : this.entry(i);

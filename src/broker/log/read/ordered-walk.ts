@@ -1,6 +1,7 @@
 /**
- * Walks over the headers of a segment, and verifies what no checksum covers by the order of the batches. One that begins where its predecessor ends has the right base offset.
- * One behind a gap, which compaction may have left, is right if it ends before its successor begins. An index entry is only a hint: it counts if its batch agrees.
+ * Iterates over a segment's batch headers, and uses their order to verify base offsets, which the checksum does not
+ * cover. A batch that begins where its predecessor ends is correct. A batch after a compaction gap is correct if it
+ * ends before its successor begins. An index entry is only a hint, and is trusted only if it matches its batch.
  */
 import { crc32c } from "../../../platform/base/crc32c.js";
 import { CHECKSUM_FROM, FIELD_AT } from "../../../protocol/records/batch.js";
@@ -19,11 +20,11 @@ const PIECE_BYTES = 256 * 1024;
 /** The default of `replica.fetch.response.max.bytes`. */
 const APPEND_MAX_BYTES = 10 * 1024 * 1024;
 
-/** All steps throw LogError "corrupt-batch", with the first offset that is in doubt. */
+/** Each step may throw LogError "corrupt-batch" with the first suspect offset. */
 export class OrderedWalk {
   /** The current header. */
   readonly batch: HeaderWalk;
-  /** The offset after the batch before the current one. */
+  /** The end offset of the previous batch. */
   #from = 0;
 
   constructor(
@@ -56,7 +57,7 @@ export class OrderedWalk {
     }
   }
 
-  /** @returns false if that batch is not there */
+  /** Moves to an index entry's position. @returns false if the batch there does not match the entry */
   *beginAt({ offset, position }: OffsetEntry): Search<boolean> {
     if ((yield* unlessCorrupt(this.batch.begin(position, this.segment.written))) !== true) return false;
     this.#from = this.batch.base;
@@ -74,11 +75,11 @@ export class OrderedWalk {
     } catch (error) {
       if (!(error instanceof LogError)) throw error;
     }
-    // The batch before may be the wrong one: in its offset, or in the length that led here.
+    // The corrupt batch may be the previous one, whose offset or length led to this position.
     throw this.#damaged(base === from && (yield* this.#isIntact(position, bytes)) ? last + 1 : from);
   }
 
-  /** Before the current batch is relied on without a step to the next. */
+  /** Verifies the current batch's offsets against its successor. Needed to trust a batch without calling `next`. */
   *confirm(): Search<void> {
     if (this.batch.base > this.#from && this.batch.last >= (yield* this.batch.nextBase()))
       throw this.#damaged(this.#from);
@@ -90,7 +91,8 @@ export class OrderedWalk {
   }
 
   /**
-   * Moves on to the first batch that ends at or after `offset`. If that lies in a gap, the batch before is verified: with a wrong length or count it would hide records.
+   * Advances to the first batch that ends at or after `offset`. If `offset` is in a gap, the preceding batch's checksum
+   * is verified, because a corrupt length or count could hide records.
    * @returns false at the end
    */
   *seek(offset: number): Search<boolean> {

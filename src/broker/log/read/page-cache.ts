@@ -1,7 +1,7 @@
-/** The index pages that a node keeps in memory, for all of its log directories. The least recently used go first. */
+/** An LRU cache of index pages, shared by all log directories of a node. */
 import type { MemoryShare } from "../../../platform/world/memory.js";
 
-/** The objects around a page's entries. */
+/** The heap overhead of one cached page. */
 const OVERHEAD_BYTES = 640;
 /** 4 KiB of an offset index. */
 const PAGE_ENTRIES_MAX = 512;
@@ -25,7 +25,7 @@ export class PageCache {
     this.pageEntries = Math.max(2, Math.min(PAGE_ENTRIES_MAX, Math.floor(share.limitBytes / 4096)));
   }
 
-  /** Entries that cannot be evicted take more than half of the share. */
+  /** Whether unsaved entries, which cannot be evicted, use more than half of the memory budget. */
   get isTight(): boolean {
     return this.#unsavedBytes > this.share.limitBytes / 2;
   }
@@ -39,7 +39,7 @@ export class PageCache {
     return page;
   }
 
-  /** Does nothing if the page does not fit: a search holds on to the page that it uses. */
+  /** Caches a page if it fits. Skipping it is safe, because a search keeps its own reference to the page. */
   put<Page extends object>(table: PageTable<Page>, number: number, page: Page, entryBytes: number): void {
     const replaced = table.get(number);
     if (replaced !== undefined) this.#evict(replaced);
@@ -54,7 +54,7 @@ export class PageCache {
     for (const page of table.values()) this.#evict(page);
   }
 
-  /** Counts entries that are in no file yet; a negative number releases them. */
+  /** Accounts for index entries that have not been written yet. A negative size releases them. */
   addUnsaved(bytes: number): void {
     this.#free(bytes);
     this.#unsavedBytes += bytes;

@@ -41,7 +41,7 @@ export const TIMES: IndexFormat<TimeEntry> = {
 
 export interface IndexHit<Entry> {
   readonly entry: Entry;
-  /** The number of entries before it. */
+  /** The entry's zero-based position in the index. */
   readonly rank: number;
 }
 
@@ -56,7 +56,7 @@ export class PagedIndex<Entry> {
   saved: number;
   /** The file is missing, torn, preallocated or out of order. Searches stay correct, but may be slow. */
   needsRebuild: boolean;
-  /** Its segment has left the log, or has another index. */
+  /** True once the segment has been removed from the log, or this index has been replaced. */
   isReleased = false;
   #unsaved: Entries<Entry> | null = null;
   #countedBytes = 0;
@@ -90,7 +90,7 @@ export class PagedIndex<Entry> {
     (this.#unsaved ??= this.format.decode(this.base, NO_BYTES, false)).append(key, value);
   }
 
-  /** The unsaved entries, as they go to the file. */
+  /** Encodes the unsaved entries in the file format. */
   encode(): Buffer {
     return this.#unsaved?.encode() ?? NO_BYTES;
   }
@@ -129,8 +129,8 @@ export class PagedIndex<Entry> {
   }
 
   /**
-   * The last of the first `limit` entries that `matches`. In a corrupt file it may be an earlier one that matches.
-   * @param matches true up to some entry, and false from there on
+   * Finds the last matching entry among the first `limit`. In a corrupt file, it may return an earlier match.
+   * @param matches must be true for a prefix of the entries and false for the rest
    */
   *findLast(source: IndexSource, matches: (entry: Entry) => boolean, limit = Infinity): Search<IndexHit<Entry> | null> {
     let best = this.#unsaved === null ? null : lastIn(this.#unsaved, this.saved, limit, matches);
@@ -139,7 +139,7 @@ export class PagedIndex<Entry> {
     const end = Math.min(limit, this.saved);
     let low = 0;
     let high = Math.ceil(end / pageEntries) - 1;
-    // Steps grow until they have passed the entry, and then halve the remaining pages.
+    // Exponential search until the entry is bracketed, then binary search over the remaining pages.
     for (let page = Math.min(this.#lastPage, high), step = 1; low <= high; step *= 4) {
       const hit = lastIn(yield* this.#page(source, page), page * pageEntries, end, matches);
       if (hit === null) {
@@ -170,7 +170,7 @@ export class PagedIndex<Entry> {
     const count = Math.min(cache.pageEntries, this.saved - first);
     const pages = (this.#pages ??= new Map<number, Entries<Entry>>());
     const cached = cache.get(pages, number);
-    if (cached?.count === count) return cached; // the last page grows
+    if (cached?.count === count) return cached; // the last page may have grown since it was cached
     const page = yield* this.#read(source, first, count);
     if (!this.isReleased) cache.put(pages, number, page, count * this.format.entryBytes);
     return page;

@@ -11,8 +11,8 @@ const LONG_WALK = { bytes: 4 * 1024 * 1024, steps: 64 } as const;
 export type { Place };
 
 /**
- * The first written batch of a segment that ends at or after `from`; with `skipsEmpty` the first of those that has records.
- * @throws LogError "corrupt-batch" for a damaged header on the way, which may lie below `from`
+ * Finds the segment's first written batch that ends at or after `from`. With `skipsEmpty`, it must have records.
+ * @throws LogError "corrupt-batch" if the search encounters a corrupt header, even below `from`
  */
 export function* placeIn(log: LogState, segment: Segment, from: number, skipsEmpty = false): Search<Place | null> {
   const known = log.bookmarks.find(segment, from, log.layout);

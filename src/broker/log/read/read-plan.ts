@@ -1,4 +1,7 @@
-/** Decides where the batches of a read lie: from the positions of the newest batches in memory, else from an index and a walk over headers. */
+/**
+ * Locates the batches of a read, using the cached positions of the newest batches or else an index lookup and a header
+ * scan.
+ */
 import { offset } from "../../../platform/base/ids.js";
 import { damagedError } from "../recover/damaged-range.js";
 import type { LogState } from "../log-state.js";
@@ -12,21 +15,23 @@ import type { OffsetEntry } from "./paged-index.js";
 
 export interface PlanOptions {
   readonly maxBytes: number;
-  /** Exclusive: batches that begin at or after it are left out; <= writtenEnd. */
+  /** Batches that begin at or after this offset are excluded. Must not exceed `writtenEnd`. */
   readonly upTo: number;
   readonly wholeFirstBatch: boolean;
-  /** The plan's `next` may lie within the batch that follows: cheaper, for readers who do not go on from there. */
+  /**
+   * Allows an approximate `next` that lies inside the following batch. Cheaper, if the reader does not resume there.
+   */
   readonly roughNext?: boolean;
-  /** Begins with the first batch that has records. Where none has below `upTo`, the plan holds those without, and says so (`isEmpty`). */
+  /** Skips leading empty batches. If all batches below `upTo` are empty, the plan includes them and sets `isEmpty`. */
   readonly skipsEmpty?: boolean;
   /** The plan may be an estimate (`ReadPlan.deferred`). Otherwise planning may block on the disk. */
   readonly defersCold?: boolean;
 }
 
-/** A response may be shorter by so much to save reading that header. */
+/** An approximate plan may fall short of the size limit by this much, to avoid reading the batch header at its end. */
 const ROUGH_BYTES = 128 * 1024;
 
-/** A read holds a file descriptor for each segment. */
+/** The maximum number of segments per read, because each needs a file descriptor. */
 const SEGMENTS_MAX = 64;
 
 /** The plan for one of the newest batches, which needs no I/O; null for other reads. */
@@ -36,7 +41,10 @@ export function planNewest(log: LogState, from: number, options: PlanOptions): R
   return inTail < 0 ? null : planTail(log, inTail, from, upTo, options);
 }
 
-/** @param from within [start, end]. @throws LogError "corrupt-batch" in a damaged range and for an invalid header */
+/**
+ * @param from an offset within [start, end]
+ * @throws LogError "corrupt-batch" for a corrupt range or an invalid header
+ */
 export function* planRead(log: LogState, from: number, options: PlanOptions): Search<ReadPlan> {
   const place = log.damaged.find((one) => one.next > from);
   const upTo = Math.min(options.upTo, log.writtenEnd, place?.base ?? Infinity);
@@ -60,7 +68,7 @@ function* planBatches(log: LogState, from: number, upTo: number, options: PlanOp
   try {
     return yield* planSegments(log, from, upTo, options);
   } catch (error) {
-    // The batches before a damaged header are served first.
+    // Serve the intact batches before a corrupt header first.
     const at = error instanceof LogError ? (error.at ?? from) : from;
     const before = at > from && at < upTo ? yield* planBatches(log, from, at, options) : null;
     if (before === null) throw error;
@@ -109,7 +117,7 @@ function planTail(log: LogState, found: number, from: number, upTo: number, opti
 
 function* planSegments(log: LogState, from: number, upTo: number, options: PlanOptions): Search<ReadPlan | null> {
   const ranges: FileRange[] = [];
-  let begin = -1; // of the first batch that is wanted
+  let begin = -1; // the base offset of the first selected batch
   let total = 0;
   let next = from;
   let isRough = false;
@@ -163,10 +171,11 @@ function isFull(
 }
 
 /**
- * Where whole batches that begin below `upTo` end, at most `room` bytes after `place`, and the offset after them.
+ * Finds the file position and offset at which a read ends: after the last whole batch that begins below `upTo` and fits
+ * into `room` bytes from `place`.
  *
- * With `roughNext` it does not read the header there: for a consumer that reads old records in sequence, touching a page ahead breaks the kernel's read-ahead, which halves the
- * throughput of the disk.
+ * With `roughNext`, the header at that position is not read. For a consumer that reads old records sequentially,
+ * touching a later page breaks the kernel's read-ahead and halves the disk's throughput.
  */
 function* stopIn(
   log: LogState,

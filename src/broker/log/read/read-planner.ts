@@ -9,11 +9,11 @@ import { planNewest, planRead, type PlanOptions } from "./read-plan.js";
 import { StaleSearch } from "./search.js";
 import { readLater } from "./log-reads.js";
 
-/** Even cached files are not searched for longer on the event loop, as with a very large `index.interval.bytes`. */
+/** The limit on synchronous reads per search, even in cached files. A huge `index.interval.bytes` can exceed it. */
 const HOT_READS_MAX = 64;
 
 export class ReadPlanner {
-  /** The last deferred plan that found no records. Its reader has to wait for more, which an estimate cannot tell. */
+  /** Caches the last deferred plan that found no records, because an estimate cannot show that the reader must wait. */
   #empty: { readonly key: string; readonly plan: ReadPlan } | null = null;
 
   constructor(
@@ -51,7 +51,8 @@ export class ReadPlanner {
     let available = 0;
     for (let i = first; i < segments.length && available < options.maxBytes; i++)
       available += (segments[i] as Segment).written;
-    // A follower takes the high watermark of its fetch as the limit of what compaction has removed.
+    // Further compaction invalidates the plan, because a follower assumes that compaction has only removed records
+    // below the high watermark in its fetch response.
     const isCompactedFurther = () => state.swaps !== swaps && state.compactedTo !== compactedTo;
     const isValid = () => !state.closed && state.cuts === cuts && from >= state.start && !isCompactedFurther();
     return {

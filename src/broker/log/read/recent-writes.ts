@@ -8,7 +8,7 @@ import type { MemoryBudget } from "../../../platform/world/memory.js";
 
 const GENERATION = { ofMemory: 1 / 8, maxBytes: 2 ** 30 } as const;
 
-/** One for each node. */
+/** Counts the bytes that a node has moved through the page cache. */
 export class CacheTraffic {
   bytes = 0;
   readonly #generationBytes: number;
@@ -22,9 +22,9 @@ export class CacheTraffic {
   }
 }
 
-/** One for each log. */
+/** Tracks which offsets of one log are probably still in the page cache. */
 export class RecentWrites {
-  /** The generation of the log's last append, its first offset, and the first offset of the generation before. */
+  /** The generation of the last append. The next two fields are its first offset and the previous generation's. */
   #generation = -Infinity;
   #from = Infinity;
   #previousFrom = Infinity;

@@ -15,7 +15,7 @@ export interface FileRead {
   readonly bytes: number;
 }
 
-/** Each read is answered with its bytes, which are fewer only at the end of the file. */
+/** Each yielded read receives its bytes, which are fewer than requested only at the end of the file. */
 export type Search<T> = Generator<FileRead, T, Buffer>;
 
 /** The segments that a search was reading were truncated, replaced or removed. */
@@ -38,12 +38,12 @@ export class Searches {
     readonly clock: Pick<Clock, "nowMs">,
   ) {}
 
-  /** Blocks on the disk. */
+  /** Runs a search synchronously, blocking on disk reads. */
   now<T>(search: Search<T>): T {
     return this.within(Infinity, search) as T;
   }
 
-  /** As `now`. @returns undefined if the search needs more than `readsMax` reads */
+  /** Like `now`. @returns undefined if the search needs more than `readsMax` reads */
   within<T>(readsMax: number, search: Search<T>): T | undefined {
     let step = search.next();
     for (let reads = 0; step.done !== true; reads++) {
@@ -60,7 +60,7 @@ export class Searches {
     return step.value;
   }
 
-  /** @param isCurrent checked before each step. @throws StaleSearch once it is false */
+  /** Runs a search through the thread pool. @throws StaleSearch if `isCurrent` returns false before any step */
   async later<T>(search: Search<T>, isCurrent: () => boolean = () => true): Promise<T> {
     const check = () => {
       if (!isCurrent()) throw new StaleSearch("the log changed during a search");

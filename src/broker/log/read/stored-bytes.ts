@@ -8,7 +8,7 @@ import { LogError, type LentBytes, type ReadPlan } from "../types.js";
 /** Verified records stay in memory for this long, within this total, so that a fast reader's are not read twice. */
 const KEPT = { ms: 1_000, maxBytes: 16 * 2 ** 20 };
 
-/** What the parts of one read have in common. */
+/** The state shared by all deferred parts of one read. */
 export class StoredRead {
   kept: LentBytes | null = null;
   readonly #cuts: number;
@@ -56,7 +56,7 @@ export class StoredRead {
     return release;
   }
 
-  /** @param from counts from the first byte of the plan */
+  /** @param from the byte position relative to the start of the plan */
   parts(from: number, bytes: number): DeferredBytes[] {
     const parts: StoredBytes[] = [];
     let rangeAt = 0;
@@ -116,7 +116,7 @@ class StoredBytes extends DeferredBytes {
 
   #isComplete(from: number, into: Uint8Array, count: number): boolean {
     const end = this.position + from + into.length;
-    // A truncation shortens the file before it counts in `isValid`.
+    // A truncation shortens the file before `isValid` reflects it.
     if (!this.source.isValid || this.file.size() < end) return false;
     if (count < into.length) throw new LogError("corrupt-batch", `${this.file.path} ends before byte ${end}`);
     return true;

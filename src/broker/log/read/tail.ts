@@ -1,4 +1,4 @@
-/** The newest batches of a log, which most reads ask for. */
+/** Caches the positions of a log's newest batches, which most reads request. */
 import type { Segment } from "../segment.js";
 
 export interface TailBatch {
@@ -7,7 +7,7 @@ export interface TailBatch {
   readonly bytes: number;
   readonly base: number;
   readonly last: number;
-  /** It has no records. */
+  /** Whether the batch has no records. */
   readonly isEmpty: boolean;
 }
 

@@ -1,6 +1,7 @@
 /**
- * The largest timestamp so far in a segment, recorded at intervals. Kafka's format: 12 bytes an entry, int64 timestamp and the int32 last
- * offset, relative to the base, of the batch that has it. An entry (t, o) means that no record up to o is later than t.
+ * A segment's sparse time index, which records the largest timestamp so far. In Kafka's format, an entry has an int64
+ * timestamp and the int32 relative last offset of the batch with that timestamp. An entry (t, o) means that no record
+ * up to offset o has a timestamp above t.
  */
 import { assert } from "../../../platform/base/assert.js";
 
@@ -24,8 +25,8 @@ export class TimeIndex {
   }
 
   /**
-   * Stops at the first entry that does not rise, as the offset index does.
-   * @param allowsZero a first entry of zeros stands for a record with timestamp 0, and not for preallocated space
+   * Decodes up to the first out-of-order entry, like the offset index.
+   * @param allowsZero whether an all-zero first entry means timestamp 0 instead of preallocated space
    */
   static decode(base: number, bytes: Uint8Array, allowsZero = false): TimeIndex {
     const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -76,7 +77,7 @@ export class TimeIndex {
     this.#count++;
   }
 
-  /** Every record at or before the returned offset is earlier than `timestampMs`; the base without an entry. */
+  /** Returns an offset up to which all records are earlier than `timestampMs`, or the base offset if no entry is. */
   offsetBefore(timestampMs: number): number {
     return this.entryBefore(timestampMs)?.offset ?? this.base;
   }

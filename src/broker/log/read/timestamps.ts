@@ -1,4 +1,4 @@
-/** Finds records by time: the time index gives the start, batch headers the batch, and only that batch is read. */
+/** Finds records by timestamp: looks up the time index, scans for the matching batch, and decodes only that batch. */
 import { epoch, offset } from "../../../platform/base/ids.js";
 import { isIntact } from "../../../protocol/records/batch.js";
 import { findTimestamp as findRecord } from "../../../protocol/records/find-timestamp.js";
@@ -55,7 +55,7 @@ function searchByTime<T>(log: LogState, upTo: number, find: (run: RunSearch, end
   return indexes.timeSearches.run(() => log.search((run) => find(run, Math.min(upTo, log.writtenEnd), slice)));
 }
 
-/** -1 without any. */
+/** The segment's largest timestamp, or -1 if it has none. */
 function maxOf({ max }: Segment): number {
   if (max === undefined) throw new StaleSearch("the segment was removed from the log");
   return max?.timestampMs ?? -1;
@@ -94,7 +94,8 @@ async function findInSegment(
     if (batch === undefined) return null;
     const hit = await findInBatch(log, segment, batch, timestampMs, upTo);
     if (hit !== null) return hit;
-    from = { position: batch.position + batch.header.bytes, base: batch.header.lastOffset + 1 }; // no record in it matches, or those that do are out of range
+    // The batch has no matching record within the offset range, so continue after it.
+    from = { position: batch.position + batch.header.bytes, base: batch.header.lastOffset + 1 };
     if (from.position >= segment.written) return null;
   }
 }
@@ -111,7 +112,7 @@ function* lastTimeEntry(log: LogState, segment: Segment, matches: (entry: TimeEn
   return agrees === true ? entry.offset : -1;
 }
 
-/** @throws LogError "corrupt-batch": the answer may lie in the damaged batch */
+/** @throws LogError "corrupt-batch" on a corrupt batch, because it might contain the requested record */
 async function scan(log: LogState, segment: Segment, from: ScanPoint, visit: Parameters<typeof scanIntact>[3]) {
   const { cuts } = log;
   const { base, isDamaged } = await scanIntact(log, segment, { ...from, passesKnown: true }, visit);
@@ -134,7 +135,8 @@ async function findInBatch(
     return first < upTo ? { timestampMs: header.maxTimestamp, offset: offset(first), epoch: leader } : null;
   }
   const batch = Buffer.allocUnsafe(header.bytes);
-  if ((await segment.file.read(position, batch)) < batch.length || !isIntact(batch, 0, batch.length)) return null; // truncated since the scan
+  // The log may have been truncated since the scan.
+  if ((await segment.file.read(position, batch)) < batch.length || !isIntact(batch, 0, batch.length)) return null;
   const record = await findRecord(log.services.world, batch, { timestamp: timestampMs, offset: log.start });
   if (record === null || record.offset >= upTo) return null;
   return { timestampMs: record.timestamp, offset: offset(record.offset), epoch: leader };

@@ -1,12 +1,14 @@
 /**
- * Decides whether a bad batch is a torn tail or damage, by what follows it.
+ * Classifies an invalid batch as a torn tail or as corruption, based on what follows it.
  *
- *   nothing that was acknowledged             a torn tail: it is truncated
- *   a batch, and power has failed since       most likely a group commit that reached the disk in part: it is truncated, with a copy beside the log in case it was acknowledged
- *   a batch, or offsets known to be in use    damage: it stays where it is
+ * - Nothing that was acknowledged: a torn tail, which is truncated.
+ * - An intact batch, after a power failure: probably a partially written group commit. It is truncated, but a copy is
+ *   quarantined in case it was acknowledged.
+ * - An intact batch otherwise, or offsets known to be in use: corruption, which is left in place.
  *
- * A last batch with the right checksum was written whole, whatever its other fields say: it counts as if a batch followed. One of full length with a wrong checksum may have
- * been acknowledged too, unless power has failed since: it is truncated with a copy.
+ * A last batch with a valid checksum was written completely, regardless of its other fields, and is treated as if a
+ * batch followed. Unless the power failed, a full-length last batch with an invalid checksum may also have been
+ * acknowledged, so it is quarantined and truncated.
  */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { HEADER_BYTES, baseOffsetAt, lastOffsetAt, sizeAt } from "../../../protocol/records/batch.js";
@@ -19,24 +21,27 @@ export interface BadBatch {
   readonly position: number;
   /** Its expected base offset. */
   readonly base: number;
-  /** Of the file. */
+  /** The size of the file. */
   readonly size: number;
 }
 
 export interface Known {
   /** The next segment, if any. Its file was created after this one was synced. */
   readonly following: NextSegment | null;
-  /** Everything below was synced. */
+  /** All records below this offset were synced. */
   readonly durable: number;
-  /** The page cache has all that was written. */
+  /** Whether all writes have survived, at least in the page cache. */
   readonly cacheIsWhole: boolean;
-  /** Compaction may have left gaps below it. */
+  /** Compaction may have left gaps below this offset. */
   readonly compactedTo: number;
 }
 
 export type Verdict =
   | { readonly is: "tail"; readonly doubtful: boolean }
-  /** The log continues with the offset `next`, at `position`. No damaged record is later than `timestampMs`; null if unknown. */
+  /**
+   * The log continues at offset `next` and byte `position`. `timestampMs` is an upper bound for the corrupt records'
+   * timestamps, or null if unknown.
+   */
   | { readonly is: "damage"; readonly next: number; readonly position: number; readonly timestampMs: number | null };
 
 export async function classifyBadBatch(
@@ -62,7 +67,7 @@ export async function classifyBadBatch(
       position: Math.max(bad.size, bad.position + PLACEHOLDER_BYTES),
       timestampMs: whole?.maxTimestamp ?? null,
     };
-  // Where there may be gaps, nothing says at which offset it ends.
+  // In the compacted range, the batch's end offset cannot be inferred, because a gap may precede it.
   if (whole !== null && cacheIsWhole && bad.base >= compactedTo)
     return {
       is: "damage",
@@ -73,15 +78,19 @@ export async function classifyBadBatch(
   return { is: "tail", doubtful: found !== null || whole !== null || (cacheIsWhole && (await hasItsLength(bad))) };
 }
 
-/** A process that is killed leaves a batch short. One that ends with the file was written whole, and has changed since. */
+/**
+ * Whether the batch ends exactly at the end of the file. A killed process leaves a short batch, so a full-length batch
+ * was written completely and corrupted later.
+ */
 async function hasItsLength({ file, position, size }: BadBatch): Promise<boolean> {
   const header = Buffer.alloc(HEADER_BYTES);
   return (await file.read(position, header)) === HEADER_BYTES && position + sizeAt(header) === size;
 }
 
 /**
- * The first intact batch after it. The position by its own size is preferred, since its records may contain bytes of a valid batch.
- * @returns "in-doubt" if the only one may have a wrong offset
+ * Finds the first intact batch after the invalid one. The position implied by its length field is preferred, because
+ * its record data may contain bytes that look like a valid batch.
+ * @returns "in-doubt" if the only candidate may have a corrupt offset
  */
 async function findBehind(
   buffers: BufferPool,
@@ -97,9 +106,9 @@ async function findBehind(
   const next = size < HEADER_BYTES ? null : await search(beside);
   const first = await search(bad.position + 1);
   if (next?.position !== beside || first === null) return first;
-  // A wrong length may lead to a later batch: then its checksum fits up to the first one.
+  // A corrupt length may skip to a later batch. In that case, the checksum matches the bytes up to `first`.
   if (first.position < beside && (await wholeBatchAt(bad.file, bad.position, first.position)) !== null) return first;
-  // Of two batches that overlap between gaps, either may have the wrong offset.
+  // If two batches have overlapping offsets in the compacted range, either base offset may be the corrupt one.
   const [base, last] = [baseOffsetAt(header), lastOffsetAt(header)];
   const isEither =
     base >= bad.base && last >= next.header.baseOffset && last < Math.min(compactedTo, following?.base ?? Infinity);

@@ -1,4 +1,6 @@
-/** Reads a segment batch by batch in large chunks, optionally with checksums: for recovery, and for searches by time. */
+/**
+ * Reads a segment batch by batch in large chunks, optionally with checksums: for recovery, and for searches by time.
+ */
 import { crc32c } from "../../../platform/base/crc32c.js";
 import {
   CHECKSUM_FROM,
@@ -22,12 +24,15 @@ export type ScanReason =
   "end" | "stopped" | "incomplete" | "bad-length" | "bad-magic" | "bad-checksum" | "bad-offset" | "bad-header";
 
 export interface ScanEnd {
-  /** Of the first batch that was not visited. */
+  /** The file position of the first batch that was not visited. */
   readonly position: number;
   readonly reason: ScanReason;
 }
 
-/** Bounds for the segment before it: no batch there reaches its base, or has a later epoch than its first batch (-1 without one). */
+/**
+ * The next segment's base offset and first leader epoch (-1 if unknown). Batches of the scanned segment must end below
+ * that offset and must not have a later epoch.
+ */
 export interface NextSegment {
   readonly base: number;
   readonly epoch: number;
@@ -36,25 +41,34 @@ export interface NextSegment {
 export interface ScanOptions {
   readonly from: number;
   readonly to: number;
-  /** No batch may begin below it; it rises with each batch. */
+  /** The lowest valid base offset. The scan raises this bound after each batch. */
   readonly minOffset: number;
   readonly following?: NextSegment | null;
-  /** From this offset on batches have no gaps, which verifies their base offset: the checksum does not cover it. Infinity if the log may be compacted. */
+  /**
+   * From this offset on batches have no gaps, which verifies their base offset: the checksum does not cover it.
+   * Infinity if the log may be compacted.
+   */
   readonly contiguousFrom?: number;
-  /** A batch behind a gap may reach `contiguousFrom` only if it begins at or below this offset. */
+  /** A batch after a gap may extend to `contiguousFrom` only if it begins at or below this offset. */
   readonly compactedTo?: number;
-  /** Verifies a leader epoch by another source, and by the next batch where that is needed. Null: it knows nothing of this batch. */
+  /**
+   * Verifies a batch's leader epoch against another source, using the next batch if necessary. Returns null if that
+   * source does not cover the batch.
+   */
   readonly isEpochRight?: (
     header: BatchHeader,
     next: () => Promise<NextSegment | null>,
   ) => Promise<boolean> | boolean | null;
-  /** Its checksum is not verified. */
+  /** Whether to skip this batch's checksum verification. */
   readonly isExempt?: (header: BatchHeader) => boolean;
-  /** Verifies complete batches, and the header fields that no checksum covers. */
+  /** Whether to verify checksums, as well as the header fields that they do not cover. */
   readonly checksums: boolean;
 }
 
-/** `bytes` holds the batch from `at` on, up to READ_MAX_BYTES of it; both are valid during the call. Return false to stop before this batch. */
+/**
+ * Called for each batch. `bytes` contains up to `READ_MAX_BYTES` of the batch starting at `at`, and is valid only
+ * during the call. Return false to stop before this batch.
+ */
 export type Visit = (header: BatchHeader, position: number, bytes: Buffer, at: number) => boolean;
 
 /** Visits complete batches in order; `to` is the end of the data. */
@@ -69,7 +83,7 @@ export async function scanBatches(
   let windowBytes = 0;
   let position = options.from;
   let minOffset = options.minOffset;
-  let epoch = -1; // of the batch before
+  let epoch = -1; // the previous batch's leader epoch
   const hold = async (bytes: number): Promise<boolean> => {
     if (position >= windowAt && position + bytes <= windowAt + windowBytes) return true;
     windowAt = position;
@@ -134,8 +148,9 @@ export function scanSegment(segment: Segment, buffers: BufferPool, visit: Visit,
 }
 
 /**
- * No checksum covers base offset and leader epoch. After a gap that compaction left, and at a new leader epoch, only the next batch can verify them: if that one is intact, but
- * follows the batches before this one instead, this one is wrong.
+ * Verifies a batch's base offset and leader epoch, which the checksum does not cover. After a compaction gap or an
+ * epoch change, only the next batch can confirm them. This batch is corrupt if the next one is intact and is consistent
+ * with the earlier batches but not with this one.
  */
 async function fits(
   file: DiskFile,
@@ -167,7 +182,7 @@ interface Window {
   readonly windowBytes: number;
 }
 
-/** Sums the bytes in the window, and reads the rest of a larger batch in chunks. */
+/** Verifies a batch's checksum, reading any part beyond the buffered window in chunks. */
 async function isIntactAt(file: DiskFile, held: Window, position: number, header: BatchHeader): Promise<boolean> {
   const end = position + header.bytes;
   const heldEnd = Math.min(end, held.windowAt + held.windowBytes);
@@ -183,7 +198,9 @@ async function isIntactAt(file: DiskFile, held: Window, position: number, header
   return sum === header.crc;
 }
 
-/** The header of the batch in [position, to), if all that its checksum covers is intact. The other fields are as found. */
+/**
+ * Returns the header if [position, to) is a batch with a valid checksum. Fields outside the checksum are unverified.
+ */
 export async function wholeBatchAt(file: DiskFile, position: number, to: number): Promise<BatchHeader | null> {
   const window = Buffer.alloc(HEADER_BYTES);
   if (to - position < HEADER_BYTES || (await file.read(position, window)) < HEADER_BYTES) return null;
@@ -197,7 +214,10 @@ export interface FoundBatch {
   readonly header: BatchHeader;
 }
 
-/** The first intact batch in [from, to) whose offset could follow `minOffset`: it distinguishes damage from a torn tail. */
+/**
+ * Finds the first intact batch in [from, to) that could follow `minOffset`. Its existence distinguishes corruption from
+ * a torn tail.
+ */
 export async function findIntactBatch(
   file: DiskFile,
   buffers: BufferPool,

@@ -1,11 +1,12 @@
 /**
- * A damaged range of a segment, with offsets behind it that are in use. It stays on the disk unchanged: there may be no other copy of the batches around it, or of what
- * can still be salvaged from it.
+ * A corrupt range of a segment that is followed by offsets in use. It is left unchanged on disk, because this may be
+ * the only copy of the surrounding batches and of any salvageable data.
  *
  *   .log   | batch | batch |▒▒▒▒▒▒▒▒▒▒▒▒▒| batch | batch |
  *   read   | batch | batch | placeholder | batch | batch |
  *
- * Reads return a placeholder batch header there that covers the range, so that code which steps from header to header gets past it. No read plan includes it.
+ * File reads return a placeholder batch header that spans the range, so that header scans can skip it. Read plans never
+ * include it.
  */
 import {
   HEADER_BYTES,
@@ -28,10 +29,13 @@ export interface Placeholder {
   readonly bytes: Buffer;
 }
 
-/** The least size of a placeholder: it may reach beyond the file's end. */
+/** The minimum size of a placeholder, which may extend beyond the end of the file. */
 export const PLACEHOLDER_BYTES = HEADER_BYTES;
 
-/** @param of.timestampMs of the next batch: a search by time that would pass the range may have missed a record in it, and fails there */
+/**
+ * @param of.timestampMs the next batch's timestamp, so that a timestamp search fails at the placeholder instead of
+ *   skipping a record that may be in the range
+ */
 export function placeholderFor(
   place: DamagedRange,
   of: { readonly position: number; readonly bytes: number; readonly epoch: number; readonly timestampMs: number },
@@ -63,7 +67,7 @@ export function damagedError(where: string, { base, next }: DamagedRange): LogEr
   return new LogError("corrupt-batch", `${where} is corrupt from offset ${base} to ${next}`, base);
 }
 
-/** Null if it meets a damaged batch. */
+/** Returns the result of `read`, or null if it encounters a corrupt batch. */
 export function unlessDamaged<T>(read: () => T): T | null {
   try {
     return read();

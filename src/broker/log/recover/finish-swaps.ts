@@ -1,9 +1,10 @@
 /**
- * Finishes an interrupted replacement of segments by a compacted one. compact/swap.ts has the order of names, which is Apache Kafka's too.
+ * Completes an interrupted compaction swap. compact/swap.ts describes the sequence of renames, which matches Apache
+ * Kafka's.
  *
- *   X.log.swap exists      the old segments are removed, and it gets its final name, as do its indexes, whatever their names are by now
- *   only X.index.swap      the segment has its final name already, and the indexes follow
- *   only *.cleaned         nothing was replaced: they are removed
+ *   X.log.swap exists    remove the old segments, then give the new segment and its indexes their final names
+ *   only X.index.swap    the segment already has its final name, so rename only the indexes
+ *   only *.cleaned       nothing was replaced, so recovery deletes these files
  */
 import type { DiskEntry } from "../../../platform/world/disk.js";
 import { INDEX_KINDS, parseSegmentName, SEGMENT_KINDS, segmentName } from "../files/file-names.js";
@@ -26,7 +27,8 @@ export async function finishSwaps(
   for (const { base, bytes } of bases) {
     const end = await endOf(services, path(segmentName(base, "log.swap")), { base, bytes });
     if (end === null) {
-      await disk.rename(path(segmentName(base, "log.swap")), path(segmentName(base, "log.damaged"))); // the old segments are still complete
+      // The swap file is corrupt, so fall back to the old segments.
+      await disk.rename(path(segmentName(base, "log.swap")), path(segmentName(base, "log.damaged")));
       for (const kind of INDEX_KINDS) await disk.unlink(path(segmentName(base, `${kind}.swap`)));
       continue;
     }
@@ -39,7 +41,7 @@ export async function finishSwaps(
       if (old !== null && SEGMENT_KINDS.includes(old.suffix) && old.base >= base && old.base < end)
         await disk.unlink(path(name));
     }
-    await disk.syncDirectory(folder); // an old segment that reappeared would overlap
+    await disk.syncDirectory(folder); // an old segment that reappeared after a crash would overlap the new one
     await disk.rename(path(segmentName(base, "log.swap")), path(segmentName(base, "log")));
   }
   await disk.syncDirectory(folder);
@@ -48,7 +50,7 @@ export async function finishSwaps(
   return true;
 }
 
-/** Offset after its last batch; null if it is damaged: it was synced before it got this name. */
+/** The end offset of a swap file, or null if it is corrupt. It cannot be torn, as it was synced before its rename. */
 async function endOf(
   { files, buffers }: DirectoryServices,
   path: string,

@@ -1,4 +1,4 @@
-/** Reads the batches of a log that is in use for as long as they are intact: by their checksums, their order and their leader epochs. */
+/** Scans an open log up to the first corrupt batch, verifying checksums, offset order and leader epochs. */
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import type { LogState } from "../log-state.js";
 import { EpochCheck } from "../read/epoch-check.js";
@@ -8,14 +8,14 @@ import { isPlaceholder } from "./damaged-range.js";
 
 export interface ScanPoint {
   readonly position: number;
-  /** No batch from there on begins below it. */
+  /** The lowest possible base offset of a batch at or after `position`. */
   readonly base: number;
 }
 
 /**
  * @param visit returns false to stop before this batch
- * @param passesKnown placeholders of damaged ranges are visited like batches
- * @returns the first batch that was not visited
+ * @param passesKnown whether the placeholders of known corrupt ranges are visited like batches
+ * @returns the location of the first batch that was not visited
  */
 export async function scanIntact(
   log: LogState,

@@ -1,4 +1,4 @@
-/** The folder of one log while a start recovers it: the files found there, and small reads and changes of them. */
+/** Lists, reads and removes the files of a partition directory during log recovery. */
 import type { Disk, DiskEntry } from "../../../platform/world/disk.js";
 import type { Slice } from "../../../platform/world/slices.js";
 import {
@@ -22,9 +22,9 @@ export interface SegmentFile {
 }
 
 export class LogFolder {
-  /** Sizes by name, as they were found. */
+  /** The file sizes by name, as found at the start of recovery. */
   readonly files = new Map<string, number>();
-  /** Names were added or removed since the folder was synced last. */
+  /** Whether files were added or removed since the directory was last synced. */
   changed = false;
   /** The offsets of the `.snapshot` and `.producers` files, ascending. */
   snapshots: readonly number[] = [];
@@ -36,7 +36,7 @@ export class LogFolder {
     readonly slice: Slice,
   ) {}
 
-  /** Leaves out producer snapshots, which are two of a segment's five files: their names suffice. */
+  /** Lists the directory. Producer snapshots, two of each segment's five files, are recorded by name only. */
   async list(): Promise<readonly DiskEntry[]> {
     const found = { snapshot: new Set<number>(), producers: new Set<number>() };
     const entries = await this.disk.list(this.path, (name) => {
@@ -50,7 +50,7 @@ export class LogFolder {
     return entries;
   }
 
-  /** Removes what a crash left half written, and segments below the log start. @returns the other segments, oldest first */
+  /** Removes temporary files and segments below the log start offset. @returns the remaining segments, oldest first */
   async load(entries: readonly DiskEntry[], start: number): Promise<readonly SegmentFile[]> {
     const segments: SegmentFile[] = [];
     for (const { kind, name, bytes, modifiedMs, isLinked = false } of entries) {
@@ -78,7 +78,7 @@ export class LogFolder {
     return new Set(MARKERS.filter((name) => this.files.has(name)));
   }
 
-  /** Durable end when a sync failed, if that could be written. */
+  /** The durable end offset recorded in the `SYNC_FAILED` marker, or null if there is none. */
   get syncedEnd(): number | null {
     return this.#number(SYNC_FAILED);
   }
@@ -87,7 +87,7 @@ export class LogFolder {
     return this.#number(COMPACTED) ?? 0;
   }
 
-  /** Null without a readable checkpoint. */
+  /** The leader epoch checkpoint, or null if it is missing or corrupt. */
   get epochs(): LeaderEpochCache | null {
     const bytes = this.read(EPOCH_CHECKPOINT);
     return bytes === null ? null : LeaderEpochCache.decode(bytes);
@@ -98,7 +98,10 @@ export class LogFolder {
     this.changed = true;
   }
 
-  /** Removes snapshots outside the log and indexes without a segment: they describe batches that are gone. @returns the snapshots that stay, ascending */
+  /**
+   * Removes snapshots outside the log and indexes without a segment: they describe batches that are gone.
+   * @returns the snapshots that stay, ascending
+   */
   async removeStale(bases: ReadonlySet<number>, end: number): Promise<number[]> {
     const [first = 0] = bases;
     for (const name of this.files.keys()) {

@@ -1,4 +1,4 @@
-/** What a replica does about damage in a log that is in use, other than to truncate it. */
+/** Handles corruption in an open log without truncating it. */
 import { offset, type Offset } from "../../../platform/base/ids.js";
 import type { LogAppender } from "../append/log-appender.js";
 import type { LogCompaction } from "../compact/log-compaction.js";
@@ -9,7 +9,7 @@ import { unlessDamaged, type DamagedRange } from "./damaged-range.js";
 import { findDamage, salvage, type FoundDamage } from "./salvage.js";
 
 export interface LostRange extends DamagedRange {
-  /** Only fields outside the checksum are wrong, and can be restored. */
+  /** Whether the records are salvageable, because only header fields outside the checksum are corrupt. */
   readonly isKept: boolean;
 }
 
@@ -22,7 +22,10 @@ export class LogRepair {
     readonly compaction: LogCompaction,
   ) {}
 
-  /** Called periodically. Batches from before the last call may have left the page cache, so reads verify their checksums. */
+  /**
+   * Called periodically. Batches from before the last call may have left the page cache, so reads verify their
+   * checksums.
+   */
   age(): void {
     const { state } = this.parts;
     state.expireChecksBelow(this.#agedEnd);
@@ -30,8 +33,9 @@ export class LogRepair {
   }
 
   /**
-   * Forgets leader epochs above the partition's, which no leader has had: they come from a flipped bit in a batch, or in their checkpoint.
-   * @returns the offset of that batch; null if the batches are right
+   * Discards leader epochs above the partition's current epoch. They can only come from a bit flip in a batch or in the
+   * epoch checkpoint.
+   * @returns the offset of the corrupt batch, or null if the batches are intact
    */
   dropEpochsAbove(newest: number): Offset | null {
     const { state } = this.parts;
@@ -47,7 +51,10 @@ export class LogRepair {
     return null;
   }
 
-  /** All damage in the segments that are known to have some. It reads them whole. @param noticed where a read has found damage that is not marked */
+  /**
+   * Fully scans the segments with known corruption, and returns all their corrupt ranges.
+   * @param noticed an offset at which a read found corruption that is not marked yet
+   */
   async find(noticed: Offset | null): Promise<readonly LostRange[]> {
     const { state, alone } = this.parts;
     const found: FoundDamage[] = [];
@@ -59,12 +66,12 @@ export class LogRepair {
       .map(({ base, next, keptAt }) => ({ base: Math.max(base, state.start), next, isKept: keptAt !== null }));
   }
 
-  /** Gives up the records that `find` names: salvage.ts. Durable when it resolves. @throws DiskFault "full" */
+  /** Durably discards the corrupt records that `find` reports (salvage.ts). @throws DiskFault "full" */
   async giveUp(noticed: Offset | null): Promise<void> {
     const { parts } = this;
     const { state, writer, alone } = parts;
-    if (noticed !== null) state.markDamaged(noticed); // no further pass of compaction takes that segment
-    await this.compaction.idle; // it writes files of the same names
+    if (noticed !== null) state.markDamaged(noticed); // excludes the segment from further compaction
+    await this.compaction.idle; // compaction uses the same temporary file names
     await alone(async () => {
       const segments = this.#suspects(noticed);
       if (segments.includes(state.active)) parts.appender.roll();

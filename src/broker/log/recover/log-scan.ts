@@ -1,5 +1,6 @@
 /**
- * Reads the batches of a log during recovery: finds its end, leader epochs, producers and damaged ranges. Writes nothing but index entries.
+ * Scans a log's batches during recovery to find its end offset, leader epochs, producers and corrupt ranges. Writes
+ * only index entries.
  */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
@@ -24,15 +25,15 @@ export interface KnownLog {
 
 export interface ScanRange {
   readonly from: number;
-  /** Offsets at or above it are discarded. */
+  /** Records at or above this offset are discarded. */
   readonly limit: number;
-  /** Everything below was synced. */
+  /** All records below this offset were synced. */
   readonly durable: number;
-  /** Compaction may have left gaps below it. */
+  /** Compaction may have left gaps below this offset. */
   readonly compactedTo: number;
-  /** From the leader epoch checkpoint. */
+  /** The entries of the leader epoch checkpoint. */
   readonly noted: LeaderEpochCache;
-  /** The page cache has all that was written: planScan. */
+  /** Whether all writes have survived, at least in the page cache: see `planScan`. */
   readonly cacheIsWhole: boolean;
 }
 
@@ -116,7 +117,10 @@ export class LogScan {
     segment.resume(prefix);
   }
 
-  /** Reads one segment's batches, past damaged ranges. @returns whether all of it stays, or what kind of tail is truncated */
+  /**
+   * Scans one segment, skipping corrupt ranges.
+   * @returns "whole" if all of it is kept, or the kind of tail to truncate
+   */
   async #scan(segment: Segment, size: number, following: NextSegment | null): Promise<"whole" | "tail" | "doubtful"> {
     const { buffers, indexes, diskSpace } = this.services;
     const { from, limit, durable, compactedTo } = this.range;
@@ -163,7 +167,10 @@ export class LogScan {
     return "whole";
   }
 
-  /** The checkpoint has the epochs of all batches below the recovery point. It has no checksum: two batches in a row that agree with each other outweigh it. */
+  /**
+   * Verifies a batch's epoch against the epoch checkpoint, which covers all batches below the recovery point. The
+   * checkpoint has no checksum, so two consecutive batches that agree with each other override it.
+   */
   readonly #isEpochRight: NonNullable<ScanOptions["isEpochRight"]> = ({ baseOffset, leaderEpoch }, next) => {
     const { noted, durable } = this.range;
     const listed = baseOffset < durable ? noted.epochAt(baseOffset) : -1;
@@ -174,7 +181,7 @@ export class LogScan {
     return isWitness(this.#before) || next().then(isWitness);
   };
 
-  /** Continues after a damaged range. Only the epoch checkpoint knows which leader epochs began in it. */
+  /** Covers a corrupt range with a placeholder. Leader epochs that began inside it come from the epoch checkpoint. */
   #keep(segment: Segment, place: DamagedRange, of: { readonly bytes: number; readonly timestampMs: number }): void {
     const { epochs } = this.log;
     this.#damaged.push(place);

@@ -1,27 +1,28 @@
 /**
- * Decides what a start does with a log. recovery.ts carries it out.
+ * Plans the recovery of a log at startup. recovery.ts executes the plan.
  *
- *   files in the folder ──planScan──▶ read batches ──planRecovery──▶ steps
+ *   files in the directory ──planScan──▶ read batches ──planRecovery──▶ steps
  *
- * The order of the steps protects the data: a loss is recorded before anything is cut, doubtful bytes are copied before they are cut, and a marker is removed only
- * when everything it stands for is on the disk. A crash between two steps leaves a log that the next start recovers to the same end.
+ * The order of the steps protects the data: a loss is recorded before any truncation, possibly acknowledged bytes are
+ * quarantined before they are truncated, and a marker is removed only after the corresponding repair is durable. After
+ * a crash between two steps, the next startup recovers the log to the same end offset.
  */
 import { LOST, SUSPECT, SYNC_FAILED, UNSYNCED } from "../files/file-names.js";
 import type { LogSettings } from "../types.js";
 
 export interface RecoveryOptions {
   readonly folder: string;
-  /** The folder was created just now, and is empty. */
+  /** Whether the directory was just created and is empty. */
   readonly fresh: boolean;
-  /** Durable end by the last checkpoint, or null. */
+  /** The durable end offset from the last checkpoint, or null. */
   readonly recoveryPoint: number | null;
   readonly start: number | null;
   readonly clean: boolean;
-  /** The compacted offset by the last checkpoint; null if unknown. */
+  /** The compacted offset from the last checkpoint, or null if unknown. */
   readonly cleanedTo: number | null;
   /** False on a non-durable topic, where a record is acknowledged before it is synced. */
   readonly durable: boolean;
-  /** The host has not gone down since the log was written. */
+  /** True if the host has not rebooted since the log was written. */
   readonly sameBoot: boolean;
   readonly settings: LogSettings;
   readonly nowMs: number;
@@ -30,18 +31,18 @@ export interface RecoveryOptions {
 export const MARKERS = [LOST, SUSPECT, SYNC_FAILED, UNSYNCED] as const;
 export type Marker = (typeof MARKERS)[number];
 
-/** What is known before any batch is read. */
+/** The facts about a log that are known before any batch is read. */
 export interface FoundLog {
-  /** Closed by a clean stop, or created just now. */
+  /** Whether the log was shut down cleanly or was just created. */
   readonly clean: boolean;
   /** False on a non-durable topic, where a record is acknowledged before it is synced. */
   readonly durable: boolean;
-  /** The host has not gone down since the log was written. */
+  /** True if the host has not rebooted since the log was written. */
   readonly sameBoot: boolean;
-  /** Durable end by the last checkpoint. */
+  /** The durable end offset from the last checkpoint. */
   readonly recoveryPoint: number | null;
   readonly markers: ReadonlySet<Marker>;
-  /** Durable end when a sync failed; null if that could not be written, or the log was not open then. */
+  /** The durable end offset at the time of a failed sync. Null if it could not be recorded or the log was not open. */
   readonly syncedEnd: number | null;
   /** The leader epoch checkpoint is readable. */
   readonly hasEpochs: boolean;
@@ -54,35 +55,40 @@ export interface ScanPlan {
   readonly everything: boolean;
   /** Batches from this offset on are discarded: they were never synced, so never acknowledged. */
   readonly discardFrom: number;
-  /** The page cache has all that was written. Else a part of the last group commit may be missing, with intact batches behind it. */
+  /**
+   * Whether all writes have survived, at least in the page cache. If not, part of the last group commit may be missing
+   * even though intact batches follow it.
+   */
   readonly cacheIsWhole: boolean;
 }
 
 export interface ScannedLog {
-  /** Log start offset that is to hold. */
+  /** The log start offset to apply. */
   readonly start: number;
   readonly end: number;
-  /** What lies behind the end is to go. `doubtful`: it may have been acknowledged. */
+  /** Set if data after `end` must be truncated. `doubtful` means that it may have been acknowledged. */
   readonly cut: { readonly doubtful: boolean } | null;
-  /** Ranges that stay in the log, unreadable. */
+  /** The corrupt ranges, which stay in the log but cannot be read. */
   readonly damaged: readonly unknown[];
-  /** First damaged offset that may have been acknowledged. */
+  /** The first corrupt offset that may have been acknowledged. */
   readonly damagedAt: number | null;
 }
 
 export type RecoveryStep =
   | { readonly do: "mark" | "unmark"; readonly marker: Marker }
-  /** Copies what lies behind the end to a file beside the log. */
+  /** Copies the data after the log end to a quarantine file. */
   | { readonly do: "quarantine" }
   | { readonly do: "cut" }
-  /** Begins an empty log there. */
+  /** Replaces the log with an empty one that starts at `at`. */
   | { readonly do: "restart"; readonly at: number }
   | { readonly do: "remove-stale-files" }
-  /** Makes durable what is kept. `rewrite`: the kernel may call pages clean that are on no disk. */
+  /**
+   * Syncs the retained data. `rewrite` writes it again first, because the kernel may have marked unwritten pages clean.
+   */
   | { readonly do: "sync"; readonly rewrite: boolean };
 
 export interface RecoveryPlan {
-  /** Something that was acknowledged may be gone: the replica must not count as in sync. */
+  /** Whether acknowledged records may be missing, so that the replica must not count as in sync. */
   readonly lost: boolean;
   readonly steps: readonly RecoveryStep[];
 }
@@ -108,7 +114,8 @@ export function planRecovery(found: FoundLog, scanned: ScannedLog): RecoveryPlan
 
   const isDamaged = scanned.damaged.length > 0;
   if (isDamaged) mark(SUSPECT);
-  if (lost) mark(LOST); // removed by the first sync of a new batch: by then the controller has made this replica a follower again
+  // The first sync of a new batch removes this marker. By then, the controller has made this replica a follower.
+  if (lost) mark(LOST);
   if (scanned.cut?.doubtful === true) steps.push({ do: "quarantine" });
   if (scanned.cut !== null) steps.push({ do: "cut" });
   if (scanned.start > scanned.end) steps.push({ do: "restart", at: scanned.start });
@@ -124,15 +131,15 @@ function isLost(found: FoundLog, { end, cut, damagedAt }: ScannedLog): boolean {
   if (found.markers.has(LOST) || damagedAt !== null) return true;
   if (end < (found.syncedEnd ?? found.recoveryPoint ?? 0)) return true;
   if (cut !== null && keepsUnsynced(found)) return true;
-  return !found.durable && !found.clean && !found.sameBoot; // acknowledged from the page cache, which is gone
+  return !found.durable && !found.clean && !found.sameBoot; // the reboot may have lost unsynced, acknowledged records
 }
 
-/** A sync failed, and what it did not cover was never acknowledged. */
+/** Whether a sync failed and the unsynced records are known to be unacknowledged. */
 function knowsUnacknowledged(found: FoundLog): found is FoundLog & { readonly syncedEnd: number } {
   return found.markers.has(SYNC_FAILED) && found.durable && found.syncedEnd !== null;
 }
 
-/** A sync failed, and what it did not cover may have been acknowledged: all that can be read is kept. */
+/** Whether a sync failed and unsynced records may have been acknowledged, so that all readable ones must be kept. */
 function keepsUnsynced(found: FoundLog): boolean {
   return found.markers.has(SYNC_FAILED) && !knowsUnacknowledged(found);
 }

@@ -1,4 +1,4 @@
-/** Keeps damaged bytes in a file beside the log, for an operator to inspect. */
+/** Saves corrupt bytes to a file in the partition directory, for an operator to inspect. */
 import { parentFolder } from "../../../platform/world/atomic-file.js";
 import type { Disk, DiskFile } from "../../../platform/world/disk.js";
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
@@ -25,7 +25,7 @@ export async function quarantine(
   await disk.syncDirectory(parentFolder(path));
 }
 
-/** Copies [from, to) of a file to the beginning of another one, or of the same: that writes its first bytes again. */
+/** Copies [from, to) of a file to the start of `copy`. Copying a file onto itself rewrites its bytes in place. */
 export async function copyRange(
   buffers: BufferPool,
   { file, from, to }: { readonly file: DiskFile; readonly from: number; readonly to: number },

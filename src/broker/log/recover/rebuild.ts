@@ -14,8 +14,9 @@ import type { LogFolder } from "./log-folder.js";
 import { AbortedIndex } from "../read/aborted-index.js";
 
 /**
- * The newest intact snapshot out of `offsets`; null without one. A snapshot written by Kafka has no `.producers` file,
- * and with the last batch alone, retries of the four before it would be refused: then the log itself is read.
+ * Loads the newest intact snapshot among `offsets`, or returns null. Snapshots written by Kafka are skipped in favor of
+ * scanning the log: without a `.producers` file they have only each producer's last batch, so retries of the previous
+ * four would be rejected.
  */
 export async function loadSnapshot(
   { disk, world }: DirectoryServices,
@@ -77,12 +78,12 @@ async function replayProducers(services: DirectoryServices, at: ProducersAt, off
   }
 }
 
-// The rest recovers the index of aborted transactions (`.txnindex`).
+// ---- recovery of the aborted transaction index (`.txnindex`)
 
 /**
- * The offset up to which the files can be trusted after a power failure. Files of segments below the recovery point
- * were synced before it was recorded. In the segment that holds it, the newest entries may be torn, so its batches
- * have to be read.
+ * Returns the offset up to which transaction indexes can be trusted after a power failure. Indexes of segments below
+ * the recovery point were synced before that point was recorded. The segment that contains the point may have torn
+ * entries, so its batches must be scanned.
  */
 export function trustedIndex({ files }: LogFolder, segments: readonly Segment[], recoveryPoint: number): number {
   const base = segments.findLast((segment) => segment.base <= recoveryPoint)?.base;
@@ -90,9 +91,8 @@ export function trustedIndex({ files }: LogFolder, segments: readonly Segment[],
 }
 
 /**
- * Gives the segments their transaction indexes.
- * @returns the first offset of the oldest segment whose file has a wrong checksum, from which on the batches have to
- *   be read; Infinity without one
+ * Loads the segments' transaction indexes.
+ * @returns the base offset of the oldest segment with a corrupt index, from which the log must be scanned, or Infinity
  */
 export async function loadAborted(
   { indexes, searches, world }: DirectoryServices,

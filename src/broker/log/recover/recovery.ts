@@ -1,13 +1,14 @@
 /**
- * Opens a log: restores segments, leader epochs and producers from its folder. plan-recovery.ts decides, this file carries it out.
+ * Opens a log and restores its segments, leader epochs and producer state, following the plan from plan-recovery.ts.
  *
  *   snapshot S <= recovery point                     end found
  *   ────────────┼──────────────▒▒▒▒▒▒────────────────────┤ · · · torn tail: truncated
- *   trusted     scanned with checksums; damage is kept and reported
+ *   trusted     scanned with checksums; corruption is kept and reported
  *
- * Only batches since the last checkpoint are scanned; after a clean stop S is the end, and none are. Everything kept is synced before
- * its end is reported. A crash may interrupt any step, and the next start repeats it. While a log has a damaged range, each
- * start scans all of it, until a follower fetches those batches again (delete/truncation.ts) or the log start passes them.
+ * Only batches since the last checkpoint are scanned. After a clean shutdown, S is the log end and nothing is scanned.
+ * All retained data is synced before the log end offset is reported. If a crash interrupts a step, the next startup
+ * repeats it. A log with a corrupt range is fully scanned at each startup, until those batches are refetched
+ * (delete/truncation.ts) or the log start offset passes them.
  */
 import { offset } from "../../../platform/base/ids.js";
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
@@ -40,7 +41,7 @@ export async function recoverLog(services: DirectoryServices, options: RecoveryO
   try {
     return await recovery.run();
   } catch (error) {
-    recovery.closeFiles(); // after a full disk it is tried again
+    recovery.closeFiles(); // recovery may be retried, for example on a full disk
     throw error;
   }
 }
@@ -93,7 +94,8 @@ class Recovery {
       damaged,
       compactedTo,
       epochs: this.#epochs,
-      epochsChanged: epochs === null || !this.#epochs.equals(noted), // an epoch that only the file has must not come back
+      // Forces a rewrite of the checkpoint, so that an epoch that exists only in that file cannot reappear.
+      epochsChanged: epochs === null || !this.#epochs.equals(noted),
       producers: this.#producers,
       snapshots: this.#snapshots,
       lostMarker: lost,
@@ -143,7 +145,7 @@ class Recovery {
       clean || plan.cacheIsWhole ? point : trustedIndex(this.#folder, this.#segments, point),
       await loadAborted(this.services, this.#folder, this.#segments),
     );
-    // The snapshot at the first segment spares no scan, and is all that is left of the batches before it.
+    // The snapshot at the first segment is always usable: it skips no batches, and is the only record of deleted ones.
     const usable = this.#folder.snapshots.filter(
       (at) => at === first || (!plan.everything && at > first && at <= trusted),
     );
@@ -197,7 +199,7 @@ class Recovery {
     });
   }
 
-  /** The newest segments go first, so that a crash leaves a shorter log without holes. */
+  /** Truncates the log, newest segment first, so that a crash leaves a shorter log without gaps. */
   async #cut({ cut }: Scanned): Promise<void> {
     if (cut === null) return;
     const { segment, size, gone } = cut;
@@ -222,7 +224,7 @@ class Recovery {
       segment.file.retire();
       this.services.indexes.forget(segment);
       await this.#folder.removeSegment(segment.base);
-      await this.services.disk.syncDirectory(this.#folder.path); // removals become durable in any order
+      await this.services.disk.syncDirectory(this.#folder.path); // unsynced removals could persist out of order
     }
   }
 
@@ -238,7 +240,7 @@ class Recovery {
     this.#snapshots = await this.#folder.removeStale(new Set(bases), this.#end);
   }
 
-  /** What is kept must be on the disk before its end is reported. */
+  /** Syncs all retained data, which must be durable before the log end offset is reported. */
   async #sync(scanned: Scanned, rewrite: boolean): Promise<void> {
     const { disk, indexes } = this.services;
     const folder = this.#folder;
@@ -247,7 +249,7 @@ class Recovery {
     if (all) await this.#syncCompactedMark(rewrite || folder.markers.has(SYNC_FAILED));
     for (const segment of this.#segments.slice(scanned.first)) {
       const { file, next, written } = segment;
-      // A linked file is not rewritten in place. Below the recovery point it was synced before the failure.
+      // A hard-linked file is copied instead of rewritten in place. Below the recovery point, it is already synced.
       if (rewrite && next > (this.options.recoveryPoint ?? 0)) await replaceByCopy(this.services, file);
       if ((all && written > 0) || file.dirty) await syncRecovered(this.services, file, rewrite && !file.isLinked);
       if (!segment.sealed) continue;
@@ -261,13 +263,13 @@ class Recovery {
     if (scanned.cut === null) indexes.writeIfRoom(active);
     else {
       indexes.write(active);
-      await indexes.sync(active); // entries beyond the cut must not come back
+      await indexes.sync(active); // truncated index entries must not reappear after a crash
     }
     await indexes.syncAborted(active);
     await disk.syncDirectory(folder.path);
   }
 
-  /** No append goes to a linked file. One is the newest if a crash has interrupted a truncation. */
+  /** Ensures that the active segment is not hard-linked, which can happen if a crash interrupted a truncation. */
   async #leaveLinked(): Promise<void> {
     const newest = this.#segments.at(-1);
     if (newest?.file.isLinked !== true) return;
@@ -276,7 +278,10 @@ class Recovery {
     this.#addEmpty(this.#end);
   }
 
-  /** A kill or a failed sync may have left it in the page cache only. Without it, the start after a power loss takes the first gap for a torn tail. */
+  /**
+   * Syncs the compaction mark, which a crash or failed sync may have left only in the page cache. If a power loss then
+   * dropped it, recovery would mistake the first offset gap for a torn tail.
+   */
   async #syncCompactedMark(rewrite: boolean): Promise<void> {
     const folder = this.#folder;
     const bytes = folder.files.get(COMPACTED) ?? 0;

@@ -35,7 +35,7 @@ export function* indexedPrefix(
   if (offsets.needsRebuild || times.needsRebuild || !(yield* walk.beginAt(last.entry))) return empty;
   const prefix = new Segment(base, file, { next: walk.batch.base, bytes: last.entry.position });
   view.written = last.entry.position + walk.batch.bytes;
-  // Corrupt batches below are reported when they are read.
+  // Earlier corrupt batches are ignored here, and reported when they are read.
   const check = yield* checkMax(walk, time?.entry ?? null, depth);
   if (check === "wrong") return empty;
   prefix.setIndexes(

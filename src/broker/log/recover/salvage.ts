@@ -1,7 +1,8 @@
 /**
- * Rewrites a damaged segment of an only copy, which an operator has given up. Intact batches keep their offsets, and
- * empty ones take the place of the others. A batch whose checksum is right is kept too, if its neighbours say what its
- * other fields must be. The new segment replaces the old one as in compaction, so a crash leaves one or the other.
+ * Rewrites a corrupt segment of a partition's only copy, after an operator has accepted the data loss. Intact batches
+ * keep their offsets, and empty batches replace the corrupt ones. A batch with a valid checksum is also kept if its
+ * other header fields can be derived from its neighbors. The segment is swapped as in compaction, so a crash leaves
+ * either the old or the new one.
  */
 import {
   FIELD_AT,
@@ -29,14 +30,14 @@ import { quarantine } from "./quarantine.js";
 import { findAborted } from "../read/find-aborted.js";
 
 export interface FoundDamage extends DamagedRange {
-  /** Its bytes in the segment. */
+  /** The byte range [from, to) in the segment file. */
   readonly from: number;
   readonly to: number;
-  /** The base offset of the one batch that it is, if that can be kept; null if its records are lost. */
+  /** If the range is a single salvageable batch, its correct base offset. Null if the records are lost. */
   readonly keptAt: number | null;
 }
 
-/** Reads the whole segment. */
+/** Scans the whole segment for corrupt ranges. */
 export async function findDamage(state: LogState, segment: Segment): Promise<readonly FoundDamage[]> {
   const { buffers } = state.services;
   const { file, written: size, next: end } = segment;
@@ -54,7 +55,7 @@ export async function findDamage(state: LogState, segment: Segment): Promise<rea
     const { next, position: to } = verdict.is === "damage" ? verdict : { next: end, position: size };
     const whole = await withoutPlaceholders(state, segment, (raw) => wholeBatchAt(raw, position, to));
     const count = (whole?.lastOffsetDelta ?? Infinity) + 1;
-    // Recovery has passed over it: whether its transaction was aborted is not known.
+    // A transactional batch is not salvaged: recovery skipped it, so it is unknown whether its transaction aborted.
     const isKept = whole !== null && !whole.transactional;
     const fitsAsItIs = isKept && whole.baseOffset >= base && whole.lastOffset < next;
     const keptAt = isKept && count === next - base ? base : fitsAsItIs ? whole.baseOffset : null;
@@ -65,8 +66,8 @@ export async function findDamage(state: LogState, segment: Segment): Promise<rea
 }
 
 /**
- * Runs while nothing else changes the log's shape. The damaged bytes are kept beside the log.
- * @param segment sealed and synced
+ * Replaces a segment with a repaired copy, and quarantines the corrupt bytes. Must run in the log's serial queue.
+ * @param segment must be sealed and synced
  */
 export async function salvage(parts: CompactionParts, segment: Segment, damage: readonly FoundDamage[]): Promise<void> {
   const { services, state, files } = parts;
@@ -148,8 +149,8 @@ const NOTHING = { attributes: 0, recordCount: 0, baseTimestamp: -1, maxTimestamp
 const NOBODY = { producerId: -1n, producerEpoch: -1, baseSequence: -1 };
 
 /**
- * As few batches without records as cover [base, next). They stand for offsets whose records are lost, and readers
- * pass them like those that compaction leaves.
+ * Builds the fewest empty batches that cover [base, next). They replace lost records, and consumers skip them like the
+ * empty batches that compaction leaves.
  */
 export function emptyBatches(
   range: { readonly base: number; readonly next: number },

@@ -1,15 +1,19 @@
 /**
- * Syncs a recovered log. If the sync fails, the start fails. The kernel may then mark the pages clean although they are on no disk: the next start would read them from the page
- * cache, and its sync would succeed without writing them. So a marker (mark-unsynced.ts) makes the next start rewrite them before it syncs.
+ * Syncs a recovered log. If the sync fails, startup fails, and the kernel may mark the unwritten pages clean. The next
+ * startup would then read them from the page cache, and its sync would succeed without writing them. A marker
+ * (mark-unsynced.ts) therefore makes that startup rewrite the pages before syncing.
  */
 import type { PooledFile } from "../files/file-pool.js";
 import { copyRange } from "./quarantine.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 
-/** @param rewrite an earlier sync of it may have failed. @throws DiskFault if this one fails */
+/**
+ * @param rewrite true if an earlier sync of this file may have failed
+ * @throws DiskFault if the sync fails
+ */
 export async function syncRecovered(services: DirectoryServices, file: PooledFile, rewrite: boolean): Promise<void> {
   if (rewrite) {
-    const own = services.disk.open(file.path); // the log's handle returns placeholders in damaged ranges
+    const own = services.disk.open(file.path); // the log's handle returns placeholders for corrupt ranges
     try {
       await copyRange(services.buffers, { file: own, from: 0, to: file.size() }, own);
     } finally {
