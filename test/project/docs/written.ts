@@ -33,8 +33,6 @@ export const PARTS: { readonly [name: string]: Part } = {
   "refused settings": refusedSettings,
   events,
   "the pipeline's topic": wholeFile("yaml", "test/harness/foreign/pipeline/cluster.yaml"),
-  "the pipeline's agent": wholeFile("properties", "test/harness/foreign/pipeline/agent.properties"),
-  "the pipeline's consumer": wholeFile("java", "test/harness/foreign/pipeline/LogsToHBase.java"),
 };
 
 const WIDTH = 110;
@@ -100,25 +98,18 @@ function invariants(): string {
   const source = read("src/testing/simulator/invariants/all.ts");
   const list = /INVARIANTS: [^=]*= \[\n([^]*?)\n\];/.exec(source)?.[1] ?? "";
   const left = [...INVARIANTS];
-  return list
-    .split("\n")
-    .map((line) => {
-      const heading = /^ *\/\/ (.*)/.exec(line)?.[1];
-      if (heading !== undefined) return `\n**${heading.charAt(0).toUpperCase()}${heading.slice(1)}**\n`;
-      const one = left.shift();
-      return one === undefined ? "" : property(one);
+  const [, ...groups] = list.split(/^ *\/\/ /m);
+  return groups
+    .map((group) => {
+      const [heading = "", ...members] = group.trim().split("\n");
+      const names = left.splice(0, members.length).map(({ name }) => `\`${name}\``);
+      return wrapped(`**${heading.charAt(0).toUpperCase()}${heading.slice(1)}:** ${names.join(", ")}`, "- ", "  ");
     })
-    .join("\n")
-    .trim();
+    .join("\n");
 }
 
 function rulesForClients(): string {
-  return RULES.map(property).join("\n");
-}
-
-/** What invariants and rules for clients have in common. */
-function property(one: { readonly name: string; readonly source: string; readonly says: string }): string {
-  return wrapped(`\`${one.name}\`: ${one.says} (${one.source})`, "- ", "  ");
+  return wrapped(`${RULES.map(({ name }) => `\`${name}\``).join(", ")}.`);
 }
 
 // ---- protocol.md
@@ -148,9 +139,10 @@ function apisSpoken(): string {
     const versions = range(...request.versions);
     const note =
       shown !== undefined && shown.min < request.versions[0] ? ` (advertised as ${range(shown.min, shown.max)})` : "";
-    return [String(request.key), name, versions + note, theirs.get(request.key) ?? "none"];
+    const kafka = theirs.get(request.key) ?? "none";
+    return [String(request.key), name, versions + note + (kafka === versions ? "" : ` (Kafka 4.3: ${kafka})`)];
   });
-  return table(["Key", "API", "Versions", "Kafka 4.3"], rows);
+  return table(["Key", "API", "Versions"], rows);
 }
 
 function offered({ validVersions, latestVersionUnstable }: KafkaRequest): string {
@@ -162,14 +154,14 @@ function range(min: number, max: number): string {
   return min === max ? String(min) : `${min}-${max}`;
 }
 
-/** The sentence that begins with "Left out:" in the opening comment of an API's file. */
+/** The sentence that begins with "Not supported:" in the opening comment of an API's file. */
 function leftOut(): string {
   const files = readdirSync(join(ROOT, "src/broker/server/api"));
   return APIS.flatMap(({ name, request }) => {
     const file = files.find((one) => Number(/^\d+/.exec(one)?.[0]) === request.key) ?? "";
     const comment = /\/\*\*([^]*?)\*\//.exec(read(`src/broker/server/api/${file}`))?.[1] ?? "";
     const words = comment.replaceAll(/\s*\n \*\s*/g, " ");
-    const sentence = /Left out: ([^]*?\.)(?=\s+[A-Z]|\s*$)/.exec(words)?.[1];
+    const sentence = /Not supported: ([^]*?\.)(?=\s+[A-Z]|\s*$)/.exec(words)?.[1];
     return sentence === undefined ? [] : [wrapped(`${name}: ${sentence}`, "- ", "  ")];
   }).join("\n");
 }

@@ -3,15 +3,16 @@ import { Command, Option } from "../../../../src/cli/command-line.js";
 import { makeProgram } from "../../../../src/cli/program.js";
 import { code, fenced, linkTo, page, plain, table } from "./markdown.js";
 
-const INTRODUCTION = `This page lists every command with its arguments and options, as its \`--help\` shows them. In a clone,
-\`kontiki\` stands for \`node dist/main.js\`. \`kontiki --version\` shows the version.`;
+const INTRODUCTION = `This page gives the purpose and syntax of every command. A command's \`--help\` adds the meaning
+and default of each option, and examples.`;
 
 const EXIT_CODES = `A command exits with 0 on success, 1 if the cluster rejects the request or does not respond, and 2 if the command line
 is invalid. \`status\`, \`check\` and other commands that check health exit with 2 if something is unhealthy: see their descriptions.`;
 
-/** Options that many commands have. They are described once, and the commands name them. */
+/** Options that many commands have. They are described once. */
 const SHARED = /^--(bootstrap|command-config|json|s3-.*)$/;
 const SHARED_HEADING = "Shared options";
+const SYNOPSIS_WIDTH = 80;
 const OPTION_COLUMNS = ["Option", "Meaning", "Default"];
 
 export function commandsPage(): string {
@@ -32,7 +33,7 @@ export function commandsPage(): string {
     ),
     EXIT_CODES,
     `## ${SHARED_HEADING}`,
-    "Each command below lists the shared options that it accepts. All commands accept `-h` or `--help`.",
+    "The syntax below omits these options. A command's `--help` shows which of them it accepts.",
     table(OPTION_COLUMNS, [...shared.values()]),
     ...groups.flatMap(({ title, commands }) => [
       `## ${title}`,
@@ -81,18 +82,29 @@ function commandBlocks(command: Command, depth: number, shared: ReadonlyMap<stri
     ];
   const isShared = (option: Option) => shared.has(optionRow(command, option).join());
   const own = optionsOf(command).filter((option) => !isShared(option));
-  const named = optionsOf(command).filter(isShared);
-  const usage = `${pathOf(command)} ${command.usage()}`;
+  const refersToExamples = command.description().includes("the example");
+  const usage = [pathOf(command), command.usage().replace("[options]", "").trim(), ...own.map(syntaxOf)];
   return [
     ...opening,
     ...paragraphs(textAfterHelp(command)),
-    code(usage),
-    table(OPTION_COLUMNS, [...argumentRows(command), ...own.map((option) => optionRow(command, option))]),
-    named.length === 0
-      ? ""
-      : `${linkTo(SHARED_HEADING, SHARED_HEADING)}: ${named.map((option) => code(option.long ?? "")).join(", ")}.`,
-    command.shownExamples().length === 0 ? "" : fenced("sh", command.shownExamples().join("\n")),
+    fenced("text", synopsis(usage)),
+    refersToExamples ? fenced("sh", command.shownExamples().join("\n")) : "",
   ];
+}
+
+function syntaxOf(option: Option): string {
+  const flags = option.flags.replace(", -", "|-");
+  return option.mandatory ? flags : `[${flags}]`;
+}
+
+/** Breaks lines only between options. */
+function synopsis([command = "", ...parts]: readonly string[]): string {
+  let text = command;
+  for (const part of parts.filter((one) => one !== "")) {
+    const column = text.length - text.lastIndexOf("\n");
+    text += column + part.length > SYNOPSIS_WIDTH ? `\n    ${part}` : ` ${part}`;
+  }
+  return text;
 }
 
 function defaultSubcommand(command: Command): string {
@@ -112,14 +124,6 @@ function paragraphs(text: string): readonly string[] {
   return text
     .split(/\n{2,}|(?<=^\S.*)\n(?= )/m)
     .map((paragraph) => (paragraph.startsWith(" ") ? fenced("text", paragraph) : plain(paragraph.trim())));
-}
-
-/** An argument without a description is shown by the usage alone. */
-function argumentRows(command: Command): readonly Row[] {
-  const help = command.createHelp();
-  return command.registeredArguments
-    .filter((argument) => argument.description !== "")
-    .map((argument) => [code(argument.name()), ...meaningAndDefault(help.argumentDescription(argument))]);
 }
 
 function optionRow(command: Command, option: Option): Row {
