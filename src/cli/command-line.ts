@@ -4,7 +4,7 @@ import { assert } from "../platform/base/assert.js";
 import { isError } from "../platform/base/realm.js";
 import { environment, exit, printError } from "../platform/host/process/process.js";
 import type { KafkaClient } from "../client/cluster/kafka-client.js";
-import { isDenied, refusalIn, traceOf, UsageError } from "../client/cluster/errors.js";
+import { isDenied, rejectionIn, traceOf, UsageError } from "../client/cluster/errors.js";
 import { containerBroker } from "./connect/container-broker.js";
 import { duration } from "./options.js";
 import {
@@ -72,7 +72,7 @@ const KNOWN =
 
 /** Returns generic advice for an authorization error that does not name the missing permission. */
 function generalAdvice(error: Error): string {
-  const isUnnamed = isDenied(error) && refusalIn(error)?.right === null;
+  const isUnnamed = isDenied(error) && rejectionIn(error)?.right === null;
   return isUnnamed ? '; an administrator can grant the permission with "kontiki acls add"' : "";
 }
 

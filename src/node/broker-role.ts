@@ -296,7 +296,7 @@ export async function startBroker(
     rack: config.rack,
     heapBytes: usableHeapBytes(world.memoryBudget.limits),
     cordoned: coversAll(config.settings.list(CORDONED), config.dataDirectories.length),
-    ...(config.exposure?.isRefused === true ? { exposed: config.exposure.why } : {}),
+    ...(config.exposure?.isRejected === true ? { exposed: config.exposure.why } : {}),
     previousBrokerEpoch: directories.online[0]?.previousBrokerEpoch ?? -1n,
     cleanShutdown: wasClean(),
   });

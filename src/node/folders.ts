@@ -8,7 +8,7 @@ import { MORE_FILES } from "../platform/host/disk/fault.js";
 import { listFolder } from "../platform/host/disk/temporary.js";
 import { mountPoints, type WriteObstacle, writeObstacle } from "../platform/host/process/container.js";
 import { pathBeside, readTextFile } from "../platform/host/process/process.js";
-import { LogDirectoryRefused, ownershipProblem, type FolderView } from "../broker/log/directory/folder-owner.js";
+import { UnusableLogDirectory, ownershipProblem, type FolderView } from "../broker/log/directory/folder-owner.js";
 import { META_PROPERTIES } from "../broker/log/directory/meta-properties.js";
 import { parseFolderName } from "../broker/log/files/file-names.js";
 import type { Coordinator } from "../controller/metadata/setting-layers.js";
@@ -19,17 +19,17 @@ import { findTakenOver, takeoverProblem } from "./taken-over.js";
 
 /**
  * Checks ownership without writing anything.
- * @throws `LogDirectoryRefused` if the directories belong to another node
+ * @throws `UnusableLogDirectory` if the directories belong to another node
  */
 export function checkFolders(config: ProcessConfig): void {
   const { nodeId, dataDirectory } = config;
   const metadataDirectory = config.coordinator === "raft" ? config.metadataDirectory : dataDirectory;
   const taken = findTakenOver([...config.dataDirectories, metadataDirectory]);
   const unfinished = taken === null ? null : takeoverProblem(taken);
-  if (unfinished !== null) throw new LogDirectoryRefused(unfinished);
+  if (unfinished !== null) throw new UnusableLogDirectory(unfinished);
   const quorum = look(`${metadataDirectory}/quorum`);
   if (config.coordinator === "zookeeper" && quorum.meta !== null)
-    throw new LogDirectoryRefused(
+    throw new UnusableLogDirectory(
       `${dataDirectory} contains the metadata of a cluster that does not use ZooKeeper: start this node without kontiki.coordination=zookeeper, or set log.dirs to an empty directory`,
     );
   const lookAtFirst = config.dataDirectories.length > 1 ? lookIfReadable : look;
@@ -37,18 +37,18 @@ export function checkFolders(config: ProcessConfig): void {
     quorum: config.roles.controller ? quorum : null,
     alone: config.coordinator === "raft" && isAlone(config),
   };
-  const refusal = ownershipProblem({
+  const rejection = ownershipProblem({
     node: nodeId,
     data: lookAtFirst(dataDirectory),
     metadata: (config.roles.controller ? look : lookAtFirst)(metadataDirectory),
     above: (taken === null ? [dataDirectory, metadataDirectory] : []).map((path) => look(pathBeside(path, ".."))),
     ...voter,
   });
-  if (refusal !== null) throw new LogDirectoryRefused(refusal);
+  if (rejection !== null) throw new UnusableLogDirectory(rejection);
   for (const path of config.dataDirectories.slice(1)) {
     const data = lookIfReadable(path);
     const problem = ownershipProblem({ node: nodeId, data, metadata: data, above: [], ...voter });
-    if (problem !== null) throw new LogDirectoryRefused(problem);
+    if (problem !== null) throw new UnusableLogDirectory(problem);
   }
 }
 
@@ -56,24 +56,24 @@ export function checkFolders(config: ProcessConfig): void {
  * Looks for Apache Kafka data on the node's volumes, without writing anything.
  *
  * @returns a warning, or null
- * @throws `LogDirectoryRefused` if the node would start empty next to Kafka's data
+ * @throws `UnusableLogDirectory` if the node would start empty next to Kafka's data
  */
 export function checkVolumes(config: ProcessConfig, mounts = mountPoints()): string | null {
   const folders = [...config.dataDirectories, ...(config.coordinator === "raft" ? [config.metadataDirectory] : [])];
   if (config.settings.flag(IGNORE_KAFKA) || findTakenOver(folders) !== null) return null;
   const beside = kafkaBeside(folders, { mounts, look: lookIfReadable });
-  if (beside?.isRefused === true) throw new LogDirectoryRefused(beside.message);
+  if (beside?.isRejected === true) throw new UnusableLogDirectory(beside.message);
   return beside?.message ?? null;
 }
 
 /**
  * A broker needs only one writable log directory, since the others count as failed disks.
- * @throws LogDirectoryRefused
+ * @throws UnusableLogDirectory
  */
 export function checkWritable(config: ProcessConfig, obstacleOf = writeObstacle): void {
   const reject = (directory: string, checked = directory) => {
     const obstacle = obstacleOf(checked);
-    if (obstacle !== null) throw new LogDirectoryRefused(obstacleMessage(obstacle, directory));
+    if (obstacle !== null) throw new UnusableLogDirectory(obstacleMessage(obstacle, directory));
   };
   if (config.coordinator === "raft" && config.roles.controller)
     reject(config.metadataDirectory, `${config.metadataDirectory}/quorum`);
@@ -145,6 +145,6 @@ function look(path: string): FolderView {
   try {
     return { path, names, meta: readTextFile(`${path}/${META_PROPERTIES}`) };
   } catch (error) {
-    throw new LogDirectoryRefused(`${path}/${META_PROPERTIES} cannot be read: ${errorMessage(error)}`);
+    throw new UnusableLogDirectory(`${path}/${META_PROPERTIES} cannot be read: ${errorMessage(error)}`);
   }
 }

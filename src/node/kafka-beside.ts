@@ -25,7 +25,7 @@ export interface Volumes {
 
 export interface KafkaBeside {
   /** The node has no data of its own yet, and must not start. Otherwise the message is a warning. */
-  readonly isRefused: boolean;
+  readonly isRejected: boolean;
   readonly message: string;
 }
 
@@ -41,11 +41,11 @@ export function kafkaBeside(folders: readonly string[], volumes: Volumes): Kafka
     .some((path) => volumes.look(path).names.includes(META_PROPERTIES));
   if (hasOwn)
     return {
-      isRefused: false,
+      isRejected: false,
       message: `${what}, which this node does not use: see docs/start/takeover.md to migrate the data. Set ${IGNORE_KAFKA}=true to suppress this warning`,
     };
   return {
-    isRefused: true,
+    isRejected: true,
     message: `${what}, but this node would start in ${folders[0]} without any of Kafka's topics. To keep Kafka's records, run a takeover: set the Helm value takeover.settings, or KONTIKI_TAKEOVER=true in other containers (docs/start/takeover.md). To start an empty node, set ${IGNORE_KAFKA}=true. Nothing was written, so Kafka can still start on this data`,
   };
 }

@@ -111,7 +111,7 @@ export function loadClientSettings(
   const found = readInputFile(absolutePath(file));
   if ("wrong" in found) throw new SettingsError(found.wrong);
   const values = new Map(parse(decodeText(found).text).values);
-  refuse(resolveValues(values, environment), () => file);
+  rejectUnresolved(resolveValues(values, environment), () => file);
   return values;
 }
 
@@ -124,7 +124,7 @@ export function checkSettings(text: string): void {
   consoleConfig(processConfig(settingsOf(new Map(values), new Map(), SOME_POD).settings));
 }
 
-function refuse({ problems }: Resolved, placeOf: (name: string) => string | undefined): void {
+function rejectUnresolved({ problems }: Resolved, placeOf: (name: string) => string | undefined): void {
   const lines = problems.map(({ name, wrong }) => {
     const place = placeOf(name);
     return `${name}: ${wrong}${place === undefined ? "" : ` (${place})`}`;
@@ -138,7 +138,7 @@ function settingsOf(
   environment: Readonly<Record<string, string | undefined>>,
 ): SettingsReport {
   const resolved = resolveValues(values, environment, isSettingName);
-  refuse(resolved, (name) => places.get(name));
+  rejectUnresolved(resolved, (name) => places.get(name));
   fillIn(values, environment);
   const { settings, warnings, warningCodes } = readSettings(values, places, resolved.secret);
   const folders = (["log.dirs", "log.dir", "metadata.log.dir", "cordoned.log.dirs"] as const).filter(

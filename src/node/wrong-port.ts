@@ -4,7 +4,7 @@
  * client and protocol, because clients reconnect immediately.
  */
 import { protocolOf, type ClientProtocol } from "../broker/server/foreign-protocols.js";
-import { RefusalLog } from "../broker/server/refusal-log.js";
+import { RejectionLog } from "../broker/server/rejection-log.js";
 import type { MetadataImage } from "../controller/metadata/image.js";
 import { addressText } from "../platform/world/address.js";
 import type { Clock } from "../platform/world/clock.js";
@@ -21,7 +21,7 @@ const CAME: { readonly [spoken in ClientProtocol]: string } = {
 const NAMED_MAX = 3;
 
 export class WrongPort {
-  readonly #log: RefusalLog;
+  readonly #log: RejectionLog;
 
   /** @param port a description of the port, for the message @param advice returns where to connect instead */
   constructor(
@@ -30,7 +30,7 @@ export class WrongPort {
     readonly port: string,
     readonly advice: () => string,
   ) {
-    this.#log = new RefusalLog(clock);
+    this.#log = new RejectionLog(clock);
   }
 
   note(client: string, opening: Uint8Array): void {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import fc from "fast-check";
 import { afterAll, describe, expect, test } from "vitest";
 import { ACCESS } from "../broker/server/access-table.js";
-import { API_PERMISSIONS, refusalOf, permissionOn, permissionFor } from "../../src/client/cluster/refusals.js";
+import { API_PERMISSIONS, rejectionOf, permissionOn, permissionFor } from "../../src/client/cluster/error-responses.js";
 import { newPassword, typedTwice } from "../../src/cli/new-password.js";
 import { filtersOf, operations, rulesOf, type RuleWords } from "../../src/tools/access/rules.js";
 import { UsageError } from "../../src/client/cluster/errors.js";
@@ -18,7 +18,7 @@ test("the advice for a refused user names the first right of its kind that broke
     );
   }
   const refusal = (error: "TOPIC_AUTHORIZATION_FAILED" | "INVALID_REQUEST") =>
-    refusalOf("t", { error }, permissionFor({ user: null }, "DeleteTopics", "t")).message;
+    rejectionOf("t", { error }, permissionFor({ user: null }, "DeleteTopics", "t")).message;
   expect(refusal("TOPIC_AUTHORIZATION_FAILED")).toContain(
     '"kontiki acls add --allow USER --topic t --operation delete"',
   );

@@ -39,7 +39,7 @@ describe("a node without data", () => {
     ["wurstmeister's", "/kafka/data", "/kafka", "/kafka/kafka-logs-0a1b2c"],
   ])("refuses %s", (_, folder, mount, kafkas) => {
     const found = beside(folder, mount, { [kafkas]: KAFKAS });
-    expect(found?.isRefused).toBe(true);
+    expect(found?.isRejected).toBe(true);
     expect(found?.message).toContain(`${kafkas} contains Apache Kafka data (node 2 of cluster Nap71s)`);
   });
 
@@ -60,7 +60,7 @@ describe("a node without data", () => {
 
 test.each(["/data/node", "/data/node/quorum"])("a node with data in %s starts, with a warning", (own) => {
   expect(beside("/data/node", "/data", { "/data/data": KAFKAS, [own]: OURS })).toEqual({
-    isRefused: false,
+    isRejected: false,
     message: expect.stringContaining("which this node does not use"),
   });
 });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { processConfig } from "../../src/node/process-config.js";
 import { registryConfig } from "../../src/node/schemas/config.js";
-import { browserRefusal } from "../../src/node/schemas/guard.js";
+import { browserRejection } from "../../src/node/schemas/guard.js";
 import { hasRegistry } from "../../src/node/schemas/setting.js";
 import { readSettings } from "../../src/node/settings.js";
 import { readAuthorization } from "../../src/protocol/security/sasl/authorization.js";
@@ -106,7 +106,7 @@ test.each<["loopback" | "network" | "tls", Given, boolean]>([
   ["tls", { host: "balancer.example", origin: "https://page.example" }, false],
 ])("on %s, a request with %j is taken: %s", (where, headers, isTaken) => {
   const site = { hasTls: where === "tls", isLoopback: where === "loopback", names: ["b1.example.com"] };
-  expect(browserRefusal(site, { headers }) === null).toBe(isTaken);
+  expect(browserRejection(site, { headers }) === null).toBe(isTaken);
 });
 
 const basic = (text: string) => `Basic ${Buffer.from(text).toString("base64")}`;

@@ -13,7 +13,7 @@ export interface OffsetToCommit extends TopicPartition {
 export interface CommitPlan {
   readonly items: readonly CommitItem[];
   /** The error of each offset, in the order of the request; null for those in `items`. */
-  readonly refusals: readonly (ErrorName | null)[];
+  readonly errors: readonly (ErrorName | null)[];
 }
 
 export interface CommitOptions {
@@ -30,7 +30,7 @@ export function planCommit(
   options: CommitOptions,
 ): CommitPlan {
   const items: CommitItem[] = [];
-  const refusals = offsets.map(({ topic: name, partition, offset, leaderEpoch, metadata }): ErrorName | null => {
+  const errors = offsets.map(({ topic: name, partition, offset, leaderEpoch, metadata }): ErrorName | null => {
     const topic = image.topic(name);
     if (topic === null || topic.partition(partition) === null) return "UNKNOWN_TOPIC_OR_PARTITION";
     if (metadata.length > options.metadataMaxLength) return "OFFSET_METADATA_TOO_LARGE";
@@ -42,7 +42,7 @@ export function planCommit(
     });
     return null;
   });
-  return { items, refusals };
+  return { items, errors };
 }
 
 /** The error for a client whose transaction could not be verified, as in Kafka. */

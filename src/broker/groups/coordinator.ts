@@ -210,9 +210,9 @@ export class GroupCoordinator {
   }
 
   leave(groupId: string, members: readonly (MemberName & Sender)[]): GroupOutcome {
-    if (groupId === "") return refused("INVALID_GROUP_ID");
+    if (groupId === "") return failedOutcome("INVALID_GROUP_ID");
     const found = this.#runtime.find(groupId);
-    if (!found.ok) return refused(found.error);
+    if (!found.ok) return failedOutcome(found.error);
     return { error: "NONE", each: members.map((member) => found.context.shard.leave(groupId, member)) };
   }
 
@@ -241,14 +241,14 @@ export class GroupCoordinator {
     { retentionMs, notFound }: { readonly retentionMs: number | null; readonly notFound: ErrorName },
   ): Promise<readonly ErrorName[]> {
     const expireMs = retentionMs === null ? -1 : this.world.clock.wallMs() + retentionMs;
-    const { items, refusals } = this.#plan(offsets, { expireMs });
+    const { items, errors } = this.#plan(offsets, { expireMs });
     const found = this.#runtime.find(groupId);
     const error = found.ok
       ? await new Promise<ErrorName>((resolve) =>
           found.context.shard.commitOffsets(groupId, member, { items, notFound }, resolve),
         )
       : found.error;
-    return refusals.map((refusal) => refusal ?? error);
+    return errors.map((itemError) => itemError ?? error);
   }
 
   /**
@@ -262,8 +262,8 @@ export class GroupCoordinator {
     { producer, addsGroup }: { readonly producer: TransactionalProducer; readonly addsGroup: boolean },
   ): Promise<readonly ErrorName[]> {
     if (groupId === "") return offsets.map(() => "INVALID_GROUP_ID");
-    const { items, refusals } = this.#plan(offsets, { expireMs: -1 });
-    const all = (error: ErrorName) => refusals.map((refusal) => refusal ?? error);
+    const { items, errors } = this.#plan(offsets, { expireMs: -1 });
+    const all = (error: ErrorName) => errors.map((itemError) => itemError ?? error);
     if (items.length === 0) return all("NONE");
     const found = this.#runtime.find(groupId);
     if (!found.ok) return all(found.error);
@@ -311,9 +311,9 @@ export class GroupCoordinator {
   }
 
   async deleteOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<GroupOutcome> {
-    if (groupId === "") return refused("INVALID_GROUP_ID");
+    if (groupId === "") return failedOutcome("INVALID_GROUP_ID");
     const found = this.#runtime.find(groupId);
-    if (!found.ok) return refused(found.error);
+    if (!found.ok) return failedOutcome(found.error);
     const { image } = this.#coordination;
     const exists = partitions.map(
       ({ topic, partition }) => (image.topic(topic)?.partition(partition) ?? null) !== null,
@@ -321,7 +321,7 @@ export class GroupCoordinator {
     const items = partitions.filter((_, i) => exists[i]);
     return await new Promise((resolve) => {
       found.context.shard.deleteOffsets(groupId, items, (error, errors) => {
-        if (error !== "NONE") return resolve(refused(error));
+        if (error !== "NONE") return resolve(failedOutcome(error));
         const next = errors.values();
         const each = exists.map((there) => (there ? (next.next().value ?? "NONE") : "UNKNOWN_TOPIC_OR_PARTITION"));
         resolve({ error, each });
@@ -405,6 +405,6 @@ export class GroupCoordinator {
   }
 }
 
-function refused(error: ErrorName): GroupOutcome {
+function failedOutcome(error: ErrorName): GroupOutcome {
   return { error, each: [] };
 }

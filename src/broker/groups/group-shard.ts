@@ -105,7 +105,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
   /** Converts an empty group to a classic group. @returns false if the log rejects the tombstones */
   #becomeClassic(entry: GroupEntry): boolean {
     const { group } = entry;
-    if (this.#writer.append(entry, isVacant(group) ? [] : tombstonesOf(group)).refusal !== null) return false;
+    if (this.#writer.append(entry, isVacant(group) ? [] : tombstonesOf(group)).rejection !== null) return false;
     entry.group = group.kind === "consumer" ? emptyClassic(group) : newGroup(group.id);
     return true;
   }
@@ -206,8 +206,8 @@ export class GroupCoordinatorShard implements CoordinatorShard {
       return on.reply(NO_MEMORY.error);
     }
     this.watch.commit(entry, on.caller.memberId, items);
-    this.store.putOffsets(entry, items, transaction, (refusal) =>
-      on.reply(refusal === null ? "NONE" : commitError(refusal)),
+    this.store.putOffsets(entry, items, transaction, (writeError) =>
+      on.reply(writeError === null ? "NONE" : commitError(writeError)),
     );
   }
 
@@ -224,8 +224,8 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     if (error !== "NONE") return reply(error, []);
     const each = items.map((item) => checkOffsetDelete(group, item.topic));
     const gone = items.filter((item, i) => each[i] === "NONE" && isKnown(book, item.topic, item.partition));
-    this.store.writeTombstones(entry, gone, false, (refusal) =>
-      refusal === null ? reply("NONE", each) : reply(groupError(refusal), []),
+    this.store.writeTombstones(entry, gone, false, (writeError) =>
+      writeError === null ? reply("NONE", each) : reply(groupError(writeError), []),
     );
   }
 
@@ -242,9 +242,9 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     const isLast = gone.length < max;
     const { deleting } = this.store.memory;
     if (!isLast) deleting.add(entry);
-    this.store.writeTombstones(entry, gone, isLast, (refusal) => {
+    this.store.writeTombstones(entry, gone, isLast, (writeError) => {
       deleting.delete(entry);
-      if (refusal !== null) reply(groupError(refusal));
+      if (writeError !== null) reply(groupError(writeError));
       else if (isLast || this.store.flushed(groupId) !== entry) reply("NONE");
       else this.delete(groupId, reply);
     });

@@ -295,8 +295,8 @@ export class GroupStore {
         for (const item of some) forget(entry.book, item.topic, item.partition);
         if (last && whole) this.#drop(entry);
       };
-      const replyLast = (refusal: ErrorName | null) => {
-        first ??= refusal;
+      const replyLast = (writeError: ErrorName | null) => {
+        first ??= writeError;
         if (last) reply(first);
       };
       this.#write(entry, "queuedGroup", { records }, this.#once(entry, apply, replyLast));
@@ -317,7 +317,7 @@ export class GroupStore {
     entry[queue]++;
     this.log.write({
       ...write,
-      refused: (error) => leaveQueue({ outcome: "refused", error }),
+      rejected: (error) => leaveQueue({ outcome: "refused", error }),
       appended: (base) => leaveQueue({ outcome: "appended", base }),
       late: () => on({ outcome: "late" }),
       committed: () => on({ outcome: "committed" }),

@@ -27,20 +27,20 @@ export interface Caller extends MemberName, Charged {
   readonly generation: number;
 }
 
-export interface Refusal {
+export interface Rejection {
   readonly ok: false;
   readonly error: ErrorName;
   readonly message: string;
 }
 
-export function refuse(error: ErrorName, message: string): Refusal {
+export function reject(error: ErrorName, message: string): Rejection {
   return { ok: false, error, message };
 }
 
-export const NO_GROUP_ID = refuse("INVALID_GROUP_ID", "A group id cannot be empty.");
+export const NO_GROUP_ID = reject("INVALID_GROUP_ID", "A group id cannot be empty.");
 
 /** Clients retry this error without looking for another coordinator. */
-export const NO_MEMORY = refuse(
+export const NO_MEMORY = reject(
   "COORDINATOR_LOAD_IN_PROGRESS",
   "The coordinator has reached its memory limit for groups. Delete unused groups, or give the brokers more memory.",
 );
@@ -55,7 +55,7 @@ export const NOT_HERE = "This broker is not the coordinator of the group, or is 
 export const NO_LONGER_HERE = "This broker may no longer be the coordinator of the group.";
 export const NOT_WRITTEN = "The change could not be written to the group's log.";
 
-export type Found<Member> = Refusal | { readonly ok: true; readonly member: Member };
+export type Found<Member> = Rejection | { readonly ok: true; readonly member: Member };
 
 /** A group of any kind with static members. */
 interface Members<Member> {
@@ -70,12 +70,12 @@ interface Members<Member> {
 export function findMember<Member>(group: Members<Member>, { memberId, instanceId }: MemberName): Found<Member> {
   const holder = instanceId === null ? memberId : group.instances.get(instanceId);
   if (holder === undefined)
-    return refuse("UNKNOWN_MEMBER_ID", `The group has no member with instance id ${instanceId}.`);
+    return reject("UNKNOWN_MEMBER_ID", `The group has no member with instance id ${instanceId}.`);
   if (holder !== memberId)
-    return refuse("FENCED_INSTANCE_ID", `Instance id ${instanceId} belongs to member ${holder}.`);
+    return reject("FENCED_INSTANCE_ID", `Instance id ${instanceId} belongs to member ${holder}.`);
   const member = group.members.get(holder);
   return member === undefined
-    ? refuse("UNKNOWN_MEMBER_ID", `The group has no member ${memberId}.`)
+    ? reject("UNKNOWN_MEMBER_ID", `The group has no member ${memberId}.`)
     : { ok: true, member };
 }
 

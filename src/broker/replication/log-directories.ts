@@ -7,14 +7,14 @@ import { Coalesced } from "../../platform/base/coalesced.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import { errorMessage } from "../../platform/base/realm.js";
 import { isSamePath } from "../../platform/base/same-path.js";
-import type { Refusal } from "../../controller/coordination/admin.js";
+import type { Rejection } from "../../controller/coordination/admin.js";
 import { isDirectoryCordoned } from "../../controller/metadata/cordon.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { DiskFault } from "../../platform/world/disk.js";
 import { ifRoom } from "../../platform/world/full-disk.js";
 import type { World } from "../../platform/world/world.js";
 import { nodeCaches } from "../log/directory/directory-services.js";
-import { LogDirectoryRefused } from "../log/directory/folder-owner.js";
+import { UnusableLogDirectory } from "../log/directory/folder-owner.js";
 import { readMetaProperties } from "../log/directory/meta-properties.js";
 import type { Room } from "../log/directory/room.js";
 import type { PartitionLog } from "../log/partition-log.js";
@@ -37,7 +37,7 @@ type OnDisk = Pick<PartitionLog, "room">;
 /** Subdirectories that a disk may contain and still count as empty. */
 const NO_LOGS: ReadonlySet<string> = new Set(["lost+found", "quorum"]);
 
-/** @throws LogDirectoryRefused if a directory is in use, or belongs to another node or cluster */
+/** @throws UnusableLogDirectory if a directory is in use, or belongs to another node or cluster */
 export async function openLogDirectories(world: World, options: SlotOptions): Promise<LogDirectories> {
   const directories = new LogDirectories(world, { ...options, caches: nodeCaches(world) });
   await directories.open();
@@ -106,12 +106,12 @@ export class LogDirectories {
     const { clusterId, online } = this;
     const other = online.find((one) => one.clusterId !== null && one.clusterId !== clusterId);
     if (other !== undefined)
-      throw new LogDirectoryRefused(
+      throw new UnusableLogDirectory(
         `${other.path} belongs to cluster ${other.clusterId}, but another log directory belongs to cluster ${clusterId}: all directories in log.dirs must belong to the same cluster`,
       );
     const copy = online.find((one, i) => online.findIndex((first) => first.directoryId === one.directoryId) < i);
     if (copy !== undefined)
-      throw new LogDirectoryRefused(
+      throw new UnusableLogDirectory(
         `${copy.path} has the same directory.id as another log directory, so one is a copy of the other: remove one of them from log.dirs`,
       );
     this.#removed = removedPaths(this.#list, this.#ids());
@@ -230,26 +230,26 @@ export class LogDirectories {
    * Opens an empty disk in place of a failed one. The failed disk itself is trusted again only after a restart has
    * recovered its logs.
    */
-  async replace(text: string): Promise<{ readonly ok: true; readonly path: string } | Refusal> {
+  async replace(text: string): Promise<{ readonly ok: true; readonly path: string } | Rejection> {
     const path = this.pathOf(text);
     if (path === null)
-      return refuse("LOG_DIR_NOT_FOUND", `${text} is not in log.dirs: ${this.options.paths.join(", ")}`);
+      return rejection("LOG_DIR_NOT_FOUND", `${text} is not in log.dirs: ${this.options.paths.join(", ")}`);
     if (this.byPath(path) !== null || this.#replacing.has(path))
-      return refuse("INVALID_REQUEST", `${path} has not failed, or has already been replaced`);
+      return rejection("INVALID_REQUEST", `${path} has not failed, or has already been replaced`);
     this.#replacing.add(path);
     try {
       const entry = (await this.world.disk.list(path)).find(
         ({ name, kind }) => kind === "directory" && !NO_LOGS.has(name),
       );
       if (entry !== undefined)
-        return refuse(
+        return rejection(
           "INVALID_REQUEST",
           `${path} is not empty (it contains ${entry.name}): mount an empty disk at this path. If you remounted the original disk, restart the node instead`,
         );
       const slot = this.#slot(path, this.clusterId);
       await this.#open(slot);
       const directory = slot.online;
-      if (directory === null) return refuse("KAFKA_STORAGE_ERROR", `${path} cannot be used: ${slot.failure}`);
+      if (directory === null) return rejection("KAFKA_STORAGE_ERROR", `${path} cannot be used: ${slot.failure}`);
       this.#slots[this.options.paths.indexOf(path)] = slot;
       await this.saveList();
       this.world.logger.info({ event: "disk-replaced", path }, "log directory is online again, on an empty disk");
@@ -257,8 +257,8 @@ export class LogDirectories {
       for (const listener of this.#onlineListeners) listener(directory);
       return { ok: true, path };
     } catch (error) {
-      if (!(error instanceof DiskFault || error instanceof LogDirectoryRefused)) throw error;
-      return refuse("KAFKA_STORAGE_ERROR", `${path} cannot be used: ${error.message}`);
+      if (!(error instanceof DiskFault || error instanceof UnusableLogDirectory)) throw error;
+      return rejection("KAFKA_STORAGE_ERROR", `${path} cannot be used: ${error.message}`);
     } finally {
       this.#replacing.delete(path);
     }
@@ -296,7 +296,7 @@ export class LogDirectories {
     }
     for (const slot of this.#slots) {
       const problem = mountProblem(this.#list, slot.path, found);
-      if (problem !== null) slot.refuse(problem);
+      if (problem !== null) slot.markOffline(problem);
     }
   }
 
@@ -309,6 +309,6 @@ export class LogDirectories {
   }
 }
 
-function refuse(error: ErrorName, message: string): Refusal {
+function rejection(error: ErrorName, message: string): Rejection {
   return { ok: false, error, message };
 }

@@ -117,27 +117,31 @@ export class LogMoves {
     const { directories, replicas, image, isOffline } = this.parts;
     const path = directories.pathOf(request.path);
     if (path === null)
-      return refuse("LOG_DIR_NOT_FOUND", `${request.path} is not in log.dirs: ${directories.options.paths.join(", ")}`);
+      return errorOutcome(
+        "LOG_DIR_NOT_FOUND",
+        `${request.path} is not in log.dirs: ${directories.options.paths.join(", ")}`,
+      );
     const target = directories.byPath(path);
-    if (target === null || this.#closed) return refuse("KAFKA_STORAGE_ERROR", `${path} is offline`);
+    if (target === null || this.#closed) return errorOutcome("KAFKA_STORAGE_ERROR", `${path} is offline`);
 
     const known = image().topic(topic);
     const exists = known !== null && partition >= 0 && known.partition(partition) !== null;
-    if (exists && isOffline(known.id, partition)) return refuse("KAFKA_STORAGE_ERROR", "the replica's disk has failed");
+    if (exists && isOffline(known.id, partition))
+      return errorOutcome("KAFKA_STORAGE_ERROR", "the replica's disk has failed");
     const replica = exists ? replicas.get(keyOf(known.id, partition)) : undefined;
     const source = replica === undefined ? null : directories.of(replica.log);
     const p = source === null || source === target ? null : (known?.partition(partition) ?? null);
     // Moved into a directory that the controller is waiting for, an outdated log would count as the last complete
     // replica.
     if (p !== null && lacksAwaitedDirectory(image(), p, this.parts.nodeId, source?.directoryId))
-      return refuse("KAFKA_STORAGE_ERROR", 'the log may be outdated: see "kontiki explain partition"');
+      return errorOutcome("KAFKA_STORAGE_ERROR", 'the log may be outdated: see "kontiki explain partition"');
     if (source !== target && directories.isCordoned(path))
-      return refuse("INVALID_REPLICA_ASSIGNMENT", `${path} is in cordoned.log.dirs`);
+      return errorOutcome("INVALID_REPLICA_ASSIGNMENT", `${path} is in cordoned.log.dirs`);
     directories.preferred.delete(folderName(topic, partition));
     if (replica === undefined || source === null) {
       this.#prefer(folderName(topic, partition), path);
       const error = exists ? "REPLICA_NOT_AVAILABLE" : "UNKNOWN_TOPIC_OR_PARTITION";
-      return refuse(
+      return errorOutcome(
         error,
         `this broker does not host the replica: if it is assigned later, it will be created in ${path}`,
       );
@@ -185,7 +189,7 @@ export class LogMoves {
     const work = new LogMove(replica.log, this.#side(source), this.#side(target));
     const begun = work.begin().then(
       () => DONE,
-      (error: unknown) => refuse("KAFKA_STORAGE_ERROR", reasonOf(error)),
+      (error: unknown) => errorOutcome("KAFKA_STORAGE_ERROR", reasonOf(error)),
     );
     const move: Move = { replica, work, rate, begun, isCancelled: false, ended: null };
     this.#failures.delete(replica);
@@ -277,7 +281,7 @@ export class LogMoves {
   }
 }
 
-function refuse(error: ErrorName, message: string): MoveOutcome {
+function errorOutcome(error: ErrorName, message: string): MoveOutcome {
   return { error, message };
 }
 

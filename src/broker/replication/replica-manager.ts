@@ -8,7 +8,7 @@
 import { assert } from "../../platform/base/assert.js";
 import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
 import type { Eventually } from "../../platform/base/later.js";
-import type { Refusal } from "../../controller/coordination/admin.js";
+import type { Rejection } from "../../controller/coordination/admin.js";
 import { unreachableMs } from "../../controller/coordination/peer-reports.js";
 import type { ProducerState, TransactionEnd } from "../log/partition-log.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
@@ -194,12 +194,12 @@ export class ReplicaManager {
 
   /** Handles AppendCopied for one partition. */
   appendCopied(item: ProduceItem, timeoutMs: number): Promise<CopyOutcome> {
-    const refused = (message: string | null) =>
+    const storageError = (message: string | null) =>
       ({ error: "KAFKA_STORAGE_ERROR", message, start: -1, end: -1 }) as const;
     const found = this.#replicas.findLeader(item.ref);
     const full = found.ok && item.records !== null ? fullBroker(found.replica) : null;
-    if (full !== null) return Promise.resolve(refused(noRoom(full)));
-    return this.#onDisk(found, appendCopied(item, timeoutMs, this.#replicas, this.purgatory), refused(null));
+    if (full !== null) return Promise.resolve(storageError(noRoom(full)));
+    return this.#onDisk(found, appendCopied(item, timeoutMs, this.#replicas, this.purgatory), storageError(null));
   }
 
   /**
@@ -285,7 +285,7 @@ export class ReplicaManager {
   }
 
   /** Replaces a failed disk with an empty one, and fetches its replicas again. */
-  replaceDirectory(path: string): Promise<Replaced | Refusal> {
+  replaceDirectory(path: string): Promise<Replaced | Rejection> {
     return this.#assignments.disks.replace(path);
   }
 

@@ -19,7 +19,7 @@ import { BYTES_MAX_SETTING, FINGERPRINT_BYTES, memoryLimits, REGISTRY_LIMITS } f
 import { SchemaParser } from "./parsing/parser.js";
 import { ParserThread } from "./parsing/thread.js";
 import { CallQueue, type PendingCall } from "./queue.js";
-import { refuse, RegistryRefusal } from "./refusal.js";
+import { rejectCall, RegistryRejection } from "./errors.js";
 import type { RegistryLeader, RegistryLog, Rights } from "./registry.js";
 import { addedBytes, batchOf, checkRoom } from "./state/batch.js";
 import type { RegistryRecord } from "./state/records.js";
@@ -47,7 +47,7 @@ class Call implements PendingCall {
   readonly pause = (): Promise<void> => (this.bytes < LARGE_BYTES ? Promise.resolve() : this.clock.yield());
 
   readonly checkWanted = (): void => {
-    if (this.isAnswered) refuse("timeOut", "The request has already timed out or completed");
+    if (this.isAnswered) rejectCall("timeOut", "The request has already timed out or completed");
   };
 }
 
@@ -85,10 +85,10 @@ class Leader implements RegistryLeader {
 
   answer({ method, target, body }: RegistryCall, may: Rights): Promise<RegistryResponse> {
     try {
-      if (this.#isClosed) refuse("noLeader", NOT_LEADER);
+      if (this.#isClosed) rejectCall("noLeader", NOT_LEADER);
       const call = new Call(Buffer.byteLength(body), this.world.clock);
       if (call.bytes > REGISTRY_LIMITS.bodyBytes)
-        refuse("bodyTooLarge", `The request has more than ${REGISTRY_LIMITS.bodyBytes} bytes.`);
+        rejectCall("bodyTooLarge", `The request has more than ${REGISTRY_LIMITS.bodyBytes} bytes.`);
       const [path = ""] = target.split("?", 1);
       const request: ApiRequest = {
         state: this.#state,
@@ -117,7 +117,7 @@ class Leader implements RegistryLeader {
     this.#thread.end();
     // Calls that are writing get their result from the log, which knows whether the records were committed.
     for (const [call, respond] of this.#pending)
-      if (!call.isWriting) respond(this.#responseTo(new RegistryRefusal("noLeader", NOT_LEADER)));
+      if (!call.isWriting) respond(this.#responseTo(new RegistryRejection("noLeader", NOT_LEADER)));
   }
 
   async #write(call: Call, decide: () => Decision | Promise<Decision>): Promise<RegistryResponse> {
@@ -135,9 +135,9 @@ class Leader implements RegistryLeader {
       const outcome = await this.log.write(batch, replayed);
       if (outcome !== "outdated") return outcome === "committed" ? response : outcome;
       call.isWriting = false;
-      if (this.#isClosed) refuse("noLeader", NOT_LEADER);
+      if (this.#isClosed) rejectCall("noLeader", NOT_LEADER);
     }
-    refuse(
+    rejectCall(
       "store",
       "Another client keeps writing to the topic _schemas. Nothing was written: try again after that client has finished.",
     );
@@ -160,7 +160,7 @@ class Leader implements RegistryLeader {
     const client = { principal: "schema subject", clientId: subject ?? "", host: "" };
     if (this.#state.bytes + bytes <= stateBytes) return memoryBudget.shares.schemas.attribute(client, bytes);
     memoryBudget.shares.schemas.noteRejection(client);
-    refuse(
+    rejectCall(
       "tooLarge",
       `The registry is full: it uses ${this.#state.bytes} bytes, this change requires ${bytes}, and the memory of the ` +
         `smallest broker allows ${stateBytes}. Delete versions permanently, or give every broker more memory. ` +
@@ -182,7 +182,7 @@ class Leader implements RegistryLeader {
         const outcome = call.isWriting ? "The change may still take effect." : "Nothing was written.";
         respond(
           this.#responseTo(
-            new RegistryRefusal("timeOut", `The operation timed out after ${answerMs / 1000} s. ${outcome}`),
+            new RegistryRejection("timeOut", `The operation timed out after ${answerMs / 1000} s. ${outcome}`),
           ),
         );
       });
@@ -196,7 +196,7 @@ class Leader implements RegistryLeader {
 
   /** A handler's exception need not stop the node, because only `replay` modifies the state. */
   #responseTo(error: unknown): RegistryResponse {
-    if (error instanceof RegistryRefusal) return registryError(error.code, error.message);
+    if (error instanceof RegistryRejection) return registryError(error.code, error.message);
     this.world.logger.error({ cause: error }, "schema registry request failed");
     return registryError(500, "Internal Server Error");
   }

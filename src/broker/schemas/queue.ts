@@ -1,6 +1,6 @@
 import { Semaphore } from "../../platform/base/semaphore.js";
 import { REGISTRY_LIMITS } from "./limits.js";
-import { refuse } from "./refusal.js";
+import { rejectCall } from "./errors.js";
 
 /** A registry call in progress. */
 export interface PendingCall {
@@ -26,7 +26,7 @@ export class CallQueue {
 
   async run<T>(call: PendingCall, work: () => Promise<T>): Promise<T> {
     if (this.#calls >= REGISTRY_LIMITS.waitingCalls || (this.#calls > 0 && this.#bytes + call.bytes > this.bytesMax))
-      refuse("busy", `Too many requests are waiting to ${this.purpose}. Try again later.`);
+      rejectCall("busy", `Too many requests are waiting to ${this.purpose}. Try again later.`);
     this.#calls++;
     this.#bytes += call.bytes;
     try {

@@ -4,7 +4,7 @@
  */
 import { Coalesced } from "../../platform/base/coalesced.js";
 import { validationSetting, type SchemaUse } from "../../protocol/records/schema-uses.js";
-import type { Refused } from "../../protocol/records/validate.js";
+import type { Rejected } from "../../protocol/records/validate.js";
 import type { SchemaId } from "../../protocol/schemas/framing.js";
 import { NODE } from "../../protocol/security/principal.js";
 import { within } from "../../platform/world/within.js";
@@ -53,7 +53,7 @@ export class RegisteredSchemas implements SchemaVerifier {
   ) {}
 
   /** Checks the schemas sequentially, so that a batch of arbitrary ids costs only one registry call. */
-  async verify(topic: string, uses: readonly SchemaUse[]): Promise<Refused | null> {
+  async verify(topic: string, uses: readonly SchemaUse[]): Promise<Rejected | null> {
     const { clock } = this.world;
     const untilMs = clock.nowMs() + REGISTERED_LIMITS.waitMs;
     for (const { part, id, index } of uses) {

@@ -109,7 +109,7 @@ export class RegistryShard implements RegistryLog {
     const fault = writeFault(this.log.settings, batch.length);
     if (fault !== null) return registryError(fault.code, fault.message);
     const appended = this.log.append(batch);
-    if (!appended.ok) return registryError(50001, appendRefusal(appended.error));
+    if (!appended.ok) return registryError(50001, appendErrorMessage(appended.error));
     this.#ownBase = appended.base;
     if (await this.#until(Infinity, () => this.#next > appended.last)) return "committed";
     return this.damage === null ? MOVED : registryError(50001, this.damage);
@@ -226,7 +226,7 @@ function isAborted(
   );
 }
 
-function appendRefusal(error: string): string {
+function appendErrorMessage(error: string): string {
   const why =
     error === "NOT_ENOUGH_REPLICAS"
       ? "too few of its replicas are in sync"

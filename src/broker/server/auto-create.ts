@@ -16,7 +16,7 @@ export class AutoTopicCreation {
   /** The failures already logged, so that client retries do not repeat the warning. */
   readonly #logged = new Set<string>();
   /** Topics whose last attempt has failed. */
-  readonly #refused = new Set<string>();
+  readonly #rejected = new Set<string>();
 
   constructor(
     readonly world: World,
@@ -30,7 +30,7 @@ export class AutoTopicCreation {
 
   /** Whether the topic is likely to exist when the client retries. */
   isExpected(name: string): boolean {
-    return !this.#refused.has(name);
+    return !this.#rejected.has(name);
   }
 
   create(names: readonly string[]): void {
@@ -47,21 +47,21 @@ export class AutoTopicCreation {
     const topics = names.map((name) => ({ name, partitions: -1, replicationFactor: -1, assignments: [], configs: [] }));
     const reply = await this.coordination.admin({ kind: "create-topics", topics, validateOnly: false }, DEADLINE_MS);
     for (const result of reply.results) {
-      this.#refused.delete(result.name);
+      this.#rejected.delete(result.name);
       if (result.error === "NONE" || result.error === "TOPIC_ALREADY_EXISTS") continue;
-      if (this.#refused.size >= LOGGED_MAX) this.#refused.clear();
-      this.#refused.add(result.name);
-      this.#logRefusal(result);
+      if (this.#rejected.size >= LOGGED_MAX) this.#rejected.clear();
+      this.#rejected.add(result.name);
+      this.#logRejection(result);
     }
     for (const name of names) this.#pending.delete(name);
   }
 
-  #logRefusal({ name, error, message }: AdminResult): void {
+  #logRejection({ name, error, message }: AdminResult): void {
     // A replication factor error is the same for every topic, so it is logged only once.
-    const refusal = error === "INVALID_REPLICATION_FACTOR" ? `${message}` : `${name}: ${error}`;
-    if (this.#logged.has(refusal)) return;
+    const rejection = error === "INVALID_REPLICATION_FACTOR" ? `${message}` : `${name}: ${error}`;
+    if (this.#logged.has(rejection)) return;
     if (this.#logged.size >= LOGGED_MAX) this.#logged.clear();
-    this.#logged.add(refusal);
+    this.#logged.add(rejection);
     this.world.logger.warn({ topic: name, error, detail: message }, "automatic topic creation failed");
   }
 }

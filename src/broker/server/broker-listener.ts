@@ -6,7 +6,7 @@ import { ClientConnection } from "./connection.js";
 import { type Addressed, dialledHost, type OriginOf } from "./dialled-address.js";
 import { requirementsOf, foreignProtocolOf } from "./foreign-protocols.js";
 import { connectionLimits, type ConnectionLimits } from "./quotas/connection-limits.js";
-import { RefusalLog } from "./refusal-log.js";
+import { RejectionLog } from "./rejection-log.js";
 import type { BrokerServices } from "./services.js";
 
 const SWEEP_MS = 5_000;
@@ -22,7 +22,7 @@ const DISTANT_MS = 5;
 
 export class BrokerListener {
   readonly #connections = new Set<ClientConnection>();
-  readonly #refusalLog: RefusalLog;
+  readonly #rejectionLog: RejectionLog;
   #listener: Listener | null = null;
   #closed = false;
   #accepted = 0;
@@ -38,7 +38,7 @@ export class BrokerListener {
     readonly originOf: OriginOf | null = null,
     readonly buffers: SocketBuffers | null = null,
   ) {
-    this.#refusalLog = new RefusalLog(services.world.clock);
+    this.#rejectionLog = new RejectionLog(services.world.clock);
   }
 
   /** The port it listens on; 0 before open. */
@@ -60,7 +60,7 @@ export class BrokerListener {
     if (sasl !== null) await this.services.authenticator.prepare(this.name, sasl);
     const where = {
       ...this.bind,
-      ...(tls === null ? {} : { tls, onRefused: this.#logRefused }),
+      ...(tls === null ? {} : { tls, onRejected: this.#logRejected }),
       handshakesMaxBytes: this.world.memoryBudget.shares.connections.limitBytes / 4,
       welcomes: this.#mayConnect,
       ...(this.buffers === null ? {} : { buffers: this.buffers }),
@@ -82,21 +82,21 @@ export class BrokerListener {
     return this.services.world;
   }
 
-  readonly #logRefused = ({ host }: Remote, { message }: NetworkFault, sent: Uint8Array | null): void => {
+  readonly #logRejected = ({ host }: Remote, { message }: NetworkFault, sent: Uint8Array | null): void => {
     const foreign =
       sent === null ? null : foreignProtocolOf(sent, "tls", requirementsOf(this.security, this.services.settings));
     const detail = foreign ?? message;
-    if (this.#refusalLog.isDue(host, detail))
+    if (this.#rejectionLog.isDue(host, detail))
       this.world.logger.warn({ client: host, listener: this.name, detail }, "TLS handshake failed");
   };
 
   /** Called before the TLS handshake. */
   readonly #mayConnect = ({ host }: Remote): boolean =>
-    !this.#closed && !this.#isRefused(host, this.limits.refusal(this.name, host));
+    !this.#closed && !this.#isRejected(host, this.limits.checkNewConnection(this.name, host));
 
-  #isRefused(host: string, setting: string | null): boolean {
+  #isRejected(host: string, setting: string | null): boolean {
     if (setting === null) return false;
-    if (this.#refusalLog.isDue(host, setting))
+    if (this.#rejectionLog.isDue(host, setting))
       this.world.logger.warn(
         { client: host, listener: this.name, connections: this.#connections.size, setting },
         "connection rejected: too many connections",
@@ -106,10 +106,10 @@ export class BrokerListener {
 
   #accept(connection: Connection): void {
     const { host } = connection.remote;
-    if (this.#closed || this.#isRefused(host, this.limits.beyond(this.name, host))) return connection.destroy();
+    if (this.#closed || this.#isRejected(host, this.limits.beyond(this.name, host))) return connection.destroy();
     const onNode = () => this.#listener?.exempt?.(connection);
     const as = { ...this.#addressed(connection), number: ++this.#accepted, security: this.security, onNode };
-    const client = new ClientConnection(this.services, connection, as, this.#refusalLog, () => {
+    const client = new ClientConnection(this.services, connection, as, this.#rejectionLog, () => {
       this.#connections.delete(client);
       leave();
     });

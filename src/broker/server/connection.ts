@@ -18,7 +18,7 @@ import type { Lease } from "../../platform/world/memory-pool.js";
 import type { Connection } from "../../platform/world/network.js";
 import type { TlsPeer } from "../../platform/world/tls.js";
 import { ANONYMOUS, type Principal } from "./authorizer.js";
-import { dispatch, type RefusalFacts } from "./dispatch.js";
+import { dispatch, type RejectionFacts } from "./dispatch.js";
 import { requirementsOf, OPENING_BYTES, foreignProtocolOf } from "./foreign-protocols.js";
 import { GroupCommit, ROUND_REQUESTS } from "./group-commit.js";
 import { apiKeyOf } from "./memory/api-classes.js";
@@ -26,7 +26,7 @@ import { ConnectionMemory } from "./memory/connection-memory.js";
 import type { HeldRequest } from "./memory/held-request.js";
 import type { Reply } from "./reply.js";
 import { provesReplica } from "./peers/node-proof.js";
-import type { RefusalLog } from "./refusal-log.js";
+import type { RejectionLog } from "./rejection-log.js";
 import type { ConnectionContext } from "./request-context.js";
 import { RequestQueue, type Slot } from "./request-queue.js";
 import type { Gate } from "./sasl/gate.js";
@@ -93,7 +93,7 @@ export class ClientConnection {
     }: Pick<ConnectionContext, "listener" | "number" | "dialledHost" | "onNode"> & {
       readonly security?: ListenerSecurity;
     },
-    readonly refusalLog: RefusalLog,
+    readonly rejectionLog: RejectionLog,
     readonly onEnd: () => void,
   ) {
     this.#security = security;
@@ -105,7 +105,7 @@ export class ClientConnection {
       isPaused: () => this.#paused,
       lastActiveMs: () => this.lastActiveMs,
       resume: this.#run,
-      logClose: (message, detail) => this.#logRefusal({ api: undefined, version: undefined, detail }, message),
+      logClose: (message, detail) => this.#logRejection({ api: undefined, version: undefined, detail }, message),
     });
     this.#splitter.reserve = this.#memory.requests.reserve;
     this.#splitter.willRecycle = (received) => apiKeyOf(received) === ProduceRequest.key;
@@ -203,7 +203,7 @@ export class ClientConnection {
     const sent = foreignProtocolOf(opening, "kafka", requirementsOf(this.#security, this.services.settings));
     if (sent === null) return false;
     const { listener, remoteHost: client } = this.#context;
-    if (this.refusalLog.isDue(client, sent))
+    if (this.rejectionLog.isDue(client, sent))
       this.services.world.logger.warn({ client, listener, sent }, "connection closed: not a Kafka client");
     return true;
   }
@@ -223,7 +223,7 @@ export class ClientConnection {
       }
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      this.#logRefusal(
+      this.#logRejection(
         { api: undefined, version: undefined, detail: error.message },
         "connection closed: invalid request",
       );
@@ -331,8 +331,8 @@ export class ClientConnection {
         this.#queue.admit(slot);
         if (!this.#isBeginning && this.#hasNext) world.clock.soon(this.#run);
       },
-      refusalLog: this.refusalLog,
-      logRefusal: this.#logRefusal,
+      rejectionLog: this.rejectionLog,
+      logRejection: this.#logRejection,
     });
     if (!(begun instanceof Later || "api" in begun)) return this.#complete(held, slot, begun, granted);
     const beganMs = isProduce(held) ? world.clock.nowMs() : null;
@@ -364,9 +364,9 @@ export class ClientConnection {
   }
 
   /** Logs why the connection is closed. */
-  readonly #logRefusal = (facts: RefusalFacts, message: string): void => {
+  readonly #logRejection = (facts: RejectionFacts, message: string): void => {
     const { listener, remoteHost: client } = this.#context;
-    if (this.refusalLog.isDue(client, `${message} ${facts.api} ${facts.version}`))
+    if (this.rejectionLog.isDue(client, `${message} ${facts.api} ${facts.version}`))
       this.services.world.logger.info({ client, listener, ...facts }, message);
   };
 

@@ -26,7 +26,7 @@ import { errorResponse, type WholeError } from "./error-answers.js";
 import { clientSettings } from "./foreign-protocols.js";
 import type { Handler } from "./handler.js";
 import { short } from "./quotas/accounts.js";
-import type { RefusalLog } from "./refusal-log.js";
+import type { RejectionLog } from "./rejection-log.js";
 import type { HandlerResult, Reply } from "./reply.js";
 import { RequestContext, type RequestParts } from "./request-context.js";
 import type { Gate } from "./sasl/gate.js";
@@ -35,12 +35,12 @@ import { HANDLERS } from "./table.js";
 
 /** The parts of a connection that the handling of a request uses. */
 export interface Arrival extends Pick<RequestParts, "connection" | "admit" | "held"> {
-  readonly refusalLog: RefusalLog;
+  readonly rejectionLog: RejectionLog;
   /** Logs why the connection is closed. */
-  logRefusal(facts: RefusalFacts, message: string): void;
+  logRejection(facts: RejectionFacts, message: string): void;
 }
 
-export interface RefusalFacts {
+export interface RejectionFacts {
   readonly api: number | undefined;
   readonly version: number | undefined;
   readonly clientId?: string;
@@ -70,10 +70,10 @@ export function dispatch(services: BrokerServices, frame: Uint8Array, arrival: A
   try {
     header = decodeRequestHeader(frame);
     if (gate?.isInterruptedBy(header.apiKey) === true) return interrupted(gate, header, frame);
-    const refusal = gate === null ? null : gate.refusal(header.apiKey);
-    if (refusal !== null) {
-      arrival.logRefusal(
-        { api: header.apiKey, version: header.apiVersion, detail: refusal },
+    const rejection = gate === null ? null : gate.checkRequest(header.apiKey);
+    if (rejection !== null) {
+      arrival.logRejection(
+        { api: header.apiKey, version: header.apiVersion, detail: rejection },
         "connection closed: request before authentication",
       );
       return DROP;
@@ -85,7 +85,7 @@ export function dispatch(services: BrokerServices, frame: Uint8Array, arrival: A
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
     const facts = { api: header?.apiKey, version: header?.apiVersion, detail: error.message };
-    arrival.logRefusal(facts, "connection closed: invalid request");
+    arrival.logRejection(facts, "connection closed: invalid request");
     return DROP;
   }
 }
@@ -95,7 +95,7 @@ function handle(
   handler: Handler,
   { apiKey, apiVersion, clientId, correlationId, bytes }: RequestHeader,
   frame: Uint8Array,
-  { connection, admit, held, logRefusal }: Arrival,
+  { connection, admit, held, logRejection }: Arrival,
 ): Dispatched {
   const { admission, authorizer, memory, quotas, times, tracing, world } = services;
   // No closure may capture `body`, because a Produce request frees its frame before the response is sent.
@@ -135,7 +135,7 @@ function handle(
   const result =
     admission.isOpen || isAlwaysServed(apiKey, context)
       ? handler.handle(services, body, context)
-      : handleWhenReady(services, handler, body, context, logRefusal);
+      : handleWhenReady(services, handler, body, context, logRejection);
   spentMs = world.clock.nowMs() - beganMs;
   memory.pacer.record(handler.work, spentMs);
   context.trace?.handled();
@@ -149,12 +149,12 @@ function handleWhenReady(
   handler: Handler,
   body: Uint8Array,
   context: RequestContext,
-  logRefusal: Arrival["logRefusal"],
+  logRejection: Arrival["logRejection"],
 ): Promise<HandlerResult<unknown>> {
   return services.admission.wait().then((isOpen): Eventually<HandlerResult<unknown>> => {
     if (isOpen) return handler.handle(services, body, context);
     const detail = services.coordination.awaits ?? "all brokers of this cluster are fenced";
-    logRefusal({ api: handler.key, version: context.version, detail }, "connection closed: this broker is not ready");
+    logRejection({ api: handler.key, version: context.version, detail }, "connection closed: this broker is not ready");
     return { body: null, drop: true };
   });
 }
@@ -172,12 +172,12 @@ function isAlwaysServed(apiKey: number, { parts: { authorizer, connection } }: R
 /** Logs which client settings to change, because the ILLEGAL_SASL_STATE response does not explain that. */
 function logUnexpectedSasl(
   { apiKey: api, apiVersion: version }: RequestHeader,
-  { connection, logRefusal }: Arrival,
+  { connection, logRejection }: Arrival,
 ): void {
   const { protocol } = connection;
   if (protocol.startsWith("SASL_")) return;
   const detail = `this listener does not use SASL: set ${clientSettings({ protocol, mechanisms: [] })}`;
-  logRefusal({ api, version, detail }, "SASL handshake rejected");
+  logRejection({ api, version, detail }, "SASL handshake rejected");
 }
 
 /** After version 0 of SaslHandshake, tokens are sent without headers, and a failure only closes the connection. */
@@ -229,7 +229,7 @@ function reportUnsupported({ world }: BrokerServices, header: RequestHeader, arr
   const known = APIS.find(({ request }) => request.key === api);
   const clientId = short(header.clientId ?? "");
   if (known === undefined)
-    return arrival.logRefusal({ api, version, clientId }, "connection closed: unsupported API or version");
+    return arrival.logRejection({ api, version, clientId }, "connection closed: unsupported API or version");
   const { listener, remoteHost: client } = arrival.connection;
   const [request, supported] = [known.name, known.request.versions];
   world.events.noteLatest({
@@ -240,7 +240,7 @@ function reportUnsupported({ world }: BrokerServices, header: RequestHeader, arr
     version,
     supported,
   });
-  if (!arrival.refusalLog.isDue(client, `unsupported ${request}`)) return;
+  if (!arrival.rejectionLog.isDue(client, `unsupported ${request}`)) return;
   const detail = `this broker supports ${request} versions ${supported.join(" to ")}: upgrade the client, or change the Kafka version in its configuration`;
   world.logger.warn(
     { event: "unsupported-version", client, clientId, listener, api, request, version, detail },

@@ -235,7 +235,7 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
     this.#queue = [];
     this.#queuedBytes = 0;
     const error = this.#append(queue, bytes);
-    if (error !== null) for (const write of queue) write.refused(error);
+    if (error !== null) for (const write of queue) write.rejected(error);
   }
 
   #append(queue: readonly CoordinatorWrite[], bytes: number): ErrorName | null {

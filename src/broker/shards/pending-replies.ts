@@ -2,7 +2,7 @@
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { CoordinatorWrite } from "./shard.js";
 
-export type Reply = (refusal: ErrorName | null) => void;
+export type Reply = (error: ErrorName | null) => void;
 
 export class PendingReplies {
   readonly #pending = new Set<Reply>();
@@ -13,17 +13,17 @@ export class PendingReplies {
 
   /** @returns `reply`, wrapped: only the first call counts */
   add(reply: Reply): Reply {
-    const once: Reply = (refusal) => {
-      if (this.#pending.delete(once)) reply(refusal);
+    const once: Reply = (error) => {
+      if (this.#pending.delete(once)) reply(error);
     };
     this.#pending.add(once);
     return once;
   }
 
   /** Returns write callbacks that call `reply` with null on commit, or with the error. */
-  ofWrite(reply: Reply): Pick<CoordinatorWrite, "refused" | "late" | "committed"> {
+  ofWrite(reply: Reply): Pick<CoordinatorWrite, "rejected" | "late" | "committed"> {
     const once = this.add(reply);
-    return { refused: once, late: () => once("REQUEST_TIMED_OUT"), committed: () => once(null) };
+    return { rejected: once, late: () => once("REQUEST_TIMED_OUT"), committed: () => once(null) };
   }
 
   /** Fails all pending requests after this broker has lost leadership. */

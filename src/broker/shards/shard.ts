@@ -62,7 +62,7 @@ export interface CoordinatorWrite {
   readonly records: readonly CoordinatorRecord[];
   /** Null or undefined for non-transactional records. */
   readonly transaction?: WritingTransaction | null;
-  refused(error: ErrorName): void;
+  rejected(error: ErrorName): void;
   /** `base` is the offset of the first record. */
   appended(base: number): void;
   /** The records were not committed within `commitTimeoutMs`. `committed` is still called if they commit later. */

@@ -6,7 +6,7 @@ import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { World } from "../../platform/world/world.js";
 import type { Persister, SharePartitionKey, ShareState } from "./persister.js";
-import { NOT_LEADER, refusal, type Refusal } from "./refusal.js";
+import { NOT_LEADER, rejection, type Rejection } from "./rejection.js";
 import type { Failed } from "./state-writer.js";
 
 const RETRY_MS = 20;
@@ -31,16 +31,16 @@ export interface Loaded {
 }
 
 /** Retries while the coordinator or the log end offset is unavailable, until `isWanted` returns false. */
-export async function loadState(world: World, parts: LoadParts, loading: Loading): Promise<Loaded | Refusal> {
+export async function loadState(world: World, parts: LoadParts, loading: Loading): Promise<Loaded | Rejection> {
   const { key, leaderEpoch, isWanted } = loading;
   for (; isWanted(); await world.clock.sleep(RETRY_MS)) {
     const read = await parts.persister.read(key, leaderEpoch, { isWanted });
     if (!read.ok && read.error === "COORDINATOR_NOT_AVAILABLE") continue;
-    if (!read.ok) return toRefusal(read);
+    if (!read.ok) return toRejection(read);
     const stored = read.value;
     const startOffset = stored.startOffset >= 0 ? stored.startOffset : await resetOffset(world, parts, loading);
     if (typeof startOffset === "number") return { stored, startOffset };
-    if (startOffset !== "OFFSET_NOT_AVAILABLE") return refusal(startOffset);
+    if (startOffset !== "OFFSET_NOT_AVAILABLE") return rejection(startOffset);
   }
   return NOT_LEADER;
 }
@@ -60,11 +60,11 @@ async function resetOffset(world: World, parts: LoadParts, loading: Loading): Pr
 }
 
 /** Maps a persister error to the error that Kafka clients expect. */
-export function toRefusal({ error, message }: Failed): Refusal {
+export function toRejection({ error, message }: Failed): Rejection {
   if (error === "FENCED_LEADER_EPOCH" || error === "FENCED_STATE_EPOCH")
-    return refusal("NOT_LEADER_OR_FOLLOWER", message);
-  if (error !== "INVALID_REQUEST") return refusal(error, message);
-  return refusal(
+    return rejection("NOT_LEADER_OR_FOLLOWER", message);
+  if (error !== "INVALID_REQUEST") return rejection(error, message);
+  return rejection(
     "UNKNOWN_SERVER_ERROR",
     "The share group has no state for this partition, because it has not been assigned to a member.",
   );

@@ -7,7 +7,7 @@ import type { Uuid } from "../../platform/base/ids.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { keyOf } from "../replication/replica.js";
 import { stringBytes } from "../shards/memory.js";
-import { refusal, type Refusal } from "./refusal.js";
+import { rejection, type Rejection } from "./rejection.js";
 import { fits, groupAsClient, SESSION_BYTES, SESSION_PARTITION_BYTES } from "./session-memory.js";
 
 export const INITIAL_EPOCH = 0;
@@ -75,18 +75,18 @@ export class ShareSessions {
   }
 
   /** Closes a session that has just grown if the total partition limit of all sessions is exceeded. */
-  closeIfExcessive(session: ShareSession): Refusal | null {
+  closeIfExcessive(session: ShareSession): Rejection | null {
     const max = Math.max(SESSION_PARTITIONS_MAX, MEAN_PARTITIONS_MAX * this.parts.maxSessions());
     if (this.partitionCount <= max) return null;
     this.close(session);
-    return refusal(
+    return rejection(
       "SHARE_SESSION_LIMIT_REACHED",
       `The share sessions on this broker are limited to ${max} partitions in total: raise group.share.max.share.sessions.`,
     );
   }
 
   /** Updates the session's memory usage after a request, and closes the session if its growth exceeds the budget. */
-  account(session: ShareSession): Refusal | null {
+  account(session: ShareSession): Rejection | null {
     const { memory } = this.parts;
     const { groupId, memberId, partitions } = session;
     const bytes =
@@ -103,7 +103,7 @@ export class ShareSessions {
     }
     memory.noteRejection(groupAsClient(groupId));
     this.close(session);
-    return refusal("SHARE_SESSION_LIMIT_REACHED", "This broker has reached its memory limit for share sessions.");
+    return rejection("SHARE_SESSION_LIMIT_REACHED", "This broker has reached its memory limit for share sessions.");
   }
 
   hasAny(groupId: string): boolean {
@@ -113,12 +113,12 @@ export class ShareSessions {
   open(
     { groupId, memberId }: Member,
     connection: { onClose(callback: () => void): () => void },
-  ): ShareSession | Refusal {
+  ): ShareSession | Rejection {
     const replaced = this.#byGroup.get(groupId)?.get(memberId);
     if (replaced !== undefined) this.#remove(replaced);
     const maxSessions = this.parts.maxSessions();
     if (this.#count >= maxSessions)
-      return refusal(
+      return rejection(
         "SHARE_SESSION_LIMIT_REACHED",
         `This broker has reached its limit of ${maxSessions} share sessions (group.share.max.share.sessions).`,
       );
@@ -138,14 +138,14 @@ export class ShareSessions {
   }
 
   /** Looks up an existing session, and validates and increments its epoch. */
-  resume({ groupId, memberId }: Member, epoch: number): ShareSession | Refusal {
+  resume({ groupId, memberId }: Member, epoch: number): ShareSession | Rejection {
     if (epoch === INITIAL_EPOCH)
-      return refusal("INVALID_SHARE_SESSION_EPOCH", "Only ShareFetch can open a share session.");
+      return rejection("INVALID_SHARE_SESSION_EPOCH", "Only ShareFetch can open a share session.");
     const session = this.#byGroup.get(groupId)?.get(memberId);
-    if (session === undefined) return refusal("SHARE_SESSION_NOT_FOUND");
+    if (session === undefined) return rejection("SHARE_SESSION_NOT_FOUND");
     if (epoch === FINAL_EPOCH) return session;
     if (epoch !== session.epoch)
-      return refusal("INVALID_SHARE_SESSION_EPOCH", `Expected share session epoch ${session.epoch}, got ${epoch}.`);
+      return rejection("INVALID_SHARE_SESSION_EPOCH", `Expected share session epoch ${session.epoch}, got ${epoch}.`);
     session.epoch = epoch === INT32_MAX ? 1 : epoch + 1;
     return session;
   }

@@ -17,7 +17,7 @@ import type { World } from "../../platform/world/world.js";
 import { acquire, heldBy, readEnd, type Demand } from "./in-flight/acquire.js";
 import { countOf, type Holder, type Range } from "./in-flight/ranges.js";
 import { readBatches, recordsOf, type Batches, type ReadWanted } from "./log-reader.js";
-import { refusal, type Refusal } from "./refusal.js";
+import { rejection, type Rejection } from "./rejection.js";
 import type { SessionPartition } from "./sessions.js";
 import { SharePartition } from "./share-partition.js";
 
@@ -37,7 +37,7 @@ export interface FetchOptions extends Demand {
 
 export interface Fetched {
   readonly of: SessionPartition;
-  readonly refusal: Refusal | null;
+  readonly rejection: Rejection | null;
   readonly acquired: readonly Range[];
   readonly records: readonly Uint8Array[];
 }
@@ -51,13 +51,13 @@ export interface FetchOutcome {
 
 export interface FetchParts {
   readonly replicas: Pick<ReplicaManager, "fetch">;
-  readonly open: (of: SessionPartition) => SharePartition | Refusal;
+  readonly open: (of: SessionPartition) => SharePartition | Rejection;
 }
 
 interface Entry {
   readonly of: SessionPartition;
   partition: SharePartition | null;
-  refusal: Refusal | null;
+  rejection: Rejection | null;
   holder: Holder | null;
   acquired: readonly Range[];
   records: readonly Uint8Array[];
@@ -85,7 +85,7 @@ export class ShareFetch {
     this.#entries = partitions.map((of) => ({
       of,
       partition: null,
-      refusal: null,
+      rejection: null,
       holder: null,
       acquired: NONE,
       records: NONE,
@@ -131,11 +131,11 @@ export class ShareFetch {
   /** Opens the share partition and joins its fetch queue. Reopens it if its state became stale. */
   #open(entry: Entry): void {
     const closed = entry.partition?.closed;
-    if (entry.refusal !== null || closed === null) return;
+    if (entry.rejection !== null || closed === null) return;
     const found = closed === undefined || closed.isStale === true ? this.parts.open(entry.of) : closed;
     entry.partition = found instanceof SharePartition ? found : null;
     if (found instanceof SharePartition) found.enqueue(this.#wake);
-    else entry.refusal = found;
+    else entry.rejection = found;
   }
 
   /**
@@ -144,8 +144,8 @@ export class ShareFetch {
    */
   #hasErrorsToReport(): boolean {
     const entries = this.#entries;
-    const isNews = ({ refusal, of }: Entry) => refusal !== null && refusal.error !== of.reported;
-    return entries.some(isNews) || entries.every(({ refusal }) => refusal !== null);
+    const isNews = ({ rejection, of }: Entry) => rejection !== null && rejection.error !== of.reported;
+    return entries.some(isNews) || entries.every(({ rejection }) => rejection !== null);
   }
 
   /** Whether `minBytes` are available, or so many records that waiting could not add any to the response. */
@@ -202,7 +202,7 @@ export class ShareFetch {
         this.#releases.push(read.release);
       else read.release();
     } else if (read === "OFFSET_OUT_OF_RANGE" || read === "FENCED_LEADER_EPOCH") partition.onReplicaMoved();
-    else this.#fail(entry, refusal(read));
+    else this.#fail(entry, rejection(read));
   }
 
   /** @returns whether records of `read` go into the response */
@@ -230,10 +230,10 @@ export class ShareFetch {
     return true;
   }
 
-  #fail(entry: Entry, why: Refusal): void {
+  #fail(entry: Entry, why: Rejection): void {
     entry.partition?.dequeue(this.#wake);
     entry.partition = null;
-    entry.refusal = why;
+    entry.rejection = why;
   }
 
   /**
@@ -250,7 +250,7 @@ export class ShareFetch {
       const isDelivered = failures[i] === null && partition.closed === null && !isGone;
       partition.settle(holder, { isDelivered });
       if (!isDelivered) Object.assign(entry, { acquired: NONE, records: NONE });
-      if (partition.closed !== null && partition.closed.isStale !== true) entry.refusal = partition.closed;
+      if (partition.closed !== null && partition.closed.isStale !== true) entry.rejection = partition.closed;
     }
   }
 }

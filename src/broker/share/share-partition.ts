@@ -21,9 +21,9 @@ import type { Holder, InFlight, Limits, Lock } from "./in-flight/ranges.js";
 import { endDelay, expireLocks, giveUpExhausted, nextExpiryMs, onLettersWritten } from "./in-flight/release.js";
 import { releaseMember, startLocks, takeLetters, undoAcquisition } from "./in-flight/release.js";
 import { fromStored } from "./in-flight/stored.js";
-import { loadState, toRefusal, type LoadParts } from "./load-state.js";
+import { loadState, toRejection, type LoadParts } from "./load-state.js";
 import type { SharePartitionKey } from "./persister.js";
-import { NOT_LEADER, refusal, type Refusal } from "./refusal.js";
+import { NOT_LEADER, rejection, type Rejection } from "./rejection.js";
 import { fits, OPEN_PARTITION_BYTES, RANGE_BYTES } from "./session-memory.js";
 import { StateWriter, type Failed, type Write } from "./state-writer.js";
 
@@ -40,7 +40,7 @@ export interface PartitionParts extends LoadParts {
 /**
  * Why a share partition was closed. `isStale` means that this broker is still the leader, but must reload the state.
  */
-export type Closed = Refusal & { readonly isStale?: true };
+export type Closed = Rejection & { readonly isStale?: true };
 
 /**
  * How often the leader rereads the stored state. A leader that delivers nothing writes nothing, so no fenced write
@@ -49,7 +49,7 @@ export type Closed = Refusal & { readonly isStale?: true };
 const VALIDATE_MS = 5_000;
 /** While memory is short, a partition with this many ranges delivers no new records until earlier ones are done. */
 const FRAGMENTED_RANGES = 32;
-const STALE: Closed = { ...refusal("NOT_LEADER_OR_FOLLOWER", "The group's offsets were changed."), isStale: true };
+const STALE: Closed = { ...rejection("NOT_LEADER_OR_FOLLOWER", "The group's offsets were changed."), isStale: true };
 
 export class SharePartition {
   /** The in-flight state, or null while loading. */
@@ -163,10 +163,10 @@ export class SharePartition {
   }
 
   /** Resolves once the acknowledgements are committed. After COORDINATOR_NOT_AVAILABLE they may still take effect. */
-  async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<Refusal | null> {
+  async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<Rejection | null> {
     this.usedMs = this.world.clock.nowMs();
     if (this.state === null)
-      return refusal(
+      return rejection(
         "INVALID_RECORD_STATE",
         "The records are no longer acquired, because the share partition was reloaded.",
       );
@@ -180,9 +180,9 @@ export class SharePartition {
   }
 
   /** Resolves with null once all changes so far are committed, or with the write's error. */
-  async committed(): Promise<Refusal | null> {
+  async committed(): Promise<Rejection | null> {
     const outcome = await this.#writer?.committed();
-    return outcome === undefined || outcome.ok ? null : (this.closed ?? toRefusal(outcome));
+    return outcome === undefined || outcome.ok ? null : (this.closed ?? toRejection(outcome));
   }
 
   /**
@@ -307,7 +307,7 @@ export class SharePartition {
 
   #closeIfFenced(failed: Failed): boolean {
     if (failed.error === "FENCED_STATE_EPOCH" || failed.error === "INVALID_REQUEST") this.close(STALE);
-    else if (failed.error === "FENCED_LEADER_EPOCH") this.close(toRefusal(failed));
+    else if (failed.error === "FENCED_LEADER_EPOCH") this.close(toRejection(failed));
     return this.closed !== null;
   }
 

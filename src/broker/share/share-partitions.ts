@@ -22,7 +22,7 @@ import type { DeadLetters } from "./dead-letters/dead-letters.js";
 import type { Acknowledgement } from "./in-flight/acknowledge.js";
 import type { ShareInspection, SharePartitionInspection } from "./inspection.js";
 import type { Persister } from "./persister.js";
-import { NOT_LEADER, refusal, type Refusal } from "./refusal.js";
+import { NOT_LEADER, rejection, type Rejection } from "./rejection.js";
 import { fits, groupAsClient } from "./session-memory.js";
 import { rotate, ShareSessions } from "./sessions.js";
 import type { Member, SessionPartition, ShareSession, TopicPartition } from "./sessions.js";
@@ -103,10 +103,10 @@ export class SharePartitions {
     this.#waitingFetches++;
     const outcome = await new ShareFetch(this.world, parts, partitions, options).run();
     this.#waitingFetches--;
-    for (const { of, acquired, refusal } of outcome.partitions) {
+    for (const { of, acquired, rejection } of outcome.partitions) {
       if (acquired.length > 0) rotate(session, of);
       this.counts.requests.fetches++;
-      if (refusal !== null) this.counts.requests.failedFetches++;
+      if (rejection !== null) this.counts.requests.failedFetches++;
     }
     return outcome;
   }
@@ -127,7 +127,7 @@ export class SharePartitions {
     for (const partition of this.partitions()) partition.close(NOT_LEADER);
   }
 
-  #open(groupId: string, { topicId, partition, reported }: SessionPartition): SharePartition | Refusal {
+  #open(groupId: string, { topicId, partition, reported }: SessionPartition): SharePartition | Rejection {
     const key = keyOf(topicId, partition);
     const known = this.#groups.get(groupId)?.partitions.get(key);
     if (known !== undefined) {
@@ -140,7 +140,7 @@ export class SharePartitions {
     const { memory } = this.sessions.parts;
     if (!fits(memory, "upkeep", null)) {
       memory.noteRejection(groupAsClient(groupId));
-      return refusal("NOT_LEADER_OR_FOLLOWER", "This broker has reached its memory limit for share partitions.");
+      return rejection("NOT_LEADER_OR_FOLLOWER", "This broker has reached its memory limit for share partitions.");
     }
     const group = this.#groups.get(groupId) ?? { partitions: new Map(), rules: this.#rulesOf(groupId) };
     const onClosed = () => {
@@ -161,10 +161,10 @@ export class SharePartitions {
     return !this.#isClosed && replica?.role.name === "leader" && !replica.log.isClosed ? replica : null;
   }
 
-  #whyMissing(where: TopicPartition): Refusal {
+  #whyMissing(where: TopicPartition): Rejection {
     if (this.#leaderOf(where) === null) return NOT_LEADER;
     // Kafka returns the same error code.
-    return refusal("UNKNOWN_TOPIC_OR_PARTITION", "The group has no acquired records in this partition.");
+    return rejection("UNKNOWN_TOPIC_OR_PARTITION", "The group has no acquired records in this partition.");
   }
 
   /** Returns a getter for the group's settings, which caches them until the metadata image changes. */

@@ -11,7 +11,7 @@ import {
   isProducer,
   NO_PARTITIONS,
   NO_PRODUCER,
-  refuse,
+  reject,
   type DecideContext,
   type Decision,
   type ProducerIdAndEpoch,
@@ -56,8 +56,8 @@ export function begin(
 
   const { producerId, producerEpoch, previousProducerId } = transaction;
   const repeated = current !== null && isRepeated(transaction, current);
-  if (current !== null && !repeated && !isProducer(transaction, current)) return refuse("PRODUCER_FENCED");
-  if (isEnding(transaction)) return refuse("CONCURRENT_TRANSACTIONS");
+  if (current !== null && !repeated && !isProducer(transaction, current)) return reject("PRODUCER_FENCED");
+  if (isEnding(transaction)) return reject("CONCURRENT_TRANSACTIONS");
   if (isOpen(transaction)) {
     const next = abortOpen(transaction, context);
     // The producer retries once the abort is complete.

@@ -41,7 +41,7 @@ import { MarkerWriter, type MarkerLinks } from "./markers.js";
 import { addPartitions, verifyPartitions } from "./partitions.js";
 import {
   NEEDS_PRODUCER_ID,
-  refuse,
+  reject,
   type DecideContext,
   type Decision,
   type Transaction,
@@ -151,12 +151,12 @@ export class TransactionCoordinator {
     current,
     client,
   }: InitProducerRequest): Promise<ProducerOutcome<BeginError>> {
-    if (transactionalId === "") return refused("INVALID_REQUEST");
-    if (timeoutMs <= 0 || timeoutMs > this.#timeoutMaxMs) return refused("INVALID_TRANSACTION_TIMEOUT");
+    if (transactionalId === "") return failure("INVALID_REQUEST");
+    if (timeoutMs <= 0 || timeoutMs > this.#timeoutMaxMs) return failure("INVALID_TRANSACTION_TIMEOUT");
     return await this.#decide<ProducerOutcome<BeginError>>(
       transactionalId,
       (transaction, context) => begin(transaction, { timeoutMs, current }, context),
-      refused,
+      failure,
       "client",
       client,
     );
@@ -217,8 +217,8 @@ export class TransactionCoordinator {
     return await this.#decide<ProducerOutcome<EndError>>(
       producer.transactionalId,
       (transaction, context) =>
-        isHeld() ? refuse("CONCURRENT_TRANSACTIONS") : end(transaction, { producer, commit, epochRises }, context),
-      refused,
+        isHeld() ? reject("CONCURRENT_TRANSACTIONS") : end(transaction, { producer, commit, epochRises }, context),
+      failure,
     );
   }
 
@@ -235,7 +235,7 @@ export class TransactionCoordinator {
 
   /** Null for an unknown id. */
   async describe(transactionalId: string): Promise<Outcome<TransactionDescription | null, DescribeError>> {
-    if (transactionalId === "") return refused("INVALID_REQUEST");
+    if (transactionalId === "") return failure("INVALID_REQUEST");
     return await this.#runtime.read(transactionalId, (shard) => {
       const transaction = shard.flushed(transactionalId);
       return transaction && describeTransaction(transaction);
@@ -320,16 +320,16 @@ export class TransactionCoordinator {
   async #decide<Reply>(
     transactionalId: string,
     rule: Rule<Reply>,
-    refusal: (error: Unavailable | "INVALID_REQUEST" | "UNKNOWN_SERVER_ERROR") => Reply,
+    errorReply: (error: Unavailable | "INVALID_REQUEST" | "UNKNOWN_SERVER_ERROR") => Reply,
     from: keyof typeof ENDING_WAIT_MS = "client",
     client: MemoryClient | null = null,
   ): Promise<Reply> {
-    if (transactionalId === "") return refusal("INVALID_REQUEST");
+    if (transactionalId === "") return errorReply("INVALID_REQUEST");
     const untilMs = this.#world.clock.nowMs() + ENDING_WAIT_MS[from];
     let newProducerId: bigint | null = null;
     while (true) {
       const found = this.#runtime.find(transactionalId);
-      if (!found.ok) return refusal(found.error);
+      if (!found.ok) return errorReply(found.error);
       const { context } = found;
       const decided = await context.shard.decide(transactionalId, rule, newProducerId, client);
       const leftMs = untilMs - this.#world.clock.nowMs();
@@ -342,27 +342,27 @@ export class TransactionCoordinator {
       switch (decided.kind) {
         case "needs-producer-id": {
           const drawn = await this.#producerIds.next();
-          if (!drawn.ok) return refusal(drawn.error);
+          if (!drawn.ok) return errorReply(drawn.error);
           newProducerId = drawn.id;
           break;
         }
         case "lacks-memory":
           this.#housekeeping.expireEarly();
-          return refusal("COORDINATOR_LOAD_IN_PROGRESS");
+          return errorReply("COORDINATOR_LOAD_IN_PROGRESS");
         case "committed":
           return decided.reply;
         case "refused":
-          return refusal(CLIENT_ERRORS[decided.error] ?? "COORDINATOR_NOT_AVAILABLE");
+          return errorReply(CLIENT_ERRORS[decided.error] ?? "COORDINATOR_NOT_AVAILABLE");
         case "read": {
           const error = await this.#runtime.confirm(context);
-          return error === null ? decided.reply : refusal(error);
+          return error === null ? decided.reply : errorReply(error);
         }
       }
     }
   }
 }
 
-function refused<Error extends ErrorName>(error: Error) {
+function failure<Error extends ErrorName>(error: Error) {
   return { ok: false, error } as const;
 }
 

@@ -17,7 +17,7 @@ import {
   isProducer,
   NO_PARTITIONS,
   NO_PRODUCER,
-  refuse,
+  reject,
   nextProducer,
   type DecideContext,
   type Decision,
@@ -37,19 +37,19 @@ export function end(
   request: End,
   context: DecideContext,
 ): Decision<ProducerOutcome<EndError>> {
-  if (transaction === null) return refuse("INVALID_PRODUCER_ID_MAPPING");
+  if (transaction === null) return reject("INVALID_PRODUCER_ID_MAPPING");
   const repeated = request.epochRises && isRepeated(transaction, request.producer);
   if (!repeated) {
     const early =
       isEnding(transaction) && isProducer({ ...transaction, ...nextProducer(transaction) }, request.producer);
-    if (request.epochRises && early) return refuse("CONCURRENT_TRANSACTIONS");
-    if (transaction.producerId !== request.producer.producerId) return refuse("INVALID_PRODUCER_ID_MAPPING");
-    if (!isProducer(transaction, request.producer)) return refuse("PRODUCER_FENCED");
+    if (request.epochRises && early) return reject("CONCURRENT_TRANSACTIONS");
+    if (transaction.producerId !== request.producer.producerId) return reject("INVALID_PRODUCER_ID_MAPPING");
+    if (!isProducer(transaction, request.producer)) return reject("PRODUCER_FENCED");
   }
   if (!isOpen(transaction)) {
     if (repeated || !request.epochRises) return respondAgain(transaction, request);
     // The transaction is empty. There is nothing to commit, but a producer may abort to reach a known state (KIP-890).
-    if (request.commit) return refuse("INVALID_TXN_STATE");
+    if (request.commit) return reject("INVALID_TXN_STATE");
   }
   const next = decide(transaction, request, context);
   return next === null ? NEEDS_PRODUCER_ID : { do: "write", next, reply: { ok: true, ...nextProducer(next) } };
@@ -58,8 +58,8 @@ export function end(
 /** A retried EndTxn gets the same response, if the transaction ended that way. */
 function respondAgain(transaction: Transaction, { commit }: End): Decision<ProducerOutcome<EndError>> {
   const { status } = transaction;
-  if (status === (commit ? "PrepareCommit" : "PrepareAbort")) return refuse("CONCURRENT_TRANSACTIONS");
-  if (status !== (commit ? "CompleteCommit" : "CompleteAbort")) return refuse("INVALID_TXN_STATE");
+  if (status === (commit ? "PrepareCommit" : "PrepareAbort")) return reject("CONCURRENT_TRANSACTIONS");
+  if (status !== (commit ? "CompleteCommit" : "CompleteAbort")) return reject("INVALID_TXN_STATE");
   return { do: "reply", reply: { ok: true, ...nextProducer(transaction) } };
 }
 

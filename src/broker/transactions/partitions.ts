@@ -29,8 +29,8 @@ export function addPartitions(
   },
   { wallMs }: Pick<DecideContext, "wallMs">,
 ): Decision<"NONE" | AddError> {
-  const refusal = refusalOf(transaction, request.producer);
-  if (refusal !== null || transaction === null) return { do: "reply", reply: refusal ?? "INVALID_PRODUCER_ID_MAPPING" };
+  const error = producerError(transaction, request.producer);
+  if (error !== null || transaction === null) return { do: "reply", reply: error ?? "INVALID_PRODUCER_ID_MAPPING" };
   const partitions = withAll(transaction.partitions, request.partitions);
   if (partitions === transaction.partitions) return { do: "reply", reply: "NONE" };
   if (countPartitions(partitions) > PARTITIONS_MAX) return { do: "reply", reply: "UNKNOWN_SERVER_ERROR" };
@@ -56,14 +56,14 @@ export function verifyPartitions(
   producer: ProducerIdAndEpoch,
   partitions: readonly TopicPartition[],
 ): readonly ("NONE" | VerifyError)[] {
-  const refusal = refusalOf(transaction, producer);
+  const error = producerError(transaction, producer);
   return partitions.map(
     ({ topic, partition }) =>
-      refusal ?? (transaction?.partitions.get(topic)?.has(partition) === true ? "NONE" : "TRANSACTION_ABORTABLE"),
+      error ?? (transaction?.partitions.get(topic)?.has(partition) === true ? "NONE" : "TRANSACTION_ABORTABLE"),
   );
 }
 
-function refusalOf(transaction: Transaction | null, producer: ProducerIdAndEpoch): AddError | null {
+function producerError(transaction: Transaction | null, producer: ProducerIdAndEpoch): AddError | null {
   if (transaction === null) return "INVALID_PRODUCER_ID_MAPPING";
   // The next transaction begins while the markers of the last one are still being written.
   if (isEnding(transaction) && isProducer({ ...transaction, ...nextProducer(transaction) }, producer))

@@ -179,9 +179,9 @@ export class TransactionShard implements CoordinatorShard {
       this.log.write({
         ...reply,
         records: [transactionRecord(transactionalId, next)],
-        refused: (error) => {
+        rejected: (error) => {
           this.#queued.delete(transactionalId);
-          reply.refused(error);
+          reply.rejected(error);
         },
         appended: () => {
           this.#queued.delete(transactionalId);

@@ -86,7 +86,7 @@ export type Decision<Reply> =
 
 export const NEEDS_PRODUCER_ID = { do: "needs-producer-id" } as const;
 
-export function refuse<Error extends ErrorName>(error: Error) {
+export function reject<Error extends ErrorName>(error: Error) {
   return { do: "reply", reply: { ok: false, error } } as const;
 }
 

@@ -30,9 +30,9 @@ export async function storedUsersOf({ usersFrom, zookeeperData }: StoredUsersOpt
   if (usersFrom === undefined) return null;
   const { inWorld } = await import("../run-command.js");
   const { readStoredUsers } = await import("../../tools/takeover/stored-users.js");
-  const { TakeoverRefused } = await import("../../tools/takeover/types.js");
+  const { TakeoverRejected } = await import("../../tools/takeover/types.js");
   return inWorld((world) => readStoredUsers(world, { usersFrom, zookeeperData })).catch((error: unknown) => {
-    throw error instanceof TakeoverRefused
+    throw error instanceof TakeoverRejected
       ? new UserError(
           `cannot read the users: ${error.message}\n  omit --users-from to run the rest of the command without them`,
         )

@@ -2,7 +2,7 @@
 import { faultText, type FaultFormatter } from "../../client/cluster/fault-text.js";
 import type { BrokerFault } from "../../client/cluster/faults.js";
 import type { ClientSecurity } from "../../client/cluster/kafka-client.js";
-import type { LoginRefusal } from "../../client/connection/sasl-login.js";
+import type { LoginRejection } from "../../client/connection/sasl-login.js";
 
 /** The names of the options that specify a cluster. */
 export interface OptionNames {
@@ -42,7 +42,7 @@ function withAdvice(fault: BrokerFault, security: ClientSecurity | undefined, co
     case "broker-untrusted":
       return `TLS handshake with ${where} failed, using the settings in ${file}: ${fault.why}`;
     case "login-refused":
-      return security === undefined ? text : (loginAdvice(where, fault.refusal, security) ?? text);
+      return security === undefined ? text : (loginAdvice(where, fault.rejection, security) ?? text);
     case "closed":
       if (fault.lacks === "tls")
         return `${text}; ${CHECK_PORT}; if the listener requires TLS, ${giveFile("SSL or SASL_SSL")}`;
@@ -54,19 +54,19 @@ function withAdvice(fault: BrokerFault, security: ClientSecurity | undefined, co
   }
 }
 
-function loginAdvice(where: string, refusal: LoginRefusal, { file, sasl }: ClientSecurity): string | null {
-  switch (refusal.kind) {
+function loginAdvice(where: string, rejection: LoginRejection, { file, sasl }: ClientSecurity): string | null {
+  switch (rejection.kind) {
     case "unsupported":
       return null;
     case "no-such-mechanism":
-      return `${where} does not support ${sasl?.mechanism} (enabled mechanisms: ${refusal.offered.join(", ") || "none"}): change sasl.mechanism in ${file}`;
+      return `${where} does not support ${sasl?.mechanism} (enabled mechanisms: ${rejection.offered.join(", ") || "none"}): change sasl.mechanism in ${file}`;
     case "not-wanted":
       return `${where} does not use SASL: remove SASL_ from security.protocol in ${file}, or use the port of a SASL listener`;
     case "bad-server":
-      return `authentication to ${where} failed: ${refusal.message}`;
+      return `authentication to ${where} failed: ${rejection.message}`;
     case "bad-credentials":
       return sasl !== null && "user" in sasl
         ? `${where} rejected user ${sasl.user}: the user name or password in ${file} is wrong`
-        : `${where} rejected the token configured in ${file}${refusal.message ? `: ${refusal.message}` : ""}; the token may have expired`;
+        : `${where} rejected the token configured in ${file}${rejection.message ? `: ${rejection.message}` : ""}; the token may have expired`;
   }
 }

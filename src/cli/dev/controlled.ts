@@ -64,7 +64,7 @@ export async function runControlled(options: ControlledOptions, { hasData }: { h
   url = `http://127.0.0.1:${port}`;
   closeOnStop(session);
   if (options.idle === true) print(`waiting for POST /start to start a cluster\ncontrol: ${url}\n`);
-  else await session.start().catch(portInUse("--port")).catch(refusedFile);
+  else await session.start().catch(portInUse("--port")).catch(rethrowFileError);
 }
 
 /** @throws UsageError, SettingsError */
@@ -117,7 +117,7 @@ const portInUse =
     );
   };
 
-function refusedFile(error: unknown): never {
+function rethrowFileError(error: unknown): never {
   throw error instanceof ClusterFileError ? new UserError(error.problems) : error;
 }
 

@@ -56,7 +56,7 @@ function subcommandIn(group: Command, path: string, words: readonly string[]): S
   if (flag === "--delete-offsets" && !words.some((word) => splitOption(word)[0] === "--topic"))
     group.error("error: --delete-offsets requires --topic");
   const action = actions.get(flag);
-  if (typeof action === "object") return refuse(group, flag, action);
+  if (typeof action === "object") return reject(group, flag, action);
   const command = named(action);
   return command === undefined ? null : { command, rest: without(words.indexOf(flag)) };
 }
@@ -73,7 +73,7 @@ function translated(command: Command, rules: Readonly<Record<string, Rule>>, giv
     if (rule === undefined) {
       words.push(word, ...(own?.required === true && attached === null ? rest.splice(0, 1) : []));
     } else if ("instead" in rule) {
-      refuse(command, flag, rule);
+      reject(command, flag, rule);
     } else if ("flag" in rule) {
       if (attached !== null && flag.startsWith("--")) command.error(`error: option '${flag}' takes no value`);
       if (attached !== null) rest.unshift(`-${attached}`); // short options may be combined, as in kcat's -Ceq
@@ -84,7 +84,7 @@ function translated(command: Command, rules: Readonly<Record<string, Rule>>, giv
       if (value === undefined) command.error(`error: option '${flag}' argument missing`);
       const ours = "valued" in rule ? rule.valued(value, given) : null;
       if (ours === null) operands.push(value);
-      else if ("instead" in ours) refuse(command, flag, ours);
+      else if ("instead" in ours) reject(command, flag, ours);
       else words.push(...ours);
     }
   }
@@ -97,6 +97,6 @@ function splitOption(word: string): readonly [flag: string, attached: string | n
   return [flag ?? word, attached ?? null];
 }
 
-function refuse(command: Command, flag: string, { instead }: Instead): never {
+function reject(command: Command, flag: string, { instead }: Instead): never {
   return command.error(`error: unknown option '${flag}': ${instead}`);
 }

@@ -22,10 +22,12 @@ export function runBundle(options: BundleOptions): Promise<void> {
   return runUnconnected(options, async ({ clock }, connect): Promise<CommandResult> => {
     const time = new Date(clock.wallMs()).toISOString().replace(/[-:]|\.\d+/g, "");
     const file = options.out ?? `kontiki-bundle-${time}.${json ? "json" : "txt"}`;
-    const refusal = (why: string) => `cannot write ${file}: ${why}`;
+    const cannotWriteMessage = (why: string) => `cannot write ${file}: ${why}`;
     const early = file === "-" ? null : whyUnwritable(file, how);
     if (early !== null)
-      throw new UsageError(`${refusal(early)} (choose another file with --out, or print the bundle with --out -)`);
+      throw new UsageError(
+        `${cannotWriteMessage(early)} (choose another file with --out, or print the bundle with --out -)`,
+      );
     const client = await connect();
     const bundle = await withProgress((line) => collect(client, { rowsMax, withinMs }, line));
     const data = {
@@ -38,7 +40,7 @@ export function runBundle(options: BundleOptions): Promise<void> {
     if (file === "-") return { text: bundleText(bundle).trimEnd(), data };
     const content = json ? `${JSON.stringify(data, null, 2)}\n` : bundleText(bundle);
     const late = writePrivateFile(file, content, how);
-    if (late !== null) throw new UserError(refusal(late));
+    if (late !== null) throw new UserError(cannotWriteMessage(late));
     const bytes = Buffer.byteLength(content);
     const gaps = bundle.sections.filter((one) => one.missing.length > 0);
     const text = [

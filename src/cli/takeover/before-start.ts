@@ -12,7 +12,7 @@ import type { ThreadData } from "./thread.js";
  * startup, a signal ends the process immediately.
  *
  * @returns the settings read from `source`
- * @throws `TakeoverRefused`, `SettingsError`
+ * @throws `TakeoverRejected`, `SettingsError`
  */
 export async function takeOverFirst(source: SettingsSource, from: From, level: LogLevel): Promise<GivenSettings> {
   const given = source.read();

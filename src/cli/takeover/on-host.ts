@@ -20,7 +20,7 @@ import { checkNetwork } from "../../tools/takeover/settings/network-checks.js";
 import { oldClientNotes } from "../../tools/takeover/settings/old-clients.js";
 import { cameLater, prepareTakeover, type Prepared, type SetupOptions } from "../../tools/takeover/setup.js";
 import { dryRun, takeOver, type TakeoverOutcome } from "../../tools/takeover/take-over.js";
-import { TakeoverRefused, type OnProgress, type Refusal } from "../../tools/takeover/types.js";
+import { TakeoverRejected, type OnProgress, type Rejection } from "../../tools/takeover/types.js";
 import { type From, sourceOf } from "./source.js";
 
 const WITHOUT = "kontiki.takeover.without";
@@ -33,17 +33,17 @@ export interface HostOptions extends SetupOptions {
   readonly onWaiting: (text: string) => void;
 }
 
-/** @throws TakeoverRefused, SettingsError */
+/** @throws TakeoverRejected, SettingsError */
 export function takeOverHere(from: From, options: HostOptions): Promise<TakeoverOutcome> {
   return prepared(from, options, async (world, found, steps) => {
     const { setup, notes } = found;
     const certificates = await certificateFindings(world, found, null);
-    const refusals = [
+    const rejections = [
       ...readOnlyFolders(allFolders(setup)),
       ...found.refusals,
       ...(found.isNew ? certificates.refusals : []),
     ];
-    if (refusals.length > 0) throw new TakeoverRefused(refusals);
+    if (rejections.length > 0) throw new TakeoverRejected(rejections);
     const outcome = await takeOver(world, setup, steps);
     const clients = outcome.report === null ? [] : oldClientNotes(outcome.report);
     return outcome.did === "taken-over"
@@ -52,7 +52,7 @@ export function takeOverHere(from: From, options: HostOptions): Promise<Takeover
   });
 }
 
-/** @throws `TakeoverRefused` or `SettingsError` if no report can be produced */
+/** @throws `TakeoverRejected` or `SettingsError` if no report can be produced */
 export function dryRunHere(from: From, options: HostOptions): Promise<TakeoverReport> {
   return prepared(from, options, async (world, found, steps) => {
     const { setup, config } = found;
@@ -65,7 +65,7 @@ export function dryRunHere(from: From, options: HostOptions): Promise<TakeoverRe
     const all = [found, await certificateFindings(world, found, report), ...network, report];
     return {
       ...report,
-      refusals: [...closed, ...all.flatMap(({ refusals }) => refusals)],
+      refusals: [...closed, ...all.flatMap(({ refusals: rejections }) => rejections)],
       notes: [...all.flatMap(({ notes }) => notes), ...oldClientNotes(report)],
     };
   });
@@ -135,7 +135,7 @@ function withoutIn({ settings }: NodeConfig): readonly number[] {
 }
 
 /** Reports unwritable directories. They are common in containers, because each image runs as a different user. */
-function readOnlyFolders(folders: Prepared["setup"]["folders"]): readonly Refusal[] {
+function readOnlyFolders(folders: Prepared["setup"]["folders"]): readonly Rejection[] {
   return [...new Set(folders.map(({ from }) => from))].flatMap((from) => {
     const owner = ownerIfReadOnly(from);
     const message = `this user cannot write to ${from}: run the takeover and the node as the directory's owner, ${owner}. In a Compose file, set user: "${owner}"`;

@@ -5,7 +5,7 @@ import { exit, onStopSignal } from "../../platform/host/process/process.js";
 import type { CommandResult } from "../../tools/common/result.js";
 import { reportLines } from "../../tools/takeover/plan/report.js";
 import { readVoters } from "../../tools/takeover/setup.js";
-import { TakeoverRefused, type Refusal, type Voter } from "../../tools/takeover/types.js";
+import { TakeoverRejected, type Rejection, type Voter } from "../../tools/takeover/types.js";
 import type { TakeoverFlags } from "./flags.js";
 import { withProgress } from "../output/live-line.js";
 import { show } from "../run-command.js";
@@ -36,7 +36,7 @@ export async function runTakeover(given: TakeoverFlags): Promise<void> {
     try {
       return await (given.dryRun ? looked(from, options) : done(from, options, line.warn));
     } catch (error) {
-      if (!(error instanceof TakeoverRefused) || !given.json) throw error;
+      if (!(error instanceof TakeoverRejected) || !given.json) throw error;
       return { text: "", data: { refusals: error.refusals }, exitCode: 1 };
     }
   });
@@ -53,17 +53,17 @@ function votersOption(text: string): readonly Voter[] {
   }
 }
 
-const refusalLines = (refusals: readonly Refusal[]) => refusals.map(({ message }) => `error: ${message}`);
+const rejectionLines = (rejections: readonly Rejection[]) => rejections.map(({ message }) => `error: ${message}`);
 
 async function looked(from: From, options: HostOptions): Promise<CommandResult> {
   const report = await dryRunHere(from, options);
-  const isRefused = report.refusals.length > 0;
+  const isRejected = report.refusals.length > 0;
   const isReady = report.cluster !== null && report.refusals.every(({ code }) => code === "kafka-running");
-  const last = isRefused
+  const last = isRejected
     ? `nothing was changed${isReady ? ". All other checks passed: this node is ready once the cluster has stopped" : ""}`
     : "nothing was changed. To take over, run the same command without --dry-run, on every node at the same time";
-  const text = [...reportLines(report), ...refusalLines(report.refusals), last].join("\n");
-  return { text, data: report, exitCode: isRefused ? 1 : 0 };
+  const text = [...reportLines(report), ...rejectionLines(report.refusals), last].join("\n");
+  return { text, data: report, exitCode: isRejected ? 1 : 0 };
 }
 
 async function done(from: From, options: HostOptions, warn: (text: string) => void): Promise<CommandResult> {

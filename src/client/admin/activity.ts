@@ -5,7 +5,7 @@
 import type { Flows, Span } from "../../protocol/reports/live.js";
 import { DescribeActivityRequest, DescribeActivityResponse } from "../../protocol/wire/internal/describe-activity.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { errorOf } from "../cluster/refusals.js";
+import { errorOf } from "../cluster/error-responses.js";
 
 /** Selects the sections of the response. */
 export interface ActivityQuery {

@@ -8,7 +8,7 @@ import { OffsetDeleteRequest, OffsetDeleteResponse } from "../../protocol/wire/m
 import type { Infer } from "../../protocol/wire/schema.js";
 import { Retriable, UserError } from "../cluster/errors.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { errorOf, permissionFor } from "../cluster/refusals.js";
+import { errorOf, permissionFor } from "../cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
 import { byTopic } from "./results.js";
 import { errorName } from "../../protocol/wire/errors.js";
@@ -65,20 +65,20 @@ export async function fetchOffsetsOfGroups(
     const deferred = response.groups.filter(({ errorCode }) => errorName(errorCode) === "COORDINATOR_LOAD_IN_PROGRESS");
     if (deferred.length < groups.length) queue.push(...deferred.map(({ groupId }) => groupId));
     for (const { groupId, errorCode, topics } of takesSeveral ? response.groups : [{ ...only, ...response }]) {
-      const refused = [{ errorCode }, ...topics.flatMap(({ partitions }) => partitions)].find(isRefused);
+      const failed = [{ errorCode }, ...topics.flatMap(({ partitions }) => partitions)].find(hasError);
       const offsets = topics.flatMap(({ name: topic, partitions }) =>
         partitions.map(({ partitionIndex: partition, committedOffset, metadata }) => {
           return { topic, partition, offset: Number(committedOffset), metadata };
         }),
       );
       const right = permissionFor(coordinator, "OffsetFetch", groupId);
-      found.set(groupId, refused === undefined ? offsets : errorOf(`offsets of ${groupId}`, refused, right));
+      found.set(groupId, failed === undefined ? offsets : errorOf(`offsets of ${groupId}`, failed, right));
     }
   }
   return found;
 }
 
-const isRefused = ({ errorCode }: { readonly errorCode: number }): boolean => errorCode !== 0;
+const hasError = ({ errorCode }: { readonly errorCode: number }): boolean => errorCode !== 0;
 
 /** Builds the prefix of an error message from the name of the partition or group that failed. */
 type Wording = (name: string) => string;
@@ -116,7 +116,7 @@ export async function deleteOffsets(
 ): Promise<void> {
   const topics = byTopic(partitions, ({ partition }) => ({ partitionIndex: partition }));
   const response = await coordinator.ask(OffsetDeleteRequest, OffsetDeleteResponse, { groupId: group, topics });
-  if (isRefused(response)) throw errorOf(what(group), response, permissionFor(coordinator, "OffsetDelete", group));
+  if (hasError(response)) throw errorOf(what(group), response, permissionFor(coordinator, "OffsetDelete", group));
   checkPartitions(coordinator, "OffsetDelete", group, response.topics, what);
 }
 
@@ -128,10 +128,10 @@ function checkPartitions(
   what: Wording,
 ): void {
   for (const { name: topic, partitions } of topics) {
-    const refused = partitions.find(isRefused);
-    if (refused === undefined) continue;
+    const failed = partitions.find(hasError);
+    if (failed === undefined) continue;
     const rights = [permissionFor(coordinator, "Fetch", topic), permissionFor(coordinator, api, group)];
-    throw errorOf(what(partitionKey({ topic, partition: refused.partitionIndex })), refused, ...rights);
+    throw errorOf(what(partitionKey({ topic, partition: failed.partitionIndex })), failed, ...rights);
   }
 }
 

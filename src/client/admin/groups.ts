@@ -20,7 +20,7 @@ import {
 } from "../../protocol/wire/messages/89-streams-group-describe.js";
 import { UNKNOWN_OPERATIONS } from "../cluster/authorized-operations.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { errorOf, type Refusal, permissionFor } from "../cluster/refusals.js";
+import { errorOf, type Rejection, permissionFor } from "../cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
 
 export interface ListedGroup {
@@ -101,13 +101,13 @@ export async function describeGroupRights(coordinator: KafkaClient, group: strin
 /** Deletes a group and its offsets. Succeeds if the group does not exist. @throws UserError: NON_EMPTY_GROUP */
 export async function deleteGroup(coordinator: KafkaClient, group: string): Promise<void> {
   const { results } = await coordinator.ask(DeleteGroupsRequest, DeleteGroupsResponse, { groupsNames: [group] });
-  const refused = results.find(({ errorCode }) => errorCode !== 0 && errorName(errorCode) !== "GROUP_ID_NOT_FOUND");
-  if (refused !== undefined)
-    throw errorOf(`cannot delete group ${group}`, refused, permissionFor(coordinator, "DeleteGroups", group));
+  const failed = results.find(({ errorCode }) => errorCode !== 0 && errorName(errorCode) !== "GROUP_ID_NOT_FOUND");
+  if (failed !== undefined)
+    throw errorOf(`cannot delete group ${group}`, failed, permissionFor(coordinator, "DeleteGroups", group));
 }
 
 /** All four describe APIs require the same permission. @returns null for a group of another type */
-function groupIn<Group extends Refusal>(
+function groupIn<Group extends Rejection>(
   coordinator: KafkaClient,
   group: string,
   { groups: [found] }: { readonly groups: readonly Group[] },

@@ -4,7 +4,7 @@ import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
 import { ListOffsetsRequest, ListOffsetsResponse } from "../../protocol/wire/messages/02-list-offsets.js";
 import type { ClusterClient, LedPartition } from "../cluster/cluster-client.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { errorOf } from "../cluster/refusals.js";
+import { errorOf } from "../cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
 
 const TIMESTAMPS = { latest: -1, earliest: -2, "max-timestamp": -3 } as const;
@@ -88,7 +88,7 @@ export async function listTopicOffsets(
 ): Promise<ReadonlyMap<number, number>> {
   const asked = partitions.map((partition) => ({ topic, partition }));
   const listed = await listOffsets(leader, asked, spec, options);
-  const refused = listed.find(({ error }) => error !== "NONE");
-  if (refused !== undefined) throw errorOf(`partition ${refused.partition} of ${topic}`, refused);
+  const failed = listed.find(({ error }) => error !== "NONE");
+  if (failed !== undefined) throw errorOf(`partition ${failed.partition} of ${topic}`, failed);
   return new Map(listed.map(({ partition, offset }) => [partition, offset]));
 }

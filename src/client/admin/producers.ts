@@ -6,7 +6,7 @@ import {
   DescribeProducersResponse,
 } from "../../protocol/wire/messages/61-describe-producers.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { errorOf } from "../cluster/refusals.js";
+import { errorOf } from "../cluster/error-responses.js";
 import type { TopicPartition } from "../cluster/topic-partition.js";
 import { byTopic } from "./results.js";
 

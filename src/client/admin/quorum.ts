@@ -9,7 +9,7 @@ import { DescribeQuorumRequest, DescribeQuorumResponse } from "../../protocol/wi
 import { AddRaftVoterRequest, AddRaftVoterResponse } from "../../protocol/wire/messages/80-add-raft-voter.js";
 import { RemoveRaftVoterRequest, RemoveRaftVoterResponse } from "../../protocol/wire/messages/81-remove-raft-voter.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { refusalOf } from "../cluster/refusals.js";
+import { rejectionOf } from "../cluster/error-responses.js";
 import { type Result, resultOf } from "./results.js";
 
 export interface Quorum {
@@ -98,7 +98,7 @@ export async function describeCoordination(
 ): Promise<BrokerReport | null> {
   const response = await broker.askOwn(DescribeCoordinationRequest, DescribeCoordinationResponse, options);
   if (response === null) return null;
-  if (response.errorCode !== 0) throw refusalOf("cannot describe the coordinator", { errorCode: response.errorCode });
+  if (response.errorCode !== 0) throw rejectionOf("cannot describe the coordinator", { errorCode: response.errorCode });
   // A Kontiki broker wrote this JSON, so the cast is safe.
   return response.report && (JSON.parse(Buffer.from(response.report).toString()) as BrokerReport);
 }

@@ -8,7 +8,7 @@ import {
   AlterClientQuotasResponse,
 } from "../../protocol/wire/messages/49-alter-client-quotas.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { refusalOf, permissionFor } from "../cluster/refusals.js";
+import { rejectionOf, permissionFor } from "../cluster/error-responses.js";
 import { type ChangeOptions, indexBy, type PerItem, perItem, type Result, resultOf } from "./results.js";
 
 /** The entity that a quota applies to. A null name selects the default entity. */
@@ -29,7 +29,7 @@ export async function describeClientQuotas(client: KafkaClient): Promise<readonl
     strict: false,
   });
   if (response.errorCode !== 0)
-    throw refusalOf("cannot describe quotas", response, permissionFor(client, "DescribeClientQuotas"));
+    throw rejectionOf("cannot describe quotas", response, permissionFor(client, "DescribeClientQuotas"));
   return (response.entries ?? []).map(({ entity, values }) => ({
     entity: entityOf(entity),
     values: Object.fromEntries(values.map(({ key, value }) => [key, value])),

@@ -6,7 +6,7 @@ import {
   DescribeRebalancesResponse,
 } from "../../protocol/wire/internal/describe-rebalances.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { errorOf, permissionFor } from "../cluster/refusals.js";
+import { errorOf, permissionFor } from "../cluster/error-responses.js";
 import { memberName } from "./groups.js";
 
 /** `reason` and `awaited` are plain strings, because a newer broker may report unknown values. */

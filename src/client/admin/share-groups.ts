@@ -26,7 +26,7 @@ import {
 } from "../../protocol/wire/messages/92-delete-share-group-offsets.js";
 import { UserError } from "../cluster/errors.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { errorOf, type Refusal, permissionFor } from "../cluster/refusals.js";
+import { errorOf, type Rejection, permissionFor } from "../cluster/error-responses.js";
 import type { TopicPartition } from "../cluster/topic-partition.js";
 import type { CommittedOffset } from "./committed-offsets.js";
 import { memberName } from "./groups.js";
@@ -49,9 +49,9 @@ export async function describeShareGroupOffsets(coordinator: KafkaClient, group:
   });
   const [found] = groups;
   if (found === undefined || errorName(found.errorCode) === "GROUP_ID_NOT_FOUND") return [];
-  const refused = [found, ...found.topics.flatMap(({ partitions }) => partitions)].find(({ errorCode }) => errorCode);
-  if (refused !== undefined)
-    throw errorOf(`offsets of ${group}`, refused, permissionFor(coordinator, "DescribeGroups", group));
+  const failed = [found, ...found.topics.flatMap(({ partitions }) => partitions)].find(({ errorCode }) => errorCode);
+  if (failed !== undefined)
+    throw errorOf(`offsets of ${group}`, failed, permissionFor(coordinator, "DescribeGroups", group));
   const known = (value: bigint) => (value < 0n ? null : Number(value));
   return found.topics.flatMap(({ topicName: topic, partitions }) =>
     partitions.map(({ partitionIndex: partition, startOffset, lag, givenUp }) => {
@@ -107,15 +107,15 @@ export async function deleteShareGroupOffsets(
 
 /** @param like the consumer group API that requires the same permissions */
 function checker(coordinator: KafkaClient, group: string, like: "OffsetCommit" | "OffsetDelete") {
-  return (refusal: Refusal, topic = ""): void => {
-    if (refusal.errorCode === 0) return;
+  return (result: Rejection, topic = ""): void => {
+    if (result.errorCode === 0) return;
     const rights = [permissionFor(coordinator, "Fetch", topic), permissionFor(coordinator, like, group)];
     const error = errorOf(
       `cannot set the offsets of share group ${group}${topic && ` in ${topic}`}`,
-      refusal,
+      result,
       ...rights,
     );
-    throw errorName(refusal.errorCode) === "NON_EMPTY_GROUP" ? memberHasJoined(group, error) : error;
+    throw errorName(result.errorCode) === "NON_EMPTY_GROUP" ? memberHasJoined(group, error) : error;
   };
 }
 

@@ -12,7 +12,7 @@ import {
 } from "../../protocol/wire/messages/66-list-transactions.js";
 import { Retriable, UserError } from "../cluster/errors.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { errorOf } from "../cluster/refusals.js";
+import { errorOf } from "../cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
 import type { ProducerState } from "./producers.js";
 

@@ -21,7 +21,7 @@ import {
   AlterUserScramCredentialsResponse,
 } from "../../protocol/wire/messages/51-alter-user-scram-credentials.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { refusalOf, permissionFor } from "../cluster/refusals.js";
+import { rejectionOf, permissionFor } from "../cluster/error-responses.js";
 import { indexBy, type PerItem, perItem, type Result, resultOf } from "./results.js";
 
 const MECHANISM_CODES: { readonly [mechanism in ScramMechanism]: number } = { "SCRAM-SHA-256": 1, "SCRAM-SHA-512": 2 };
@@ -42,10 +42,10 @@ export async function describeUserScramCredentials(
     users: names?.map((name) => ({ name })) ?? null,
   });
   const right = permissionFor(client, "DescribeUserScramCredentials");
-  if (response.errorCode !== 0) throw refusalOf("cannot describe users", response, right);
+  if (response.errorCode !== 0) throw rejectionOf("cannot describe users", response, right);
   const users = response.results.flatMap((result) => {
     if (resultOf(result).error === "RESOURCE_NOT_FOUND") return [];
-    if (result.errorCode !== 0) throw refusalOf(`cannot describe user ${result.user}`, result, right);
+    if (result.errorCode !== 0) throw rejectionOf(`cannot describe user ${result.user}`, result, right);
     const credentials = result.credentialInfos.map(({ mechanism: code, iterations }) => ({
       mechanism: SCRAM_MECHANISMS.find((mechanism) => MECHANISM_CODES[mechanism] === code) ?? `mechanism ${code}`,
       iterations,

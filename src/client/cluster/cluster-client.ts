@@ -21,7 +21,7 @@ import { type Bootstrap, Connections } from "./connections.js";
 import { answered, inCluster, Retriable, TopicGone } from "./errors.js";
 import { type Address, KafkaClient, type ConnectOptions, userOf } from "./kafka-client.js";
 import { type ClusterDescription, coordinatorOf, describeCluster } from "./lookups.js";
-import { errorOf, permissionFor } from "./refusals.js";
+import { errorOf, permissionFor } from "./error-responses.js";
 import { LONG, type RetryPolicy, retryFor, SHORT } from "./retry.js";
 import { partitionKey, type TopicPartition } from "./topic-partition.js";
 import { type CommandFormatter, unchangedCommand } from "./fault-text.js";

@@ -3,8 +3,8 @@ import { NetworkFault } from "../../platform/world/network.js";
 import { ProtocolError } from "../../protocol/wire/frame.js";
 import { UnsupportedApi } from "../connection/broker-client.js";
 import { ConnectionLost } from "../connection/connection.js";
-import { LoginRefused } from "../connection/sasl-login.js";
-import { AccessRefused, BadCredentials, Retriable, Unanswered, UserError } from "./errors.js";
+import { LoginRejected } from "../connection/sasl-login.js";
+import { AccessRejected, BadCredentials, Retriable, Unanswered, UserError } from "./errors.js";
 import type { BrokerFault, ConnectionFault } from "./faults.js";
 
 interface Offered {
@@ -17,7 +17,7 @@ export function faultOf(error: unknown, where: string, offered: Offered): Broker
   if (error instanceof ConnectionLost) return lossFault(error, where, offered);
   if (error instanceof ProtocolError) return { code: "not-kafka", where };
   if (error instanceof UnsupportedApi) return { code: "unsupported-api", where, key: error.key };
-  if (error instanceof LoginRefused) return { code: "login-refused", where, refusal: error.refusal };
+  if (error instanceof LoginRejected) return { code: "login-refused", where, rejection: error.rejection };
   if (!(error instanceof NetworkFault) || !offered.hasTls) return null;
   if (error.code === "reset") return { code: "no-tls", where };
   return error.code === "untrusted" ? { code: "broker-untrusted", where, why: error.detail } : null;
@@ -41,11 +41,11 @@ export function classOf(fault: ConnectionFault): typeof UserError {
     case "unsupported-api":
       return UserError;
     case "login-refused":
-      return fault.refusal.kind === "bad-credentials" ? BadCredentials : AccessRefused;
+      return fault.rejection.kind === "bad-credentials" ? BadCredentials : AccessRejected;
     case "speaks-tls":
     case "client-untrusted":
     case "broker-untrusted":
-      return AccessRefused;
+      return AccessRejected;
     case "no-tls":
       return Unanswered;
     case "closed":

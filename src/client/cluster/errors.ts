@@ -1,7 +1,7 @@
 /** Errors that a user can act on. The class determines whether a retry may help, and `fault` holds the cause. */
 import { isError } from "../../platform/base/realm.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import type { Fault, RefusalFault } from "./faults.js";
+import type { Fault, RejectionFault } from "./faults.js";
 
 export class UserError extends Error {
   override readonly name: string = "UserError";
@@ -48,10 +48,10 @@ export class Retriable extends UserError {}
 export class Unanswered extends Retriable {}
 
 /** One side rejected the other's certificate, credentials or protocol. Retries fail until a setting is changed. */
-export class AccessRefused extends UserError {}
+export class AccessRejected extends UserError {}
 
 /** The broker does not accept this password or token. */
-export class BadCredentials extends AccessRefused {}
+export class BadCredentials extends AccessRejected {}
 
 export class UnknownTopic extends UserError {}
 
@@ -68,14 +68,15 @@ export async function inCluster<T>(name: string | null, work: () => T | Promise<
 }
 
 /** Returns the broker's error response that caused a thrown value, or null if it had another cause. */
-export const refusalIn = (error: unknown): RefusalFault | null =>
+export const rejectionIn = (error: unknown): RejectionFault | null =>
   error instanceof UserError && error.fault?.code === "refused" ? error.fault : null;
 
-export const isRefusedWith = (error: unknown, ...names: readonly ErrorName[]): error is UserError =>
-  names.some((name) => name === refusalIn(error)?.error);
+export const isRejectedWith = (error: unknown, ...names: readonly ErrorName[]): error is UserError =>
+  names.some((name) => name === rejectionIn(error)?.error);
 
 /** Whether the error is an authorization failure, on any type of resource. */
-export const isDenied = (error: unknown): boolean => refusalIn(error)?.error.endsWith("_AUTHORIZATION_FAILED") ?? false;
+export const isDenied = (error: unknown): boolean =>
+  rejectionIn(error)?.error.endsWith("_AUTHORIZATION_FAILED") ?? false;
 
 /** Returns the result of a request, or null if the request fails with an error of class `kind`. */
 export function answered<T>(work: Promise<T>, kind: typeof UserError = UserError): Promise<T | null> {

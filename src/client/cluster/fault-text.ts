@@ -1,5 +1,5 @@
 /** Default messages for connection faults. They name no option or file: a FaultFormatter can add such advice. */
-import type { LoginRefusal } from "../connection/sasl-login.js";
+import type { LoginRejection } from "../connection/sasl-login.js";
 import { named } from "../../platform/format/lists.js";
 import type { BrokerFault, ConnectionFault } from "./faults.js";
 
@@ -53,24 +53,24 @@ function predicateOf(fault: BrokerFault): string {
     case "broker-untrusted":
       return `failed the TLS handshake: ${fault.why}`;
     case "login-refused":
-      return refusalText(fault.refusal);
+      return rejectionText(fault.rejection);
     case "unsupported-api":
       return `does not support API ${fault.key} in any version that this command can use`;
   }
 }
 
-function refusalText(refusal: LoginRefusal): string {
-  switch (refusal.kind) {
+function rejectionText(rejection: LoginRejection): string {
+  switch (rejection.kind) {
     case "unsupported":
       return "is too old to support SASL authentication";
     case "no-such-mechanism":
-      return `does not support this SASL mechanism (enabled: ${refusal.offered.join(", ") || "none"})`;
+      return `does not support this SASL mechanism (enabled: ${rejection.offered.join(", ") || "none"})`;
     case "not-wanted":
       return "does not use SASL authentication";
     case "bad-server":
-      return `sent an invalid SASL response: ${refusal.message}`;
+      return `sent an invalid SASL response: ${rejection.message}`;
     case "bad-credentials":
-      return `rejected the credentials${refusal.message ? `: ${refusal.message}` : ""}`;
+      return `rejected the credentials${rejection.message ? `: ${rejection.message}` : ""}`;
   }
 }
 

@@ -1,7 +1,7 @@
 /** Structured causes of failed requests. Callers branch on these faults, never on an error's message. */
 import type { AclOperation } from "../../protocol/security/acl/operation.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import type { LoginRefusal } from "../connection/sasl-login.js";
+import type { LoginRejection } from "../connection/sasl-login.js";
 
 /** A permission that an ACL must grant. */
 export interface Permission {
@@ -14,7 +14,7 @@ export interface Permission {
 }
 
 /** A broker responded with an error code. */
-export interface RefusalFault {
+export interface RejectionFault {
   readonly code: "refused";
   readonly error: ErrorName;
   /** The broker's own message, if it has sent one. */
@@ -33,7 +33,7 @@ export type BrokerFault = { readonly where: string } & (
   | { readonly code: "closed"; readonly reason: string; readonly lacks: "tls" | "certificate" | "login" | null }
   | { readonly code: "speaks-tls" | "no-tls" | "client-untrusted" }
   | { readonly code: "broker-untrusted"; readonly why: string }
-  | { readonly code: "login-refused"; readonly refusal: LoginRefusal }
+  | { readonly code: "login-refused"; readonly rejection: LoginRejection }
   | { readonly code: "unsupported-api"; readonly key: number }
 );
 
@@ -43,4 +43,4 @@ export type ConnectionFault =
   /** The broker at `from` responded, but advertised an address that the client cannot use. */
   | { readonly code: "advertised"; readonly from: string; readonly attempt: BrokerFault };
 
-export type Fault = RefusalFault | ConnectionFault;
+export type Fault = RejectionFault | ConnectionFault;

@@ -8,7 +8,7 @@ import { DescribeClusterRequest, DescribeClusterResponse } from "../../protocol/
 import type { Message } from "../../protocol/wire/schema.js";
 import { addressText } from "../../platform/world/address.js";
 import type { Remote as Address } from "../../platform/world/network.js";
-import { AccessRefused, answered, UserError, Retriable, Unanswered } from "./errors.js";
+import { AccessRejected, answered, UserError, Retriable, Unanswered } from "./errors.js";
 import { isAuthorized } from "./authorized-operations.js";
 import { VERSION } from "../connection/version.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
@@ -166,8 +166,8 @@ export class KafkaClient {
     const [first, ...others] = [...found, ...waiting];
     for (const other of others) other.close();
     if (first !== undefined) return first;
-    const refusal = failures.find((failure) => failure instanceof AccessRefused);
-    if (refusal !== undefined) throw refusal;
+    const rejection = failures.find((failure) => failure instanceof AccessRejected);
+    if (rejection !== undefined) throw rejection;
     if (failures.length === 1 && failures[0] instanceof Unanswered) throw failures[0];
     const faults = failures.flatMap(({ fault }) => (fault !== null && "where" in fault ? [fault] : []));
     throw errorFor(

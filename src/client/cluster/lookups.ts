@@ -4,7 +4,7 @@ import { FindCoordinatorRequest, FindCoordinatorResponse } from "../../protocol/
 import { DescribeClusterRequest, DescribeClusterResponse } from "../../protocol/wire/messages/60-describe-cluster.js";
 import { Retriable } from "./errors.js";
 import type { KafkaClient } from "./kafka-client.js";
-import { errorOf, refusalOf, permissionFor } from "./refusals.js";
+import { errorOf, rejectionOf, permissionFor } from "./error-responses.js";
 
 /** The first version of DescribeCluster that lists fenced brokers. */
 const FENCED_SINCE = 2;
@@ -25,7 +25,7 @@ export async function describeCluster(client: KafkaClient): Promise<ClusterDescr
   const cluster = await client.ask(DescribeClusterRequest, DescribeClusterResponse, (version) =>
     (listsAll = version >= FENCED_SINCE) ? { includeFencedBrokers: true } : {},
   );
-  if (cluster.errorCode !== 0) throw refusalOf("the cluster cannot be described", cluster);
+  if (cluster.errorCode !== 0) throw rejectionOf("the cluster cannot be described", cluster);
   return { cluster, listsAll };
 }
 

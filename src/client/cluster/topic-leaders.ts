@@ -8,7 +8,7 @@ import type { KafkaClient } from "./kafka-client.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import { answered, Retriable, UnknownTopic } from "./errors.js";
 import { didYouMeanTopic } from "./similar-names.js";
-import { refusalOf, permissionFor } from "./refusals.js";
+import { rejectionOf, permissionFor } from "./error-responses.js";
 import { ClusterClient } from "./cluster-client.js";
 
 /** The request timeout. It exceeds the failover time, so a retry can reach the new leader. */
@@ -55,7 +55,7 @@ export class TopicLeaders {
       }
       if (isRetriable(error) && clock.nowMs() < untilMs) continue;
       if (error !== "UNKNOWN_TOPIC_OR_PARTITION")
-        throw refusalOf(this.topic, topic, permissionFor(this.first, this.use, this.topic));
+        throw rejectionOf(this.topic, topic, permissionFor(this.first, this.use, this.topic));
       const near = await this.cluster.anyBroker((broker) => didYouMeanTopic(broker, this.topic), 0);
       throw new UnknownTopic(
         `topic ${this.topic} does not exist${near || `; create it with "kontiki topics create ${this.topic}"`}`,

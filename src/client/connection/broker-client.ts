@@ -18,7 +18,7 @@ import {
   handshake,
   type SupportedVersions,
 } from "./handshake.js";
-import { LoginRefused, logIn } from "./sasl-login.js";
+import { LoginRejected, logIn } from "./sasl-login.js";
 
 const RESPONSE_MAX_BYTES = 100 * 1024 * 1024;
 /** The fraction of the SASL session lifetime after which to reauthenticate, leaving time for a slow exchange. */
@@ -99,12 +99,12 @@ export class BrokerClient {
     return this.greeting.versions;
   }
 
-  /** @throws LoginRefused, ConnectionLost */
+  /** @throws LoginRejected, ConnectionLost */
   async logIn(): Promise<void> {
     const { login } = this.options;
     const { clock, random } = this.reach;
     if (login === undefined) return;
-    if (this.versions.newest(SaslAuthenticateRequest) === null) throw new LoginRefused({ kind: "unsupported" });
+    if (this.versions.newest(SaslAuthenticateRequest) === null) throw new LoginRejected({ kind: "unsupported" });
     if ("prepare" in login) await login.prepare?.();
     const lifetimeMs = await logIn((...request) => this.#send(...request), login, random.uuid());
     this.#renewAtMs = lifetimeMs > 0 ? clock.nowMs() + lifetimeMs * RENEW_AFTER : Infinity;
@@ -131,7 +131,7 @@ export class BrokerClient {
   /**
    * @param value the request body, or a function of the negotiated version
    * @param newest the highest version that the caller supports; defaults to the highest declared version
-   * @throws UnsupportedApi, ConnectionLost, LoginRefused, ProtocolError
+   * @throws UnsupportedApi, ConnectionLost, LoginRejected, ProtocolError
    */
   async request<Q, QIn extends object, R, RIn>(
     request: Message<Q, QIn>,

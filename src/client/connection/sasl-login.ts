@@ -14,7 +14,7 @@ import { beginSasl, SaslClientError, type SaslLogin } from "../../protocol/secur
 /** The maximum number of round trips, which is more than any mechanism needs. */
 const STEPS_MAX = 5;
 
-export type LoginRefusal =
+export type LoginRejection =
   /** The broker is too old for SaslAuthenticate. */
   | { readonly kind: "unsupported" }
   | { readonly kind: "no-such-mechanism"; readonly offered: readonly string[] }
@@ -24,10 +24,10 @@ export type LoginRefusal =
   /** The broker violated the mechanism, or failed to prove that it knows the credentials. */
   | { readonly kind: "bad-server"; readonly message: string };
 
-export class LoginRefused extends Error {
+export class LoginRejected extends Error {
   override readonly name = "LoginRefused";
-  constructor(readonly refusal: LoginRefusal) {
-    super(`authentication failed: ${refusal.kind}`);
+  constructor(readonly rejection: LoginRejection) {
+    super(`authentication failed: ${rejection.kind}`);
   }
 }
 
@@ -37,25 +37,25 @@ type Request = <Q, QIn extends object, R, RIn>(
   value: QIn,
 ) => Promise<R>;
 
-/** @returns the session lifetime in ms, or 0 if it is unlimited. @throws LoginRefused, ConnectionLost */
+/** @returns the session lifetime in ms, or 0 if it is unlimited. @throws LoginRejected, ConnectionLost */
 export async function logIn(request: Request, login: SaslLogin, nonce: string): Promise<number> {
   const { errorCode, mechanisms } = await request(SaslHandshakeRequest, SaslHandshakeResponse, {
     mechanism: login.mechanism,
   });
   if (errorName(errorCode) === "UNSUPPORTED_SASL_MECHANISM")
-    throw new LoginRefused({ kind: "no-such-mechanism", offered: mechanisms });
-  if (errorCode !== 0) throw new LoginRefused({ kind: "not-wanted" });
+    throw new LoginRejected({ kind: "no-such-mechanism", offered: mechanisms });
+  if (errorCode !== 0) throw new LoginRejected({ kind: "not-wanted" });
   const exchange = beginSasl(login, nonce);
   let authBytes = exchange.first;
   for (let step = 0; step < STEPS_MAX; step++) {
     const answer = await request(SaslAuthenticateRequest, SaslAuthenticateResponse, { authBytes });
-    if (errorName(answer.errorCode) === "ILLEGAL_SASL_STATE") throw new LoginRefused({ kind: "not-wanted" });
-    if (answer.errorCode !== 0) throw new LoginRefused({ kind: "bad-credentials", message: answer.errorMessage });
+    if (errorName(answer.errorCode) === "ILLEGAL_SASL_STATE") throw new LoginRejected({ kind: "not-wanted" });
+    if (answer.errorCode !== 0) throw new LoginRejected({ kind: "bad-credentials", message: answer.errorMessage });
     const next = checked(() => exchange.next(answer.authBytes));
     if (next === "done") return Number(answer.sessionLifetimeMs);
     authBytes = next.say;
   }
-  throw new LoginRefused({
+  throw new LoginRejected({
     kind: "bad-server",
     message: `${login.mechanism} authentication did not complete: too many SASL exchanges`,
   });
@@ -66,6 +66,6 @@ function checked<T>(step: () => T): T {
     return step();
   } catch (error) {
     if (!(error instanceof SaslClientError)) throw error;
-    throw new LoginRefused({ kind: "bad-server", message: error.message });
+    throw new LoginRejected({ kind: "bad-server", message: error.message });
   }
 }

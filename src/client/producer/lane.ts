@@ -16,7 +16,7 @@ export interface Answer {
   readonly wrong: readonly { readonly index: number; readonly message: string | null }[];
 }
 
-export interface Refused<Entry> {
+export interface RejectedRecord<Entry> {
   readonly entry: Entry;
   readonly reason: string;
 }
@@ -108,7 +108,7 @@ export class Lane<Entry extends { readonly record: NewRecord }> {
    * @returns the rejected records, or null if the error is not about the records, so that any other batch would also
    *   fail
    */
-  refused({ error, message, wrong }: Answer): readonly Refused<Entry>[] | null {
+  rejected({ error, message, wrong }: Answer): readonly RejectedRecord<Entry>[] | null {
     const isRepeated = this.#attempts > 1;
     if (!RECORD_ERRORS.has(error)) {
       if (!isRepeated) this.#waiting = [...this.#land(), ...this.#waiting];

@@ -20,9 +20,9 @@ import { ProduceRequest, ProduceResponse } from "../../protocol/wire/messages/00
 import type { Infer } from "../../protocol/wire/schema.js";
 import { initProducerId, type ProducerId } from "../admin/producers.js";
 import type { ClusterClient } from "../cluster/cluster-client.js";
-import { refusalIn, Retriable, UserError } from "../cluster/errors.js";
+import { rejectionIn, Retriable, UserError } from "../cluster/errors.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import { errorOf, grantAdvice, refusalOf, permissionFor } from "../cluster/refusals.js";
+import { errorOf, grantAdvice, rejectionOf, permissionFor } from "../cluster/error-responses.js";
 import { SHORT } from "../cluster/retry.js";
 import { PAUSE_MS } from "../cluster/topic-leaders.js";
 import { Lane } from "./lane.js";
@@ -233,9 +233,9 @@ export class Producer {
     const fault = errorOf(`partition ${partition} of ${topic}`, result, permissionFor(cluster, "Produce", topic));
     if (fault instanceof Retriable || error === "UNKNOWN_SERVER_ERROR") return fault; // the batch may be in the log
     const wrong = result.recordErrors.map((one) => ({ index: one.batchIndex, message: one.batchIndexErrorMessage }));
-    const refused = lane.refused({ error, message: result.errorMessage, wrong });
-    for (const { entry, reason } of refused ?? []) entry.settle({ kind: "refused", reason });
-    if (refused !== null) return null;
+    const rejected = lane.rejected({ error, message: result.errorMessage, wrong });
+    for (const { entry, reason } of rejected ?? []) entry.settle({ kind: "refused", reason });
+    if (rejected !== null) return null;
     if (!GAPS.has(error) || this.options.onGap === undefined || !lane.restart()) return fault;
     this.options.onGap(fault);
     return new Retriable(fault.message, fault.fault);
@@ -290,10 +290,10 @@ function producerIdOf(client: KafkaClient, topic: string): Promise<ProducerId> {
   const what =
     'cannot get a producer id from the metadata quorum, which requires a majority of its voters ("kontiki status" shows them)';
   return initProducerId(client, what).catch((error: unknown) => {
-    const refusal = refusalIn(error);
-    if (refusal?.error !== "CLUSTER_AUTHORIZATION_FAILED") throw error;
+    const rejection = rejectionIn(error);
+    if (rejection?.error !== "CLUSTER_AUTHORIZATION_FAILED") throw error;
     const right = permissionFor(client, "Produce", topic);
-    const { message } = refusalOf("this user is not authorized to write to any topic", refusal);
-    throw new UserError(message + grantAdvice(right), { ...refusal, right });
+    const { message } = rejectionOf("this user is not authorized to write to any topic", rejection);
+    throw new UserError(message + grantAdvice(right), { ...rejection, right });
   });
 }

@@ -1,7 +1,7 @@
 /** Converts connection failures and broker errors to QueueErrors whose messages suggest a fix. */
 import { UnsupportedApi } from "../connection/broker-client.js";
 import { ConnectionLost } from "../connection/connection.js";
-import { type LoginRefusal, LoginRefused } from "../connection/sasl-login.js";
+import { type LoginRejection, LoginRejected } from "../connection/sasl-login.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { ProtocolError } from "../../protocol/wire/frame.js";
 import { NetworkFault } from "../../platform/world/network.js";
@@ -31,7 +31,7 @@ export function connectionError(cause: unknown, where: string, settings: ClientS
   if (cause instanceof QueueError) return cause;
   const error = (code: QueueError["code"], text: string) => new QueueError(code, `${where} ${text}`, { cause });
   if (cause instanceof UnsupportedApi) return new QueueError("unsupported", NO_SHARE_GROUPS, { cause });
-  if (cause instanceof LoginRefused) return error("login-refused", loginAdvice(cause.refusal, settings));
+  if (cause instanceof LoginRejected) return error("login-refused", loginAdvice(cause.rejection, settings));
   if (cause instanceof ProtocolError) return error("unreachable", "does not use the Kafka protocol");
   const hasTls = settings.tlsFor !== null;
   if (cause instanceof NetworkFault) {
@@ -50,46 +50,50 @@ export function connectionError(cause: unknown, where: string, settings: ClientS
   return error("unreachable", `has closed the connection${missing ? `; it may require the option ${missing}` : ""}`);
 }
 
-function loginAdvice(refusal: LoginRefusal, { login }: ClientSettings): string {
-  switch (refusal.kind) {
+function loginAdvice(rejection: LoginRejection, { login }: ClientSettings): string {
+  switch (rejection.kind) {
     case "unsupported":
       return "is too old for SASL authentication";
     case "no-such-mechanism":
-      return `does not offer ${login?.mechanism} (enabled mechanisms: ${refusal.offered.join(", ") || "none"}): change sasl.mechanism`;
+      return `does not offer ${login?.mechanism} (enabled mechanisms: ${rejection.offered.join(", ") || "none"}): change sasl.mechanism`;
     case "not-wanted":
       return "does not use SASL on this port: omit the sasl option, or use the port of a SASL listener";
     case "bad-server":
-      return `failed the SASL exchange: ${refusal.message}`;
+      return `failed the SASL exchange: ${rejection.message}`;
     case "bad-credentials":
       return login !== null && "user" in login
         ? `rejected user ${login.user}: sasl.username or sasl.password is wrong`
-        : `rejected sasl.token${refusal.message ? `: ${refusal.message}` : ""}; the token may have expired`;
+        : `rejected sasl.token${rejection.message ? `: ${rejection.message}` : ""}; the token may have expired`;
   }
 }
 
-export interface Refusal {
+export interface Rejection {
   readonly errorCode: number;
   readonly errorMessage?: string | null;
 }
 
-export const refusalText = ({ errorCode, errorMessage }: Refusal): string =>
+export const rejectionText = ({ errorCode, errorMessage }: Rejection): string =>
   `${errorName(errorCode)}${errorMessage ? `: ${errorMessage}` : ""}`;
 
 /** Converts an error response. Unrecognized errors count as transient, so that a worker survives broker problems. */
-export function brokerError(refusal: Refusal, { group, login }: QueueSettings, topics: readonly string[]): QueueError {
+export function brokerError(
+  rejection: Rejection,
+  { group, login }: QueueSettings,
+  topics: readonly string[],
+): QueueError {
   const user = login !== null && "user" in login ? login.user : "USER";
   const denied = (type: string, names: readonly string[]) =>
     new QueueError(
       "not-authorized",
       `this user is not authorized to read ${type} ${names.join(", ")}; an administrator can allow it with "kontiki acls add --allow ${quoted(user)} ${names.map((one) => `--${type} ${quoted(one)}`).join(" ")} --operation read"`,
     );
-  switch (errorName(refusal.errorCode)) {
+  switch (errorName(rejection.errorCode)) {
     case "GROUP_AUTHORIZATION_FAILED":
       return denied("group", [group]);
     case "TOPIC_AUTHORIZATION_FAILED":
       return denied("topic", topics);
     case "UNSUPPORTED_VERSION":
-      return new QueueError("unsupported", `${NO_SHARE_GROUPS} (${refusalText(refusal)})`);
+      return new QueueError("unsupported", `${NO_SHARE_GROUPS} (${rejectionText(rejection)})`);
     case "GROUP_MAX_SIZE_REACHED":
       return new QueueError(
         "refused",
@@ -99,8 +103,8 @@ export function brokerError(refusal: Refusal, { group, login }: QueueSettings, t
       return new QueueError("bad-option", `${topics.join(", ")} is not a valid topic name`);
     case "INVALID_REQUEST":
     case "INVALID_GROUP_ID":
-      return new QueueError("refused", `group ${group}: ${refusalText(refusal)}`);
+      return new QueueError("refused", `group ${group}: ${rejectionText(rejection)}`);
     default:
-      return new QueueError("unreachable", `group ${group}, topic ${topics.join(", ")}: ${refusalText(refusal)}`);
+      return new QueueError("unreachable", `group ${group}, topic ${topics.join(", ")}: ${rejectionText(rejection)}`);
   }
 }

@@ -6,7 +6,7 @@ import { errorName, type ErrorName } from "../../protocol/wire/errors.js";
 import type { ShareAcknowledgeResponse } from "../../protocol/wire/messages/79-share-acknowledge.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { Acknowledgements } from "./acknowledgements.js";
-import { type Refusal, refusalText } from "./advice.js";
+import { type Rejection, rejectionText } from "./advice.js";
 import type { Context } from "./context.js";
 import type { Delivery } from "./deliveries.js";
 import { LockedJob } from "./job.js";
@@ -106,15 +106,15 @@ export class HeldLocks implements LockOwner {
 
   /** Applies a ShareAcknowledge response. @returns the partition-level errors */
   acknowledged(sent: Acknowledgements, { responses }: ShareAcknowledgeResponse, grant: Grant) {
-    const results = new Map<string, Refusal>(
+    const results = new Map<string, Rejection>(
       responses.flatMap(({ topicId, partitions }) =>
         partitions.map((one) => [keyOf({ topicId, partition: one.partitionIndex }), one] as const),
       ),
     );
-    const troubles: { readonly place: Place; readonly refusal: Refusal }[] = [];
+    const troubles: { readonly place: Place; readonly rejection: Rejection }[] = [];
     for (const [key, locks] of sent.locks) {
-      const refusal = results.get(key) ?? { errorCode: -1 };
-      const error = errorName(refusal.errorCode);
+      const rejection = results.get(key) ?? { errorCode: -1 };
+      const error = errorName(rejection.errorCode);
       const isNotHeld = NOT_HELD.includes(error);
       for (const lock of locks) {
         const isRenewal = sent.renewed.has(lock);
@@ -123,14 +123,14 @@ export class HeldLocks implements LockOwner {
         else if (error === "NONE") confirm(lock, grant);
         else if (!isNotHeld) {
           lock.mayBeStored ||= !isRenewal;
-          if (lock.expiresAtMs <= grant.answeredMs) lock.lose(refusalText(refusal)); // Retried until the lock expires.
-        } else if (NO_RENEWALS.test(refusal.errorMessage ?? "")) {
+          if (lock.expiresAtMs <= grant.answeredMs) lock.lose(rejectionText(rejection)); // Retried until the lock expires.
+        } else if (NO_RENEWALS.test(rejection.errorMessage ?? "")) {
           if (isRenewal) lock.renewAtMs = Infinity;
           lock.goesAlone = false;
         } else if (locks.length === 1) lock.lose("the job is no longer acquired by this worker");
       }
       const place = locks[0]?.place;
-      if (place !== undefined && error !== "NONE" && !isNotHeld) troubles.push({ place, refusal });
+      if (place !== undefined && error !== "NONE" && !isNotHeld) troubles.push({ place, rejection });
     }
     return troubles;
   }
@@ -139,10 +139,10 @@ export class HeldLocks implements LockOwner {
    * Drops a partition's locks if its leader changed, because they exist only in the leader's memory.
    * @returns whether the error indicates a leader change
    */
-  loseIfMoved(place: Place, refusal: Refusal): boolean {
-    if (remedyFor(errorName(refusal.errorCode)) !== "find-leader") return false;
+  loseIfMoved(place: Place, rejection: Rejection): boolean {
+    if (remedyFor(errorName(rejection.errorCode)) !== "find-leader") return false;
     for (const lock of this.#in(place))
-      lock.lose(`the partition's leader has changed (${errorName(refusal.errorCode)})`);
+      lock.lose(`the partition's leader has changed (${errorName(rejection.errorCode)})`);
     return true;
   }
 

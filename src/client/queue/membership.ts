@@ -10,7 +10,7 @@ import {
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
 } from "../../protocol/wire/messages/76-share-group-heartbeat.js";
-import { brokerError, commandText, connectionError, refusalText } from "./advice.js";
+import { brokerError, commandText, connectionError, rejectionText } from "./advice.js";
 import type { Brokers } from "./brokers.js";
 import { type Context, Outage } from "./context.js";
 import { QueueError } from "./queue-error.js";
@@ -113,7 +113,7 @@ export class Membership {
     if (this.#epoch === JOIN && (error === "GROUP_ID_NOT_FOUND" || error === "INCONSISTENT_GROUP_PROTOCOL"))
       throw new QueueError(
         "refused",
-        `${settings.group} is a group of another type: choose another name, because an application may store its offsets in that group; ${commandText("groups describe", settings.group)} shows them (${refusalText(answer)})`,
+        `${settings.group} is a group of another type: choose another name, because an application may store its offsets in that group; ${commandText("groups describe", settings.group)} shows them (${rejectionText(answer)})`,
       );
     if (error === "UNKNOWN_MEMBER_ID" || error === "FENCED_MEMBER_EPOCH" || error === "GROUP_ID_NOT_FOUND")
       this.#epoch = JOIN;

@@ -4,7 +4,7 @@
  */
 import { errorMessage } from "../../platform/base/realm.js";
 import type { RecordToWrite } from "../producer/write-record.js";
-import { isName, refuseOthers, whole, wrong } from "./options.js";
+import { isName, rejectUnknownOptions, whole, wrong } from "./options.js";
 import type { SendOptions } from "./types.js";
 
 /** Types that JSON.stringify would silently encode as `{}`. */
@@ -15,7 +15,7 @@ const kindOf = (given: unknown) => Object.prototype.toString.call(given).slice("
 /** @throws QueueError "bad-option" */
 export function newJob(topic: string, value: unknown, options: SendOptions): RecordToWrite {
   if (!isName(topic)) throw wrong('the topic is missing; example: send("mails", { to: "ada@example.org" })');
-  refuseOthers("send()", options, "key headers partition timestamp");
+  rejectUnknownOptions("send()", options, "key headers partition timestamp");
   const { key = null, headers = {}, partition, timestamp } = options;
   if (timestamp !== undefined && !(Number.isSafeInteger(timestamp) && timestamp >= 0))
     throw wrong("timestamp must be whole milliseconds since 1970, as Date.now() returns them");

@@ -50,7 +50,11 @@ export const isName = (value: unknown): value is string => typeof value === "str
 
 /** @throws QueueError */
 export function queueSettings(options: QueueOptions): GivenSettings {
-  refuseOthers("openQueue", options, "brokers group from clientId tls sasl connectTimeoutMs sendTimeoutMs onWarning");
+  rejectUnknownOptions(
+    "openQueue",
+    options,
+    "brokers group from clientId tls sasl connectTimeoutMs sendTimeoutMs onWarning",
+  );
   const { brokers, group = null, from = null, clientId = "kontiki-queue", tls = false, sasl, onWarning } = options;
   if ("group" in options && (!isName(group) || group.trim() === "")) throw wrong(NO_GROUP);
   if (from !== null && from !== "earliest" && from !== "latest") throw wrong('from must be "earliest" or "latest"');
@@ -70,7 +74,7 @@ export function queueSettings(options: QueueOptions): GivenSettings {
 
 /** @throws QueueError */
 export function loopSettings(topics: string | readonly string[], options: TakeOptions): LoopSettings {
-  refuseOthers("a loop", options, "concurrency prefetch jobTimeoutMs retryDelayMs signal");
+  rejectUnknownOptions("a loop", options, "concurrency prefetch jobTimeoutMs retryDelayMs signal");
   const names = [topics].flat();
   if (names.length === 0 || !names.every(isName)) throw wrong('the topic is missing; example: take("mails")');
   if (options.signal !== undefined && typeof options.signal?.addEventListener !== "function")
@@ -104,7 +108,7 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Throws on unknown options. Ignoring a misspelled `tls` would send passwords in plaintext. */
-export function refuseOthers(of: string, given: unknown, known: string): void {
+export function rejectUnknownOptions(of: string, given: unknown, known: string): void {
   const names = known.split(" ");
   if (typeof given !== "object" || given === null) throw wrong(`${of} takes an object with ${names.join(", ")}`);
   const other = Object.keys(given).find((name) => !names.includes(name));
@@ -131,7 +135,7 @@ function addressesOf(brokers: string | readonly string[]): readonly Remote[] {
 }
 
 function tlsOf(tls: QueueTls): (host: string) => TlsClientOptions {
-  refuseOthers("tls", tls, "ca cert key servername");
+  rejectUnknownOptions("tls", tls, "ca cert key servername");
   const pem = (name: string, given: NonNullable<QueueTls["ca"]>) => {
     const text = [given].flat().map((one) => (typeof one === "string" ? one : Buffer.from(one).toString()));
     if (text.length > 0 && text.every((one) => one.includes("-----BEGIN "))) return text.join("\n");
@@ -148,7 +152,7 @@ function tlsOf(tls: QueueTls): (host: string) => TlsClientOptions {
 }
 
 function loginOf(sasl: QueueSasl): SaslLogin {
-  refuseOthers("sasl", sasl, "mechanism username password token extensions");
+  rejectUnknownOptions("sasl", sasl, "mechanism username password token extensions");
   const mechanism = MECHANISMS.find((one) => one === String(sasl.mechanism).toUpperCase());
   if (mechanism === undefined) throw wrong(`sasl.mechanism must be one of ${MECHANISMS.join(", ")}`);
   if (mechanism !== "OAUTHBEARER") {

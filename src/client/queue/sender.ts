@@ -4,8 +4,8 @@
  */
 import { toError } from "../../platform/base/realm.js";
 import { errorName } from "../../protocol/wire/errors.js";
-import { isDenied, refusalIn, Retriable, UserError } from "../cluster/errors.js";
-import { errorOf, permissionFor } from "../cluster/refusals.js";
+import { isDenied, rejectionIn, Retriable, UserError } from "../cluster/errors.js";
+import { errorOf, permissionFor } from "../cluster/error-responses.js";
 import { retryFor } from "../cluster/retry.js";
 import { maxBytesOf, missingPartition } from "../producer/limits.js";
 import { type Entry, newProducerId, NotAcknowledged, type Outcome, Producer } from "../producer/producer.js";
@@ -175,7 +175,7 @@ function sendError(topic: string, outcome: Exclude<Outcome, { kind: "written" }>
     return new QueueError("unconfirmed", `the job may or may not be in ${topic}: ${cause.message}`, { cause });
   if (!(cause instanceof UserError)) return cause;
   const isLate = cause instanceof Retriable || cause instanceof NotAcknowledged;
-  if (refusalIn(cause)?.error === "INVALID_TOPIC_EXCEPTION")
+  if (rejectionIn(cause)?.error === "INVALID_TOPIC_EXCEPTION")
     return new QueueError("bad-option", `${topic} is not a valid topic name, or is an internal topic`, { cause });
   return new QueueError(isLate ? "unreachable" : isDenied(cause) ? "not-authorized" : "refused", cause.message, {
     cause,

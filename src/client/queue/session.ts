@@ -18,7 +18,7 @@ import { addressText } from "../../platform/world/address.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { Remote } from "../../platform/world/network.js";
 import { type Acknowledgements, acknowledgementsOf } from "./acknowledgements.js";
-import { brokerError, connectionError, type Refusal } from "./advice.js";
+import { brokerError, connectionError, type Rejection } from "./advice.js";
 import type { Brokers } from "./brokers.js";
 import { type Context, Outage } from "./context.js";
 import { deliveriesOf } from "./deliveries.js";
@@ -205,7 +205,7 @@ export class Session {
         const key = keyOf({ topicId, partition: one.partitionIndex });
         const place = assigned.get(key) ?? subscribed.get(key);
         if (place === undefined) continue;
-        if (one.errorCode !== 0) pauseMs = this.#refused(place, one);
+        if (one.errorCode !== 0) pauseMs = this.#onPartitionError(place, one);
         if (one.acquiredRecords.length === 0) continue;
         [this.#isDry, this.#loadsUntilMs] = [false, -Infinity];
         this.host.deliver(this.held.acquire(place, deliveriesOf(one.records, one.acquiredRecords), grant));
@@ -243,7 +243,7 @@ export class Session {
       });
     const grant = { askedMs, answeredMs: clock.nowMs(), lockMs: answer.acquisitionLockTimeoutMs };
     const troubles = this.held.acknowledged(sent, answer, grant);
-    for (const { place, refusal } of troubles) this.#pause("acknowledge", this.#refused(place, refusal));
+    for (const { place, rejection } of troubles) this.#pause("acknowledge", this.#onPartitionError(place, rejection));
     if (troubles.length === 0) this.#outage.end();
   }
 
@@ -251,16 +251,16 @@ export class Session {
    * Increments the session epoch. After a request-level error the broker's epoch is unknown, so this throws to end the
    * session.
    */
-  #advance(answer: Refusal): void {
+  #advance(answer: Rejection): void {
     const { settings } = this.context;
     if (errorName(answer.errorCode) !== "NONE") throw brokerError(answer, settings, settings.topics);
     this.#epoch = this.#epoch === 2 ** 31 - 1 ? 1 : this.#epoch + 1;
   }
 
   /** Handles a partition error. @returns the backoff in ms */
-  #refused(place: Place, refusal: Refusal): number {
-    if (this.held.loseIfMoved(place, refusal)) this.host.suspect();
-    return this.#outage.failed(brokerError(refusal, this.context.settings, [place.topic]));
+  #onPartitionError(place: Place, rejection: Rejection): number {
+    if (this.held.loseIfMoved(place, rejection)) this.host.suspect();
+    return this.#outage.failed(brokerError(rejection, this.context.settings, [place.topic]));
   }
 
   #reset(error: QueueError): void {

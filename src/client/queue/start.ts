@@ -18,8 +18,8 @@ import {
   connectionError,
   isPassing,
   NO_SHARE_GROUPS,
-  type Refusal,
-  refusalText,
+  type Rejection,
+  rejectionText,
 } from "./advice.js";
 import type { Brokers } from "./brokers.js";
 import { type Context, Outage } from "./context.js";
@@ -105,15 +105,15 @@ export async function startSetting(client: BrokerClient, context: Context): Prom
   return result?.configs.find(({ name }) => name === RESET)?.value ?? null;
 }
 
-function check(refusal: Refusal | undefined, { settings }: Context): void {
-  if (refusal === undefined || refusal.errorCode === 0) return;
-  const error = errorName(refusal.errorCode);
+function check(rejection: Rejection | undefined, { settings }: Context): void {
+  if (rejection === undefined || rejection.errorCode === 0) return;
+  const error = errorName(rejection.errorCode);
   const what = `the "from" option cannot set ${RESET} of group ${settings.group}`;
   if (error === "GROUP_AUTHORIZATION_FAILED")
     throw new QueueError(
       "not-authorized",
       `${what}: this requires the describe-configs and alter-configs permissions on the group. Alternatively, omit "from" and have an administrator run ${commandText("groups alter", settings.group, `--config ${RESET}=${settings.from}`)}`,
     );
-  if (error === "INVALID_CONFIG") throw new QueueError("refused", `${what}: ${refusalText(refusal)}`);
-  throw brokerError(refusal, settings, settings.topics);
+  if (error === "INVALID_CONFIG") throw new QueueError("refused", `${what}: ${rejectionText(rejection)}`);
+  throw brokerError(rejection, settings, settings.topics);
 }

@@ -16,7 +16,7 @@ export const REGISTRY_CODES = {
 } as const;
 
 /** An error response from the registry. */
-export class RegistryRefusal extends UserError {
+export class RegistryResponseError extends UserError {
   /**
    * @param code the Confluent error code, or the HTTP status if the response has none
    * @param detail the registry's own message
@@ -39,15 +39,15 @@ export class NoRegistry extends UserError {
   }
 }
 
-export const isRefusal = (error: unknown, ...codes: readonly number[]): error is RegistryRefusal =>
-  error instanceof RegistryRefusal && codes.includes(error.code);
+export const hasRegistryCode = (error: unknown, ...codes: readonly number[]): error is RegistryResponseError =>
+  error instanceof RegistryResponseError && codes.includes(error.code);
 
 /**
  * @returns null for a registry's "not found" error. A 404 without a registry code is thrown: it is from another server.
  */
 export function unlessMissing<T>(work: Promise<T>): Promise<T | null> {
   return work.catch((error: unknown) => {
-    if (error instanceof RegistryRefusal && error.status === 404 && error.code !== 404) return null;
+    if (error instanceof RegistryResponseError && error.status === 404 && error.code !== 404) return null;
     throw error;
   });
 }

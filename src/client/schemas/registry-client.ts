@@ -1,13 +1,13 @@
 /**
  * A typed client for any schema registry that implements Confluent's REST API.
  *
- * Each method throws NoRegistry if the cluster has no registry, RegistryRefusal for an error response, and the errors
+ * Each method throws NoRegistry if the cluster has no registry, RegistryResponseError for an error response, and the errors
  * of its transport. `unlessMissing` turns "not found" into null.
  */
 import type { RegistryResponse } from "../../protocol/schemas/call.js";
 import { SCHEMA_LIMITS, type SchemaImport, type SchemaSource } from "../../protocol/schemas/format.js";
 import { UserError } from "../cluster/errors.js";
-import { isRefusal, NoRegistry, REGISTRY_CODES, RegistryRefusal, unlessMissing } from "./errors.js";
+import { hasRegistryCode, NoRegistry, REGISTRY_CODES, RegistryResponseError, unlessMissing } from "./errors.js";
 import * as shapes from "./responses.js";
 import type { Level } from "../../protocol/schemas/levels.js";
 import type { Compatibility, RegisteredSchema, Schema, Shape, SubjectVersion } from "./responses.js";
@@ -53,7 +53,7 @@ export class RegistryClient {
     try {
       return await this.version(subject, "latest");
     } catch (error) {
-      if (!isRefusal(error, REGISTRY_CODES.notPermitted)) throw error;
+      if (!hasRegistryCode(error, REGISTRY_CODES.notPermitted)) throw error;
       return this.version(subject, (await this.versions(subject)).at(-1) ?? "latest");
     }
   }
@@ -167,7 +167,7 @@ export class RegistryClient {
     const { name } = this.transport;
     const response = await this.transport.call({ method, target, body: body === null ? "" : JSON.stringify(body) });
     if (response === null) throw new NoRegistry();
-    if (response.status < 200 || response.status >= 300) throw refusalOf(name, response);
+    if (response.status < 200 || response.status >= 300) throw responseError(name, response);
     try {
       return shape(JSON.parse(response.body));
     } catch {
@@ -188,15 +188,15 @@ function bodyOf({ type, text, references }: Schema): object {
   return { schema: text, ...(type !== "AVRO" && { schemaType: type }), ...(references.length > 0 && { references }) };
 }
 
-function refusalOf(name: string, { status, body }: RegistryResponse): RegistryRefusal {
+function responseError(name: string, { status, body }: RegistryResponse): RegistryResponseError {
   try {
     const json: unknown = JSON.parse(body);
     const [code, detail] = [integer(field(json, "error_code")), text(field(json, "message"))];
     const advice = code === 404 ? "; check the path of its URL" : "";
-    return new RegistryRefusal(`${name}: ${detail}${advice}`, status, code, detail);
+    return new RegistryResponseError(`${name}: ${detail}${advice}`, status, code, detail);
   } catch {
     const detail = `HTTP status ${status}`;
-    return new RegistryRefusal(
+    return new RegistryResponseError(
       `${name} did not return a valid schema registry response: ${detail}`,
       status,
       status,

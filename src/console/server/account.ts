@@ -11,7 +11,7 @@ import { addressText } from "../../platform/world/address.js";
 import type { Clock, Timer } from "../../platform/world/clock.js";
 import { afterSilence } from "../../platform/world/while-progressing.js";
 import type { Dialler } from "./dialler.js";
-import { Refusal } from "./responses.js";
+import { HttpError } from "./responses.js";
 import type { Call } from "./route.js";
 
 const REQUEST_MS = 10_000;
@@ -58,7 +58,7 @@ export class Account {
     gone.addEventListener("abort", () => {
       if (--shared.waiters > 0) return;
       this.#unshare(key, shared);
-      shared.abort.abort(new Refusal(503, "the request was cancelled"));
+      shared.abort.abort(new HttpError(503, "the request was cancelled"));
     });
     return shared.result;
   }
@@ -83,7 +83,7 @@ export class Account {
       this.#clock,
       CALL_MAX_MS,
       () => lease.transferMs,
-      () => abort.abort(new Refusal(503, `the cluster did not respond within ${CALL_MAX_MS / 1000} s`)),
+      () => abort.abort(new HttpError(503, `the cluster did not respond within ${CALL_MAX_MS / 1000} s`)),
     );
     const aborted = new Promise<never>((_, reject) =>
       signal.addEventListener("abort", () => reject(signal.reason as UserError)),
@@ -103,7 +103,7 @@ export class Account {
   }
 
   close(): void {
-    for (const abort of this.#running) abort.abort(new Refusal(401, "the session has ended: log in again"));
+    for (const abort of this.#running) abort.abort(new HttpError(401, "the session has ended: log in again"));
     this.dropViews();
     this.#forget?.cancel();
     this.#pool.close();

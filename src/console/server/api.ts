@@ -20,9 +20,9 @@ import {
 } from "../../node/console/api-call.js";
 import { Account } from "./account.js";
 import { type ClientWorld, Dialler } from "./dialler.js";
-import { hostRuleRefusal, logIn, loginKinds, LoginLimits, readLogin } from "./login.js";
+import { hostRuleError, logIn, loginKinds, LoginLimits, readLogin } from "./login.js";
 import { Query } from "./query.js";
-import { errorResponse, Refusal, viewResponse } from "./responses.js";
+import { errorResponse, HttpError, viewResponse } from "./responses.js";
 import { type Call, type ChangeCall, NotFound, type Route, type Routes } from "./route.js";
 import { Sessions } from "./sessions.js";
 
@@ -85,7 +85,7 @@ export class ConsoleApi implements Api {
       this.sessions.close(call.session);
       return { ...this.#session(call, this.#anonymous), session: null };
     }
-    if (account === null) throw new Refusal(401, "log in first");
+    if (account === null) throw new HttpError(401, "log in first");
     const fixed = method === "GET" ? own(this.settings.fixed, name) : undefined;
     return viewResponse(fixed ?? (await this.#route(call, account, gone)), call);
   }
@@ -95,8 +95,8 @@ export class ConsoleApi implements Api {
     const route = own(this.routes, name);
     if (route === undefined) throw new NotFound("no such route; if the node was upgraded, load the page again");
     const cluster = this.#cluster(call);
-    const refusal = hostRuleRefusal(cluster, account.user);
-    if (refusal !== null) throw refusal;
+    const aclError = hostRuleError(cluster, account.user);
+    if (aclError !== null) throw aclError;
     const view = (key: string, work: (common: Call) => Promise<object>) =>
       account.share(key, gone, (abort) => this.#limited(account, () => account.run(cluster, work, abort)));
     const { get, post, read } = route;
@@ -105,7 +105,7 @@ export class ConsoleApi implements Api {
       return view(`${name}?${call.query}`, (common) => get({ ...common, query }));
     }
     if (method === "POST" && post !== undefined) return this.#change(call, account, cluster, { ...route, post });
-    if (method === "GET" || read === undefined) throw new Refusal(405, `${name} does not support ${method}`);
+    if (method === "GET" || read === undefined) throw new HttpError(405, `${name} does not support ${method}`);
     const body = objectIn(call.body);
     return view(`${name} ${call.body}`, (common) => read({ ...common, body }));
   }
@@ -118,8 +118,8 @@ export class ConsoleApi implements Api {
     { post, logged, administers = false }: Route & Required<Pick<Route, "post">>,
   ): Promise<object> {
     if (!this.settings.allowsChanges)
-      throw new Refusal(403, "changes are disabled in this console (kontiki.console.changes=false)");
-    if (administers && !mayAdminister(call, account)) throw new Refusal(403, NOT_LOCAL);
+      throw new HttpError(403, "changes are disabled in this console (kontiki.console.changes=false)");
+    if (administers && !mayAdminister(call, account)) throw new HttpError(403, NOT_LOCAL);
     const body = objectIn(call.body);
     const request = (logged === undefined ? call.body : JSON.stringify(body, [...logged])).slice(0, LOGGED_LENGTH);
     const fields = { user: account.user, client: call.from, route: call.name, request };
@@ -132,34 +132,34 @@ export class ConsoleApi implements Api {
         ...fields,
         reason: errorMessage(error).slice(0, LOGGED_LENGTH),
       }); // logged because the change may have been partly applied
-      const isInDoubt = error instanceof Retriable || (error instanceof Refusal && error.status === 503);
-      throw isInDoubt ? new Refusal(503, `${error.message}; check whether the change was made`) : error;
+      const isInDoubt = error instanceof Retriable || (error instanceof HttpError && error.status === 503);
+      throw isInDoubt ? new HttpError(503, `${error.message}; check whether the change was made`) : error;
     } finally {
       account.dropViews();
     }
   }
 
   async #logIn(call: ApiCall): Promise<ApiResponse> {
-    if (!call.isConfidential) throw new Refusal(403, NOT_CONFIDENTIAL);
+    if (!call.isConfidential) throw new HttpError(403, NOT_CONFIDENTIAL);
     const request = readLogin(objectIn(call.body), this.settings);
     const cluster = this.#cluster(call);
     const user = "user" in request ? request.user : null;
     const takeBack = this.#limits.begin(call.from, user, this.world.clock.nowMs());
     if (typeof takeBack !== "function") {
       const { waitMs } = takeBack;
-      throw new Refusal(429, `too many failed logins: try again in ${Math.ceil(waitMs / 1000)} s`, waitMs);
+      throw new HttpError(429, `too many failed logins: try again in ${Math.ceil(waitMs / 1000)} s`, waitMs);
     }
     // An attempt that throws also counts as failed: one broker may have rejected the password before another failed.
     const account = await this.#limited(null, () => logIn(this.#dialler, cluster, this.settings, request));
     if (account === null) {
       this.#logSeldom(call, "warn", "console login failed", { user });
-      throw new Refusal(401, user === null ? "the token is invalid, or has expired" : "wrong user name or password");
+      throw new HttpError(401, user === null ? "the token is invalid, or has expired" : "wrong user name or password");
     }
     takeBack();
-    const refusal = hostRuleRefusal(cluster, account.user);
-    if (refusal !== null) {
+    const aclError = hostRuleError(cluster, account.user);
+    if (aclError !== null) {
       account.close();
-      throw refusal;
+      throw aclError;
     }
     this.sessions.close(call.session);
     this.log({ level: "info", message: "console login", fields: { user: account.user, client: call.from } });
@@ -190,7 +190,7 @@ export class ConsoleApi implements Api {
   async #limited<T>(account: Account | null, run: () => Promise<T>): Promise<T> {
     const isGreedy = account?.user != null && account.running >= CALLS_MAX.perUser;
     if (isGreedy || this.#running >= CALLS_MAX.all)
-      throw new Refusal(429, "too many concurrent requests: close some console tabs", 1_000);
+      throw new HttpError(429, "too many concurrent requests: close some console tabs", 1_000);
     this.#running++;
     try {
       return await run();

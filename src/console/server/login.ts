@@ -6,7 +6,7 @@ import { answered, BadCredentials, UsageError } from "../../client/cluster/error
 import type { ApiSettings, ClusterAccess } from "../../node/console/api-call.js";
 import { Account } from "./account.js";
 import type { Dialler } from "./dialler.js";
-import { Refusal } from "./responses.js";
+import { HttpError } from "./responses.js";
 import type { ChangeCall } from "./route.js";
 
 /** The password mechanisms, strongest first. A user may have credentials for only one of them. */
@@ -67,11 +67,11 @@ export async function logIn(
  * Returns an error if the user could bypass a host-based ACL, because brokers see this node's address instead of the
  * browser's.
  */
-export function hostRuleRefusal({ hostRules }: ClusterAccess, user: string | null): Refusal | null {
+export function hostRuleError({ hostRules }: ClusterAccess, user: string | null): HttpError | null {
   const principal = `User:${user}`;
   if (user === null || hostRules === undefined || hostRules.superUsers.has(principal)) return null;
   if (!hostRules.affected.has(principal) && !hostRules.affected.has(ANY_USER)) return null;
-  return new Refusal(
+  return new HttpError(
     403,
     `${user} cannot use the console: an ACL for this user depends on the client's address, and brokers would see the address of the console's node. Log in as a user without such an ACL`,
   );

@@ -1,7 +1,7 @@
 /** Converts views and errors to HTTP responses. */
 import { gzipSync } from "node:zlib";
 import {
-  AccessRefused,
+  AccessRejected,
   isDenied,
   Retriable,
   UnknownTopic,
@@ -17,7 +17,7 @@ const RESPONSE_MAX_BYTES = 32 * 1024 * 1024;
 const COMPRESS_FROM_BYTES = 1024;
 
 /** An error with an explicit HTTP status. */
-export class Refusal extends UserError {
+export class HttpError extends UserError {
   constructor(
     readonly status: number,
     message: string,
@@ -27,26 +27,26 @@ export class Refusal extends UserError {
   }
 }
 
-/** @throws `Refusal` if the response is too large */
+/** @throws `HttpError` if the response is too large */
 export function viewResponse(view: object, { acceptsGzip }: { readonly acceptsGzip: boolean }): ApiResponse {
   const body = JSON.stringify(view);
   const bytes = Buffer.byteLength(body);
   if (bytes > RESPONSE_MAX_BYTES)
-    throw new Refusal(422, `the response would exceed ${RESPONSE_MAX_BYTES >> 20} MiB: request less data`);
+    throw new HttpError(422, `the response would exceed ${RESPONSE_MAX_BYTES >> 20} MiB: request less data`);
   if (!acceptsGzip || bytes < COMPRESS_FROM_BYTES) return { status: 200, body };
   return { status: 200, body: gzipSync(body, { level: 1 }), isGzipped: true };
 }
 
 export function errorResponse(error: UserError): ApiResponse {
   const response = failure(statusOf(error), error.message);
-  const retryAfterMs = error instanceof Refusal ? error.retryAfterMs : null;
+  const retryAfterMs = error instanceof HttpError ? error.retryAfterMs : null;
   return retryAfterMs === null ? response : { ...response, retryAfterMs };
 }
 
 function statusOf(error: UserError): number {
-  if (error instanceof Refusal) return error.status;
+  if (error instanceof HttpError) return error.status;
   if (error instanceof UsageError) return 400;
   if (error instanceof NotFound || error instanceof UnknownTopic || error instanceof UnknownGroup) return 404;
-  if (error instanceof Retriable || error instanceof AccessRefused) return 503;
+  if (error instanceof Retriable || error instanceof AccessRejected) return 503;
   return isDenied(error) ? 403 : 422;
 }

@@ -125,7 +125,7 @@ export interface AdminReply {
 }
 
 /** The error of a failed request. */
-export interface Refusal {
+export interface Rejection {
   readonly ok: false;
   readonly error: ErrorName;
   readonly message: string;

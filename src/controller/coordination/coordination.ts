@@ -9,7 +9,7 @@ import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
 import type { ClusterImage } from "../metadata/cluster-image.js";
 import type { ImageChanges, ListenerImage, MetadataImage } from "../metadata/image.js";
 import type { ReplicaCondition } from "../metadata/replica-condition.js";
-import type { AdminCommand, AdminReply, Refusal } from "./admin.js";
+import type { AdminCommand, AdminReply, Rejection } from "./admin.js";
 import type { ProducerIdBlock } from "./decide/producer-ids.js";
 import type { PeerReports } from "./peer-reports.js";
 import type { ControlledShutdown } from "./shutdown/controlled-shutdown.js";
@@ -66,7 +66,7 @@ export interface Coordination {
   /** What this broker and the others observe about their disks and connections. */
   readonly peers: PeerReports;
   /** Allocates a block of producer ids to this broker. */
-  allocateProducerIds(): Promise<({ readonly ok: true } & ProducerIdBlock) | Refusal>;
+  allocateProducerIds(): Promise<({ readonly ok: true } & ProducerIdBlock) | Rejection>;
   /** Sends an admin command to the active controller. After REQUEST_TIMED_OUT, the outcome is unknown. */
   admin(command: AdminCommand, deadlineMs: number): Promise<AdminReply>;
   /**

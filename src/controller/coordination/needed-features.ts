@@ -4,7 +4,7 @@
  */
 import { SHARE_GROUPS_LEVEL } from "../metadata/records.js";
 import type { World } from "../../platform/world/world.js";
-import type { Refusal } from "./admin.js";
+import type { Rejection } from "./admin.js";
 import type { Coordination } from "./coordination.js";
 
 const LEVELS = {
@@ -59,18 +59,18 @@ export async function needFeatureLevel(
   coordination: Pick<Coordination, "image" | "admin">,
   level: number,
   deadlineMs: number,
-): Promise<{ readonly ok: true } | Refusal> {
+): Promise<{ readonly ok: true } | Rejection> {
   if (coordination.image.featureLevel >= level) return { ok: true };
   const { error, message, results } = await coordination.admin({ kind: "raise-feature-level", level }, deadlineMs);
   if (error !== null) return { ok: false, error, message: message ?? "the feature level could not be raised" };
-  const refuse = (why: string): Refusal => ({ ok: false, error: "UNSUPPORTED_VERSION", message: why });
+  const reject = (why: string): Rejection => ({ ok: false, error: "UNSUPPORTED_VERSION", message: why });
   if (results.length === 0)
-    return refuse(
+    return reject(
       "the active controller runs an older build that does not support this feature: upgrade all nodes first",
     );
   const older = results.filter((result) => result.error !== "NONE").map((result) => result.name);
   if (older.length === 0) return { ok: true };
-  return refuse(
+  return reject(
     `not all nodes support this feature yet: upgrade ${older.length === 1 ? "node" : "nodes"} ${older.join(", ")}; remove a permanently lost broker with "kontiki brokers unregister ID"`,
   );
 }

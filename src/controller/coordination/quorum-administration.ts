@@ -4,13 +4,13 @@
  */
 import type { NodeId, Uuid } from "../../platform/base/ids.js";
 import type { RpcAddress } from "../../platform/world/rpc.js";
-import type { AdminReply, Refusal } from "./admin.js";
+import type { AdminReply, Rejection } from "./admin.js";
 
 export interface QuorumAdministration {
   /** The last known controllers. Available even if the quorum is down. */
   controllers(): readonly (RpcAddress & { readonly id: NodeId })[];
   /** The quorum as its leader sees it. */
-  describe(deadlineMs: number): Promise<QuorumDescription | Refusal>;
+  describe(deadlineMs: number): Promise<QuorumDescription | Rejection>;
   /** Adds or removes a voter. A removed voter continues as an observer. */
   changeVoters(command: VoterCommand, deadlineMs: number): Promise<Pick<AdminReply, "error" | "message">>;
 }

@@ -14,7 +14,7 @@ import { sessionToken, TokenChecks } from "../metadata/session-token.js";
 import { Reminder } from "../../platform/world/reminder.js";
 import { Signal } from "../../platform/world/signal.js";
 import type { World } from "../../platform/world/world.js";
-import type { AdminCommand, AdminReply, Refusal } from "./admin.js";
+import type { AdminCommand, AdminReply, Rejection } from "./admin.js";
 import { AdminCaller } from "./calls/admin-caller.js";
 import type { CallStream, TimeoutKind } from "./calls/call-stream.js";
 import type {
@@ -45,10 +45,10 @@ const REGISTER_MS = 30_000;
 const LOST_PARTITION_MS = 5;
 /** How long a stopping broker waits for a new active controller to be elected and found. */
 const ORPHANED_MS = 1_500;
-const NO_SESSION: Refusal = { ok: false, error: "NOT_CONTROLLER", message: "no controller is active right now" };
+const NO_SESSION: Rejection = { ok: false, error: "NOT_CONTROLLER", message: "no controller is active right now" };
 const UNANSWERED = "the controller did not respond: the change may or may not have been applied";
 
-type Answer<K extends ControllerResponse["kind"]> = ResponseOf<K> | Refusal;
+type Answer<K extends ControllerResponse["kind"]> = ResponseOf<K> | Rejection;
 
 export class BrokerSession<M extends Membership = Membership> implements Coordination {
   readonly shutdown: ShutdownRequest;
@@ -206,8 +206,8 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     return this.#caller.admin((leftMs) => {
       const sent =
         command.kind === "add-voter" || command.kind === "remove-voter"
-          // The controller must abandon the voter change at the deadline.
-          ? { ...command, withinMs: Math.min(command.withinMs, leftMs) }
+          ? // The controller must abandon the voter change at the deadline.
+            { ...command, withinMs: Math.min(command.withinMs, leftMs) }
           : toOlder(command, this.image.featureLevel);
       return this.ask({ kind: "admin", command: sent }, "admin", leftMs);
     }, deadlineMs);

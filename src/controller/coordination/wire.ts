@@ -82,7 +82,7 @@ interface Controllers {
   readonly controllers?: readonly ControllerAddress[];
 }
 
-export interface Refused {
+export interface RejectedResponse {
   readonly kind: "refused";
   readonly error: ErrorName;
   readonly message: string;
@@ -133,7 +133,7 @@ export type ControllerResponse =
       readonly at?: RpcAddress;
       readonly awaits?: string;
     } & Controllers)
-  | Refused;
+  | RejectedResponse;
 
 export type ResponseOf<Kind extends ControllerResponse["kind"]> = Extract<ControllerResponse, { kind: Kind }>;
 

@@ -96,7 +96,7 @@ export class ControllerSearch {
   }
 
   /** Records a rejected registration. @returns false if the previous rejection had the same reason */
-  refused(by: NodeId, message: string): boolean {
+  onRejected(by: NodeId, message: string): boolean {
     const why = `the active controller, node ${by}, rejected this broker: ${message}`;
     const isNews = this.#rejection?.why !== why;
     this.#silent.delete(by);

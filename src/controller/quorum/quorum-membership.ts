@@ -20,7 +20,7 @@ import {
 import type { ClusterImage } from "../metadata/cluster-image.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { World } from "../../platform/world/world.js";
-import type { AdminReply, Refusal } from "../coordination/admin.js";
+import type { AdminReply, Rejection } from "../coordination/admin.js";
 import { patienceMs, undisputedMs } from "../coordination/failure-detector/verdict.js";
 import type { QuorumAdministration, QuorumDescription, VoterCommand } from "../coordination/quorum-administration.js";
 import { ControllerSearch } from "./controller-search.js";
@@ -193,7 +193,7 @@ export class QuorumMembership implements Membership {
     if (
       response.kind === "refused" &&
       response.error !== "REQUEST_TIMED_OUT" &&
-      this.#search.refused(id, response.message)
+      this.#search.onRejected(id, response.message)
     )
       this.world.logger.warn(
         { controller: id, error: response.error, detail: response.message },
@@ -337,7 +337,7 @@ class QuorumAdministrator implements QuorumAdministration {
   }
 
   /** Retries until the deadline, which is safe because the request is read-only. */
-  async describe(deadlineMs: number): Promise<QuorumDescription | Refusal> {
+  async describe(deadlineMs: number): Promise<QuorumDescription | Rejection> {
     const { clock } = this.world;
     const session = this.session();
     const deadline = clock.nowMs() + deadlineMs;

@@ -29,11 +29,11 @@ export function nextStep(
   wallMs: number,
 ): NextStep {
   const { id, directoryId } = command.voter;
-  const refuse = (error: ErrorName, message: string): NextStep => ({ error, message });
+  const reject = (error: ErrorName, message: string): NextStep => ({ error, message });
   if (command.clusterId !== null && command.clusterId !== clusterId)
-    return refuse("INCONSISTENT_CLUSTER_ID", `this is cluster ${clusterId}, not ${command.clusterId}`);
+    return reject("INCONSISTENT_CLUSTER_ID", `this is cluster ${clusterId}, not ${command.clusterId}`);
   if (!isMember(id, directoryId))
-    return refuse(
+    return reject(
       "INVALID_REQUEST",
       "a voter must be identified by its node id and the directory.id of its metadata directory",
     );
@@ -41,19 +41,19 @@ export function nextStep(
   const learner = learners.find((member) => member.id === id);
   if (command.kind === "remove-voter") {
     if (votes && voters.length === 1)
-      return refuse("INVALID_REQUEST", `node ${id} is the last voter: add another voter first`);
+      return reject("INVALID_REQUEST", `node ${id} is the last voter: add another voter first`);
     // A removed voter becomes a learner. Repeating the command after the node has shut down removes the learner too.
     const isGone = !votes && learner?.directoryId === directoryId && wallMs - learner.lastContactMs > GONE_MS;
     return { change: { kind: isGone ? "remove-learner" : "remove-voter", id, directoryId } };
   }
   const { host, port } = command.voter;
   if (typeof host !== "string" || !HOST.test(host) || !Number.isInteger(port) || port < 1 || port > 65_535)
-    return refuse("INVALID_REQUEST", "invalid controller address: specify a host name or IP address, and a port");
+    return reject("INVALID_REQUEST", "invalid controller address: specify a host name or IP address, and a port");
   // For an existing voter, the quorum rejects this change once its promotion is committed.
   if (votes || learner?.directoryId === directoryId) return { change: { kind: "promote", id, directoryId } };
   // The learner was added with a wrong directory id, and has since connected with its real one.
   if (introduced)
-    return refuse(
+    return reject(
       "INVALID_REQUEST",
       `node ${id} has directory id ${learner?.directoryId ?? "unknown"}, not ${directoryId}`,
     );

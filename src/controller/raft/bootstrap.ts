@@ -12,7 +12,7 @@ import type { Hello } from "./wire.js";
 
 export class Bootstrap {
   #joining = false;
-  #refusal: string | null = null;
+  #conflict: string | null = null;
   #closed = false;
 
   /** @param onOpened called once the disk belongs to a cluster. `founder` is true if this node bootstrapped it. */
@@ -24,8 +24,8 @@ export class Bootstrap {
   ) {}
 
   /** A message that explains why no cluster can be bootstrapped or joined. */
-  get refusal(): string | null {
-    return this.#refusal;
+  get conflict(): string | null {
+    return this.#conflict;
   }
 
   /** @param heard the handshakes of connected nodes */
@@ -39,12 +39,12 @@ export class Bootstrap {
     );
     switch (decision.do) {
       case "wait":
-        this.#refusal = null; // status.ts names the nodes that are missing
+        this.#conflict = null; // status.ts names the nodes that are missing
         return;
       case "refuse":
-        if (decision.reason !== this.#refusal)
+        if (decision.reason !== this.#conflict)
           this.world.logger.error({ reason: decision.reason }, "cannot bootstrap or join a cluster");
-        this.#refusal = decision.reason;
+        this.#conflict = decision.reason;
         return;
       case "join":
         return this.world.own(this.#adopt(identity, decision.clusterId, null), "joining the cluster");
@@ -70,7 +70,7 @@ export class Bootstrap {
 
   async #adopt(identity: Identity, clusterId: string, founders: Membership | null): Promise<void> {
     this.#joining = true;
-    this.#refusal = null;
+    this.#conflict = null;
     const opened = await adoptCluster(this.world, this.place, identity, clusterId, founders).catch((error: unknown) => {
       if (this.#closed && isExhausted(error)) return null;
       throw error;

@@ -254,7 +254,7 @@ class Driver implements Quorum {
       identity: this.#identity,
       config: this.config,
       applied: this.#core?.appliedIndex ?? 0,
-      refusal: this.#bootstrap.refusal,
+      bootstrapConflict: this.#bootstrap.conflict,
       heard: this.#registry.heard,
       gone: this.#gone,
       absent: this.#peers.absent(),

@@ -27,7 +27,7 @@ const REDIAL_ENDED_MS = 250;
 /** The send queue limit per peer. Further messages are dropped, and Raft retries them. */
 const QUEUE_MAX_BYTES = 32 << 20;
 const INCOMING_MAX = 64;
-const REFUSALS_MAX = 100;
+const REJECTIONS_MAX = 100;
 
 export interface PeerEvents {
   hello(): Hello;
@@ -72,7 +72,7 @@ export class Peers {
   /** The newest process on each disk: late messages of an earlier one are ignored. */
   readonly #newest = new Map<MemberKey, Pick<Hello, "starts" | "parts">>();
   readonly #envelopes = new EnvelopeReader<RpcStream>();
-  readonly #refusals = new Set<string>();
+  readonly #rejections = new Set<string>();
   #closed = false;
   /** For metrics: requests sent, and responses received. */
   readonly traffic = { bytesIn: 0, bytesOut: 0, asked: 0, answered: 0 };
@@ -205,7 +205,7 @@ export class Peers {
     const where = addressText(address);
     if (hello.nodeId !== link.id) {
       link.conflict = `node ${hello.nodeId} responds at this address`;
-      return this.#refuse(
+      return this.#reject(
         link.stream,
         { address: where, expected: link.id, found: hello.nodeId },
         "connection closed: a different node responded at the quorum member's address",
@@ -281,7 +281,7 @@ export class Peers {
     if ("hello" in envelope) return this.#onIncomingHello(stream, envelope.hello);
     const from = this.#incoming.get(stream) ?? null;
     if (from === null)
-      return this.#refuse(
+      return this.#reject(
         stream,
         { from: stream.remote.host },
         "connection closed: raft stream did not start with a handshake",
@@ -291,7 +291,7 @@ export class Peers {
 
   #onIncomingHello(stream: RpcStream, hello: Hello): void {
     if (!this.events.isExpected(hello.nodeId))
-      return this.#refuse(
+      return this.#reject(
         stream,
         { node: hello.nodeId, directory: hello.directoryId, from: stream.remote.host },
         "connection rejected: node is not an expected member",
@@ -364,7 +364,7 @@ export class Peers {
   #sameCluster(stream: RpcStream | null, hello: Hello): boolean {
     const clusterId = this.events.clusterId();
     if (clusterId === "" || hello.clusterId === "" || clusterId === hello.clusterId) return true;
-    this.#refuse(
+    this.#reject(
       stream,
       { node: hello.nodeId, theirs: hello.clusterId, ours: clusterId },
       "connection rejected: node belongs to another cluster",
@@ -378,7 +378,7 @@ export class Peers {
       return this.#envelopes.read(stream, bytes);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
-      this.#refuse(
+      this.#reject(
         stream,
         { from: stream.remote.host, detail: error.message },
         "connection closed: invalid raft message",
@@ -388,11 +388,11 @@ export class Peers {
   }
 
   /** Closes a stream. Each distinct reason is logged only once, since the peer keeps reconnecting. */
-  #refuse(stream: RpcStream | null, fields: { readonly [name: string]: unknown }, reason: string): void {
+  #reject(stream: RpcStream | null, fields: { readonly [name: string]: unknown }, reason: string): void {
     const line = `${reason} ${JSON.stringify(fields)}`;
-    if (!this.#refusals.has(line)) {
-      if (this.#refusals.size >= REFUSALS_MAX) this.#refusals.clear();
-      this.#refusals.add(line);
+    if (!this.#rejections.has(line)) {
+      if (this.#rejections.size >= REJECTIONS_MAX) this.#rejections.clear();
+      this.#rejections.add(line);
       this.world.logger.error(fields, reason);
     }
     if (stream === null) return;

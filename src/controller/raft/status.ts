@@ -15,7 +15,7 @@ export interface Seen {
   readonly config: Pick<QuorumConfig, "peers" | "controllerAt" | "mayBootstrap" | "reads">;
   readonly applied: Index;
   /** Why no cluster can be bootstrapped or joined. */
-  readonly refusal: string | null;
+  readonly bootstrapConflict: string | null;
   readonly absent: readonly MissingNode[];
   readonly heard: ReadonlyMap<NodeId, Hello>;
   /** Members whose processes have ended. */
@@ -132,10 +132,10 @@ const NO_KNOWN_CLUSTER =
   'no reachable node belongs to a cluster. For a new cluster, start with kontiki.quorum.found=true. For an existing cluster, the disk with its metadata is missing: reattach that disk to a node, or see "kontiki quorum recover"';
 
 /** @returns null while there is a leader */
-export function missingLeaderReason({ raft, identity, config, refusal, heard, absent }: Seen): string | null {
+export function missingLeaderReason({ raft, identity, config, bootstrapConflict, heard, absent }: Seen): string | null {
   const { peers, mayBootstrap = true } = config;
   if (raft === null) {
-    if (refusal !== null) return `${NO_CLUSTER_YET}: ${refusal}`;
+    if (bootstrapConflict !== null) return `${NO_CLUSTER_YET}: ${bootstrapConflict}`;
     const founder = Math.min(...peers.map(({ id }) => id));
     const missing = peers.filter(
       ({ id }) =>

@@ -14,7 +14,7 @@ export interface Site {
 type Request = Pick<WebRequest, "method" | "headers" | "from">;
 
 /** @returns the reason for rejecting the request, or null */
-export function hostRefusal(site: Site, request: Request): string | null {
+export function hostRejection(site: Site, request: Request): string | null {
   if (site.hasLogins && site.hasTls) return null; // an attacker's domain has neither the certificate nor the cookie
   const name = hostName(request);
   const isKnown =
@@ -31,7 +31,7 @@ export function hostRefusal(site: Site, request: Request): string | null {
  * Applies only to API requests, so that other sites can link to the page.
  * @returns the reason for rejection, or null
  */
-export function originRefusal(site: Site, { method, headers }: Request): string | null {
+export function originRejection(site: Site, { method, headers }: Request): string | null {
   const { origin, host, "sec-fetch-site": fetchSite } = headers;
   const isOwn =
     fetchSite === undefined // browsers send this header only over HTTPS and to localhost

@@ -19,7 +19,15 @@ import {
 import type { TlsIdentity } from "../../platform/world/tls.js";
 import type { Address } from "../addresses.js";
 import { type Api, type ApiResponse, type ClusterAccess, failure } from "./api-call.js";
-import { browserAddress, hostRefusal, isConfidential, isHttps, isLocal, originRefusal, type Site } from "./guard.js";
+import {
+  browserAddress,
+  hostRejection,
+  isConfidential,
+  isHttps,
+  isLocal,
+  originRejection,
+  type Site,
+} from "./guard.js";
 
 export interface ConsoleOptions extends Omit<Site, "hasTls"> {
   readonly at: Address;
@@ -80,12 +88,12 @@ async function respond(site: Served, files: WebFiles, request: WebRequest, gone:
   // A proxy may either forward or strip its path prefix.
   const prefix = site.urls.map(({ pathname }) => pathname).find((one) => one !== "/" && `${whole}/`.startsWith(one));
   const path = whole.slice((prefix ?? "/").length);
-  const refusal = hostRefusal(site, request);
+  const rejection = hostRejection(site, request);
   if (path.startsWith("api/")) {
     const call = { name: path.slice("api/".length), query };
-    return json(site, request, refusal === null ? await callApi(site, request, call, gone) : failure(403, refusal));
+    return json(site, request, rejection === null ? await callApi(site, request, call, gone) : failure(403, rejection));
   }
-  if (refusal !== null) return text(403, refusal);
+  if (rejection !== null) return text(403, rejection);
   if (request.method !== "GET" && request.method !== "HEAD")
     return text(405, "only GET is allowed", { allow: "GET, HEAD" });
   if (prefix === `${whole}/`) return text(308, "moved", { location: prefix }); // relative URLs need the trailing slash
@@ -110,8 +118,8 @@ async function callApi(
   gone: AbortSignal,
 ): Promise<ApiResponse> {
   const { method, headers, body } = request;
-  const refusal = originRefusal(site, request);
-  if (refusal !== null) return failure(403, refusal);
+  const rejection = originRejection(site, request);
+  if (rejection !== null) return failure(403, rejection);
   if (method !== "GET" && method !== "POST") return failure(405, "use GET or POST");
   if (body === null)
     return failure(

@@ -17,7 +17,7 @@ export interface RegistrySite {
 const PRIVATE_NAME = /^[^.]+$|\.internal$/;
 
 /** @returns the reason for rejecting the request, or null */
-export function browserRefusal(site: RegistrySite, request: Pick<WebRequest, "headers">): string | null {
+export function browserRejection(site: RegistrySite, request: Pick<WebRequest, "headers">): string | null {
   const { origin, "sec-fetch-site": fetchSite = "none", "user-agent": agent = "" } = request.headers;
   if (origin !== undefined || fetchSite !== "none") return "Web pages may not call the schema registry";
   if (site.hasTls) return null; // an attacker's domain would not match the certificate

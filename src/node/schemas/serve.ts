@@ -8,7 +8,7 @@ import { serveWeb, type WebLimits, type WebRequest, type WebResponse } from "../
 import type { TlsServerOptions } from "../../platform/world/tls.js";
 import { type RegistryCall, registryError, type RegistryResponse } from "../../protocol/schemas/call.js";
 import { type Address, isLoopback } from "../addresses.js";
-import { browserRefusal, type RegistrySite } from "./guard.js";
+import { browserRejection, type RegistrySite } from "./guard.js";
 
 /** The credentials and address of a request's sender. */
 export interface Sender {
@@ -55,12 +55,12 @@ const HEADERS = {
 export function serveRegistry(options: RegistryOptions): Promise<HttpServer> {
   const { at, tls, names, unref = false } = options;
   const site = { hasTls: tls !== null, isLoopback: isLoopback(at.host), names };
-  const refusal = (status: number, message: string) => webResponse(registryError(status, message), V1);
+  const errorResponse = (status: number, message: string) => webResponse(registryError(status, message), V1);
   return serveWeb(
     { ...at, tls },
     async (request, gone) => webResponse(await respond(options, site, request, gone), acceptedType(request)),
-    refusal(503, "Too many large responses are in flight: try again in a moment"),
-    { limits: LIMITS, unref, refusal, ...(tls !== null && { certificates: tls }) },
+    errorResponse(503, "Too many large responses are in flight: try again in a moment"),
+    { limits: LIMITS, unref, errorResponse, ...(tls !== null && { certificates: tls }) },
   );
 }
 
@@ -71,8 +71,8 @@ function respond(
   gone: AbortSignal,
 ): RegistryResponse | Promise<RegistryResponse> {
   const { method, target, headers, body, from, subject = null } = request;
-  const refusal = browserRefusal(site, request);
-  if (refusal !== null) return registryError(403, refusal);
+  const rejection = browserRejection(site, request);
+  if (rejection !== null) return registryError(403, rejection);
   if (body === null)
     return registryError(
       413,

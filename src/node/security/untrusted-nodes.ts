@@ -3,7 +3,7 @@
  * reason, because nodes reconnect immediately and indefinitely.
  */
 import type { RpcSecurity, Untrusted } from "../../platform/host/rpc/security.js";
-import { RefusalLog } from "../../broker/server/refusal-log.js";
+import { RejectionLog } from "../../broker/server/rejection-log.js";
 import { addressText } from "../../platform/world/address.js";
 import type { World } from "../../platform/world/world.js";
 import type { NodeSecurity } from "./node-security.js";
@@ -13,15 +13,15 @@ const HELP = "Inter-node connections that were closed because one side rejected 
 
 export class UntrustedNodes {
   readonly #count = { ours: 0, theirs: 0 };
-  #log: (refusal: Untrusted) => void = () => undefined;
+  #log: (rejection: Untrusted) => void = () => undefined;
 
   /** Adds failure reporting to the RPC hub's security options. The hub starts before the World exists. */
   watching(security: NodeSecurity | null): RpcSecurity | null {
-    return security === null ? null : { ...security, onUntrusted: (refusal) => this.#note(refusal) };
+    return security === null ? null : { ...security, onUntrusted: (rejection) => this.#note(rejection) };
   }
 
   logTo({ clock, logger, meter }: World): void {
-    const log = new RefusalLog(clock);
+    const log = new RejectionLog(clock);
     for (const dial of ["ours", "theirs"] as const) meter.observe(METRIC, HELP, () => this.#count[dial], { dial });
     this.#log = ({ dial, peer, subject, why }) => {
       const from = dial === "ours" ? addressText(peer) : peer.host; // an incoming connection's source port varies
@@ -33,8 +33,8 @@ export class UntrustedNodes {
     };
   }
 
-  #note(refusal: Untrusted): void {
-    this.#count[refusal.dial]++;
-    this.#log(refusal);
+  #note(rejection: Untrusted): void {
+    this.#count[rejection.dial]++;
+    this.#log(rejection);
   }
 }

@@ -14,22 +14,22 @@ export type NodeId = Brand<number, "NodeId">;
 export type Uuid = Brand<string, "Uuid">;
 
 export function offset(n: number): Offset {
-  if (!Number.isSafeInteger(n) || n < 0) refuse("an offset is a safe integer from 0 up", n);
+  if (!Number.isSafeInteger(n) || n < 0) throwInvalid("an offset is a safe integer from 0 up", n);
   return n as Offset;
 }
 
 export function epoch(n: number): Epoch {
-  if ((n | 0) !== n || n < -1) refuse("an epoch is an int32 from -1 up", n);
+  if ((n | 0) !== n || n < -1) throwInvalid("an epoch is an int32 from -1 up", n);
   return n as Epoch;
 }
 
 export function nodeId(n: number): NodeId {
-  if ((n | 0) !== n || n < 0) refuse("a node id is an int32 from 0 up", n);
+  if ((n | 0) !== n || n < 0) throwInvalid("a node id is an int32 from 0 up", n);
   return n as NodeId;
 }
 
 /** Used instead of `assert`, which would build its message on every call. */
-function refuse(rule: string, n: number): never {
+function throwInvalid(rule: string, n: number): never {
   throw new InvariantError(`${rule}, not ${n}`);
 }
 

@@ -33,7 +33,7 @@ export interface ListenOptions extends Remote {
   /** Limits the memory of the connections that wait for their TLS handshake. */
   readonly handshakesMaxBytes?: number;
   readonly welcomes?: (remote: Remote) => boolean;
-  readonly onRefused?: (remote: Remote, fault: NetworkFault, sent: Uint8Array | null) => void;
+  readonly onRejected?: (remote: Remote, fault: NetworkFault, sent: Uint8Array | null) => void;
 }
 
 export interface Network {
@@ -42,7 +42,7 @@ export interface Network {
    * @param options.port 0 for any free port
    * @param options.tls  connections are handed over once their handshake is done
    * @param options.welcomes  called before the TLS handshake, which is expensive; false drops the connection
-   * @param options.onRefused  called when a handshake fails, unless the peer has closed the connection. `sent`: its
+   * @param options.onRejected  called when a handshake fails, unless the peer has closed the connection. `sent`: its
    *   first bytes, if they were not a handshake
    * @throws NetworkFault "address-in-use", "failed"
    */

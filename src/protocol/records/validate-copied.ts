@@ -17,7 +17,7 @@ export const VALIDATE_COPIED_JOB = "validate-copied";
 
 const INLINE_BATCHES = 16;
 
-export interface CopyRefusal {
+export interface CopyRejection {
   readonly error: ErrorName;
   readonly message: string;
 }
@@ -30,7 +30,7 @@ export async function validateCopied(
   world: Pick<World, "offload" | "memoryBudget">,
   bytes: Uint8Array,
   maxMessageBytes: number,
-): Promise<CopyRefusal | null> {
+): Promise<CopyRejection | null> {
   if (bytes.length <= OFFLOAD_FROM_BYTES) {
     const batches = splitBatches(bytes).spans.map(({ position }) => bytes.subarray(position));
     const compressed = batches.filter((batch) => needsCodec(batch));
@@ -42,7 +42,7 @@ export async function validateCopied(
   const memoryBytes = decompressionMemoryBytes(world.memoryBudget.limits);
   try {
     const output = await world.offload(VALIDATE_COPIED_JOB, bytes, { maxMessageBytes, memoryBytes });
-    return unpackOutput<{ readonly refusal: CopyRefusal | null }>(output).facts.refusal;
+    return unpackOutput<{ readonly rejection: CopyRejection | null }>(output).facts.rejection;
   } catch (error) {
     return queueFullError(error);
   }
@@ -51,10 +51,10 @@ export async function validateCopied(
 export async function validateCopiedJob(input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array> {
   await initCodecs();
   const { maxMessageBytes, memoryBytes = Infinity } = parameters;
-  return packOutput({ refusal: checkCopied(input, Number(maxMessageBytes), Number(memoryBytes)) }, []);
+  return packOutput({ rejection: checkCopied(input, Number(maxMessageBytes), Number(memoryBytes)) }, []);
 }
 
-export function checkCopied(bytes: Uint8Array, maxMessageBytes: number, memoryBytes = Infinity): CopyRefusal | null {
+export function checkCopied(bytes: Uint8Array, maxMessageBytes: number, memoryBytes = Infinity): CopyRejection | null {
   const maxBytes = decompressedMaxBytes({ maxMessageBytes, memoryBytes });
   const { spans, end } = splitBatches(bytes);
   if (end.reason !== "end" || spans.length === 0)
@@ -63,17 +63,17 @@ export function checkCopied(bytes: Uint8Array, maxMessageBytes: number, memoryBy
   for (const span of spans) {
     const batch = bytes.subarray(span.position, span.position + span.bytes);
     const header = readBatchHeader(batch);
-    const refuse = (error: ErrorName, what: string) => ({
+    const reject = (error: ErrorName, what: string) => ({
       error,
       message: `the batch at offset ${header.baseOffset} ${what}`,
     });
-    if (!isIntact(batch, 0, batch.length)) return refuse("CORRUPT_MESSAGE", "has an invalid checksum");
+    if (!isIntact(batch, 0, batch.length)) return reject("CORRUPT_MESSAGE", "has an invalid checksum");
     if (batch.length > maxMessageBytes)
-      return refuse("MESSAGE_TOO_LARGE", `has ${batch.length} bytes, max.message.bytes allows ${maxMessageBytes}`);
+      return reject("MESSAGE_TOO_LARGE", `has ${batch.length} bytes, max.message.bytes allows ${maxMessageBytes}`);
     if (next !== null && header.baseOffset !== next)
-      return refuse("INVALID_RECORD", `does not follow offset ${next - 1}`);
+      return reject("INVALID_RECORD", `does not follow offset ${next - 1}`);
     const fault = headerFault(header) ?? recordsFault(batch, header, maxBytes);
-    if (fault !== null) return refuse("INVALID_RECORD", fault);
+    if (fault !== null) return reject("INVALID_RECORD", fault);
     next = header.lastOffset + 1;
   }
   return null;

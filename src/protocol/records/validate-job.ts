@@ -18,7 +18,7 @@ import {
   validateProduce,
   type Accepted,
   type ProduceRules,
-  type Refused,
+  type Rejected,
   type Validated,
   type ProduceCheck,
 } from "./validate.js";
@@ -33,7 +33,7 @@ const BATCH_STEPS = 50;
 /** A request's budget for synchronous validation. The batch limit is for simulations, where work takes no time. */
 const IMMEDIATE = { ms: 5, batches: SLICE_STEPS / BATCH_STEPS };
 /** Re-encoded batches are held until the whole request is validated. The producer retries those that did not fit. */
-const GROWN_TOO_MUCH: Refused = {
+const GROWN_TOO_MUCH: Rejected = {
   ok: false,
   error: "REQUEST_TIMED_OUT",
   message:
@@ -131,7 +131,7 @@ export function validateJobWith(zstd?: ZstdDecoder) {
 
 export const validateJob = validateJobWith();
 
-type Facts = Refused | Omit<Accepted, "rebuilt">;
+type Facts = Rejected | Omit<Accepted, "rebuilt">;
 
 export function writeVerdict(verdict: ProduceCheck): Uint8Array {
   const { rebuilt, ...facts } = verdict.ok ? verdict : { ...verdict, rebuilt: null };

@@ -56,7 +56,7 @@ export interface RecordError {
   readonly message: string;
 }
 
-export interface Refused {
+export interface Rejected {
   readonly ok: false;
   readonly error: ErrorName;
   readonly message: string;
@@ -67,7 +67,7 @@ export interface Refused {
 /** `batch` is a view of the caller's memory, stamped in place if necessary, or new bytes if it was re-encoded. */
 export type Validated =
   | ({ readonly ok: true; readonly batch: Uint8Array; readonly header: BatchHeader } & Pick<Accepted, "schemas">)
-  | Refused;
+  | Rejected;
 
 export interface Accepted {
   readonly ok: true;
@@ -81,7 +81,7 @@ export interface Accepted {
   readonly schemas?: readonly SchemaUse[] | undefined;
 }
 
-export type ProduceCheck = Accepted | Refused;
+export type ProduceCheck = Accepted | Rejected;
 
 /** Decompressed records may be this many times max.message.bytes, within the bounds of `decompressedMaxBytes`. */
 const EXPANSION_MAX = 64;
@@ -160,7 +160,7 @@ export function checkProduce(bytes: Uint8Array, rules: ProduceRules, zstd?: Zstd
  * Returns the size of the batch or message at `at`, or null if it is incomplete. The checks run in the same order as in
  * Kafka, because the order determines the error code.
  */
-function nextSize(b: Buffer, at: number): number | null | Refused {
+function nextSize(b: Buffer, at: number): number | null | Rejected {
   const left = b.length - at;
   if (left < LOG_OVERHEAD_BYTES) return null;
   const size = sizeAt(b, at);
@@ -172,7 +172,7 @@ function nextSize(b: Buffer, at: number): number | null | Refused {
   return left < size ? null : size;
 }
 
-function checkHeader(header: BatchHeader, rules: ProduceRules): Refused | null {
+function checkHeader(header: BatchHeader, rules: ProduceRules): Rejected | null {
   if (header.recordCount <= 0 || header.recordCount !== header.lastOffsetDelta + 1)
     return reject("INVALID_RECORD", "record count and last offset do not match");
   if (header.control) return reject("INVALID_RECORD", "clients must not send control batches");
@@ -253,7 +253,7 @@ export function decompressionMemoryBytes({ processBytes }: MemoryLimits): number
 }
 
 interface Walk {
-  readonly rejection: Refused | null;
+  readonly rejection: Rejected | null;
   readonly maxTimestamp: number;
   /** Whether the offset deltas are 0, 1, 2 … */
   readonly gapless: boolean;
@@ -305,7 +305,7 @@ function walkRecords(section: Uint8Array, header: BatchHeader, rules: ProduceRul
   return { rejection, maxTimestamp, gapless };
 }
 
-function reject(error: ErrorName, message: string, recordErrors: readonly RecordError[] = []): Refused {
+function reject(error: ErrorName, message: string, recordErrors: readonly RecordError[] = []): Rejected {
   return { ok: false, error, message, recordErrors };
 }
 

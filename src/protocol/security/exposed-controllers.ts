@@ -13,7 +13,7 @@ export interface Exposure {
   /** Describes the exposed listener and the settings that secure it. */
   readonly why: string;
   /** Whether bootstrapping a new cluster must fail. Apache Kafka would also reject brokers with these settings. */
-  readonly isRefused: boolean;
+  readonly isRejected: boolean;
 }
 
 /**
@@ -47,6 +47,6 @@ export function exposureOf(setting: SettingLookup): Exposure | null {
       : `to secure the listener without downtime, give each node a certificate and the two settings "${MAP}=${map}" and "${ACCEPTS}=PLAINTEXT,SSL" (see docs/operate/security.md); if only nodes can reach it, set ${ACCEPTS}=PLAINTEXT`;
   return {
     why: `ACLs are enabled, but any client that reaches the controller listener ${listener} can change them, because it accepts plaintext: ${closes}`,
-    isRefused: accepts.length === 0 && setting("allow.everyone.if.no.acl.found") !== "true",
+    isRejected: accepts.length === 0 && setting("allow.everyone.if.no.acl.found") !== "true",
   };
 }

@@ -1,7 +1,7 @@
 /** Generates the code that writes a message. See codec.ts. */
 import { sameValue, type AnyField, type Fields } from "./field.js";
 import { GeneratedCode, memberName } from "./generated-code.js";
-import { byteCodec, has, isTagged, refuseNull, stringCodec, type Version } from "./primitives.js";
+import { byteCodec, has, isTagged, rejectNull, stringCodec, type Version } from "./primitives.js";
 import { UnsupportedError, Writer } from "./writer.js";
 
 /** A statement that writes the value of an expression to `w`. */
@@ -15,15 +15,15 @@ export function writerOf(fields: Fields, version: Version, path: string): (write
 /** @returns the name of the generated function */
 function writeStruct(made: GeneratedCode, fields: Fields, version: Version, path: string): string {
   const plain: string[] = [];
-  const refused: string[] = [];
+  const lossChecks: string[] = [];
   const tagged: { readonly tag: number; readonly isSet: string; readonly write: string }[] = [];
   for (const [name, field] of Object.entries(fields)) {
     const value = `v.${memberName(name)}`;
     if (!has(field, version)) {
       const mayBeLost = field.ignorable || version.lossy;
       if (!mayBeLost)
-        refused.push(
-          `if (${value} !== undefined) ${made.value(refuseLoss)}(${value}, ${made.value(field)}, ${JSON.stringify(`${path} has no ${name}`)});`,
+        lossChecks.push(
+          `if (${value} !== undefined) ${made.value(rejectLoss)}(${value}, ${made.value(field)}, ${JSON.stringify(`${path} has no ${name}`)});`,
         );
       continue;
     }
@@ -37,7 +37,7 @@ function writeStruct(made: GeneratedCode, fields: Fields, version: Version, path
         write: write(value),
       });
   }
-  return made.add("w, v", [...plain, ...refused, version.flexible ? writeTags(made, tagged) : ""].join("\n"));
+  return made.add("w, v", [...plain, ...lossChecks, version.flexible ? writeTags(made, tagged) : ""].join("\n"));
 }
 
 function writeTags(
@@ -67,7 +67,7 @@ function writeField(made: GeneratedCode, field: AnyField, version: Version, path
     }
     case "array": {
       const length = (count: string) => (version.flexible ? `w.uvarint(${count} + 1);` : `w.int32(${count});`);
-      const whenNull = `${made.value(refuseNull)}(${mayBeNull}, ${JSON.stringify(path)}); ${length("-1")} return;`;
+      const whenNull = `${made.value(rejectNull)}(${mayBeNull}, ${JSON.stringify(path)}); ${length("-1")} return;`;
       const write = writeField(made, kind.of, version, path);
       // The items may already be encoded. See `EncodedList`.
       const whenEncoded = `if (count === 0 && list.encoded !== undefined) { ${length("list.encoded.count")} w.append(list.encoded); return; }`;
@@ -92,7 +92,7 @@ function writeField(made: GeneratedCode, field: AnyField, version: Version, path
   }
 }
 
-function refuseLoss(given: unknown, field: AnyField, what: string): void {
+function rejectLoss(given: unknown, field: AnyField, what: string): void {
   if (!sameValue(given, field)) throw new UnsupportedError(`${what}, and its value must not be dropped`);
 }
 

@@ -30,7 +30,7 @@ export function isTagged(field: AnyField, { number, flexible }: Version): boolea
 }
 
 export function stringCodec({ flexible }: Version, mayBeNull: boolean, path: string): Codec {
-  const isNull = (value: unknown) => value === null && refuseNull(mayBeNull, path);
+  const isNull = (value: unknown) => value === null && rejectNull(mayBeNull, path);
   return {
     least: flexible ? 1 : 2,
     read(reader) {
@@ -54,7 +54,7 @@ export function byteCodec({ flexible }: Version, mayBeNull: boolean, path: strin
     },
     write(writer, input) {
       if (input === null) {
-        refuseNull(mayBeNull, path);
+        rejectNull(mayBeNull, path);
         length(writer, -1);
         return;
       }
@@ -77,7 +77,7 @@ export function readNull(mayBeNull: boolean, path: string): null {
   return null;
 }
 
-export function refuseNull(mayBeNull: boolean, path: string): true {
+export function rejectNull(mayBeNull: boolean, path: string): true {
   if (!mayBeNull) throw new UnsupportedError(`${path} cannot be null`);
   return true;
 }

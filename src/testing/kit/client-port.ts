@@ -52,7 +52,7 @@ export class ClientPort {
       host: bind.host,
       port: this.port,
       ...(security.tls === null ? {} : { tls: security.tls }),
-      onRefused: (...why) => this.#listening?.options.onRefused?.(...why),
+      onRejected: (...why) => this.#listening?.options.onRejected?.(...why),
     };
     this.#real ??= await this.parts.network.listen(options, (connection) => this.#accept(connection));
   }

@@ -28,8 +28,8 @@ export async function registerSchemas(nodes: Nodes, wanted: readonly WantedSubje
   });
   await setRight(nodes, "");
   const { subjects, problems } = await planSchemas(registry, wanted);
-  const refusals = [...problems, ...subjects.flatMap(breakProblems)];
-  if (refusals.length > 0) return refusals;
+  const errors = [...problems, ...subjects.flatMap(breakProblems)];
+  if (errors.length > 0) return errors;
   const registrar = new Registrar(registry);
   for (const plan of subjects) {
     try {

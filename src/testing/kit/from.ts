@@ -79,7 +79,7 @@ export function readFrom(paths: string | readonly string[], options: TestCluster
 
 async function apply(nodes: Nodes, loaded: LoadedFile): Promise<void> {
   const { path, file, subjects } = loaded;
-  const refuse = (problems: readonly Problem[]) =>
+  const fileError = (problems: readonly Problem[]) =>
     new ClusterFileError(
       problemsText(
         path,
@@ -89,14 +89,14 @@ async function apply(nodes: Nodes, loaded: LoadedFile): Promise<void> {
   const create = async (part: ClusterFile) => {
     for (const [line, subject, command] of commandsOf(part))
       await nodes.admin(subject, command).catch((error: unknown) => {
-        throw refuse([{ line, message: errorMessage(error) }]);
+        throw fileError([{ line, message: errorMessage(error) }]);
       });
     if (!(await nodes.until(() => isSettled(nodes)))) throw new ClusterFileError(nodes.trouble());
   };
   if (subjects.length === 0) return create(file);
   await create({ ...file, acls: [] }); // ACLs come last, because a deny rule could block schema registration
   const problems = await (await import("./from-schemas.js")).registerSchemas(nodes, subjects);
-  if (problems.length > 0) throw refuse(problems);
+  if (problems.length > 0) throw fileError(problems);
   await create({ ...NOTHING, acls: file.acls });
 }
 

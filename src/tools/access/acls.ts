@@ -7,7 +7,7 @@ import { hasFailed, type Result } from "../../client/admin/results.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { Permission } from "../../client/cluster/faults.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, permissionFor } from "../../client/cluster/refusals.js";
+import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import type { Ask } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
 
@@ -22,7 +22,7 @@ export async function addAcls(client: KafkaClient, rules: readonly Acl[]): Promi
   if (failure !== undefined) {
     const done = results.length - results.filter(hasFailed).length;
     const what = done === 0 ? "cannot add the ACLs" : `only ${done} of ${counted(rules.length, "ACL")} added`;
-    throw aclRefusal(what, failure, permissionFor(client, "CreateAcls"));
+    throw aclRejection(what, failure, permissionFor(client, "CreateAcls"));
   }
   return { text: `added ${counted(rules.length, "ACL")}:\n${rulesTable(rules)}`, data: rules };
 }
@@ -40,7 +40,7 @@ export async function deleteAcls(client: KafkaClient, filters: readonly AclFilte
   if (failure !== undefined) {
     const deleted = rules.filter((_, i) => results[i]?.error === "NONE");
     const done = deleted.length === 0 ? "" : `\ndeleted ${counted(deleted.length, "ACL")}:\n${rulesTable(deleted)}`;
-    throw aclRefusal("cannot delete the ACLs", failure, permissionFor(client, "DeleteAcls")).append(done);
+    throw aclRejection("cannot delete the ACLs", failure, permissionFor(client, "DeleteAcls")).append(done);
   }
   return { text: `deleted ${several}:\n${rulesTable(rules)}`, data: rules };
 }
@@ -54,7 +54,7 @@ export async function rulesThatMatch(
   for (const filter of filters) {
     const described = await describeAcls(client, filter);
     if (hasFailed(described))
-      throw aclRefusal("cannot describe the ACLs", described, permissionFor(client, "DescribeAcls"));
+      throw aclRejection("cannot describe the ACLs", described, permissionFor(client, "DescribeAcls"));
     for (const rule of described.acls) found.set(orderOf(rule), rule);
   }
   return [...found].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, rule]) => rule);
@@ -95,11 +95,11 @@ export function resourceWords({ type, pattern, name }: Acl): string {
   return name === ANY ? `all ${type}s` : `${type} ${name}`;
 }
 
-function aclRefusal(what: string, result: Result, right: Permission): UserError {
-  const refusal = refusalOf(what, result, right);
-  if (result.error !== "SECURITY_DISABLED") return refusal;
+function aclRejection(what: string, result: Result, right: Permission): UserError {
+  const rejection = rejectionOf(what, result, right);
+  if (result.error !== "SECURITY_DISABLED") return rejection;
   return new UserError(
     `${what}: this cluster has no authorizer; set authorizer.class.name on its nodes`,
-    refusal.fault,
+    rejection.fault,
   );
 }

@@ -4,7 +4,7 @@ import { alterClientQuotas, describeClientQuotas, type Quota, type QuotaEntity }
 import { type ChangeOptions, hasFailed } from "../../client/admin/results.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, permissionFor } from "../../client/cluster/refusals.js";
+import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import type { CommandResult } from "../common/result.js";
 import { QUOTA_NAMES, QUOTAS, type QuotaValues } from "./quota-kinds.js";
 
@@ -34,7 +34,7 @@ export async function alterQuotas(
   const changes = QUOTA_NAMES.flatMap((name) => (values[name] === undefined ? [] : [[name, values[name]] as const]));
   const [result] = await alterClientQuotas(client, [{ entity, values: Object.fromEntries(changes) }], options);
   if (hasFailed(result))
-    throw refusalOf(
+    throw rejectionOf(
       `cannot change the quotas of ${entityText(entity)}`,
       result,
       permissionFor(client, "AlterClientQuotas"),

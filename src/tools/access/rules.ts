@@ -67,7 +67,7 @@ export function rulesOf(words: RuleWords): readonly Acl[] {
         throw new UsageError("missing --operation, --producer or --consumer");
       if (OPERATIONS[type]?.includes(operation) === false)
         throw new UsageError(`--operation ${operation}: a ${type} supports only ${OPERATIONS[type].join(", ")}`);
-      refuseWildcard(type, name);
+      rejectWildcard(type, name);
       return { type, name, operation, permission, principal, host: host ?? ANY, pattern: pattern ?? "literal" };
     },
   );
@@ -77,7 +77,7 @@ export function rulesOf(words: RuleWords): readonly Acl[] {
  * `*` alone matches every name. Within a name it is a literal character, which is illegal in topic names.
  * @throws UsageError
  */
-function refuseWildcard(type: AclResourceType, name: string): void {
+function rejectWildcard(type: AclResourceType, name: string): void {
   if (type !== "topic" || name === ANY || !name.includes("*")) return;
   const start = name.slice(0, name.indexOf("*"));
   throw new UsageError(

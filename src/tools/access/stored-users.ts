@@ -57,10 +57,10 @@ export async function checkedCredentials(
       `the users in ${where} were not compared with the brokers' users: this requires the Describe permission on the cluster`,
     );
   const isAccepted = ({ mechanism, credential }: StoredCredential) => isAcceptableCredential(mechanism, credential);
-  const refused = credentials.filter((credential) => !isAccepted(credential));
-  if (refused.length > 0)
+  const rejected = credentials.filter((credential) => !isAccepted(credential));
+  if (rejected.length > 0)
     note(
-      `skipped the password of ${someNames(refused.map(({ user, mechanism }) => `${user} for ${mechanism}`))}: the SCRAM iteration count must be ${ITERATIONS.min} to ${ITERATIONS.max}`,
+      `skipped the password of ${someNames(rejected.map(({ user, mechanism }) => `${user} for ${mechanism}`))}: the SCRAM iteration count must be ${ITERATIONS.min} to ${ITERATIONS.max}`,
     );
   return credentials.filter(isAccepted);
 }

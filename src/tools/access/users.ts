@@ -16,7 +16,7 @@ import {
 } from "../../client/admin/users.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, permissionFor } from "../../client/cluster/refusals.js";
+import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import type { CommandResult } from "../common/result.js";
 
 const ADMIN_USER = "kontiki.admin.user";
@@ -123,7 +123,7 @@ async function alterEach(client: KafkaClient, changes: readonly CredentialChange
     const [result] = await alterUserScramCredentials(client, [change]);
     const done = changed.length === 0 ? "" : ` for ${change.mechanism}; ${changed.join(" and ")} was already changed`;
     if (hasFailed(result))
-      throw refusalOf(
+      throw rejectionOf(
         `cannot change user ${change.name}${done}`,
         result,
         permissionFor(client, "AlterUserScramCredentials"),

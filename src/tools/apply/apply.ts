@@ -178,7 +178,7 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
   const unenforced = state.hasAuthorizer || plannedBrokers !== null ? [] : file.acls.slice(0, 1);
   const problems: readonly Problem[] = [
     ...unreadProblems(loaded, options),
-    ...plan.refusals,
+    ...plan.rejections,
     ...(takesHashes(cluster.first) ? [] : hashProblems(file, changes)),
     ...(deleteRecords ? [] : losses).map(({ line, message }) => ({
       line,
@@ -310,7 +310,7 @@ async function settled(
       deleteTopics,
       stalePasswords: new Set(),
     });
-    if (plan.changes.length + plan.refusals.length === 0) return true;
+    if (plan.changes.length + plan.rejections.length === 0) return true;
     if (clock.nowMs() >= untilMs) return false;
   }
 }

@@ -10,10 +10,10 @@ import { Retriable, UserError } from "../../client/cluster/errors.js";
 import {
   type API_PERMISSIONS,
   grantAdvice,
-  refusalOf,
+  rejectionOf,
   permissionOn,
   permissionFor,
-} from "../../client/cluster/refusals.js";
+} from "../../client/cluster/error-responses.js";
 import type { ClusterFile, ClusterState, Problem } from "../cluster-file/cluster-file.js";
 import { type Change, sameButForCase } from "../cluster-file/plan.js";
 import { clusterState, possibleMoves } from "../reassign/cluster-state.js";
@@ -21,7 +21,7 @@ import { MAX_DISK_USAGE, planMoreReplicas } from "../reassign/placement.js";
 import { reassign, type ReassignOptions } from "../reassign/reassign.js";
 import { batchesOf } from "./batches.js";
 import { deletionProblems, throttleProblems, withNewDefaults } from "./foresee.js";
-import { refusedSettings } from "./refused-settings.js";
+import { rejectedSettings } from "./rejected-settings.js";
 import { send, type SendOptions, VALIDATED } from "./requests.js";
 import { subjectOf } from "./text.js";
 
@@ -59,7 +59,7 @@ export async function validate(
   { up, planned, topics, isThrottled = false, file }: Circumstances,
 ): Promise<readonly Problem[]> {
   const problems: Problem[] = [];
-  const refuse = (change: Change, why: string) =>
+  const reject = (change: Change, why: string) =>
     problems.push({ line: change.line, message: `${subjectOf(change)}: ${why}` });
   const fitting = changes.flatMap((change) => {
     const replicas =
@@ -69,27 +69,27 @@ export async function validate(
       return change.kind === "create-topic" ? [{ ...change, replicas: Math.min(replicas, up) }] : [];
     const there =
       planned === null ? `only ${up} ${up === 1 ? "is" : "are"} up` : `the cluster will have only ${planned}`;
-    refuse(change, `a replication factor of ${replicas} requires ${counted(replicas, "broker")}, but ${there}`);
+    reject(change, `a replication factor of ${replicas} requires ${counted(replicas, "broker")}, but ${there}`);
     return [];
   });
   const hasOwn = (topic: string, setting: string) => topics?.get(topic)?.config.get(setting)?.isOwn === true;
   const check = (batch: readonly Change[]) =>
     sendPatiently(cluster, batch, { validateOnly: true, passwords: new Map() });
   const all = withNewDefaults(fitting, hasOwn).filter(({ kind }) => VALIDATED.includes(kind));
-  const { unknown, rest: validated } = file ? await refusedSettings(file, all, check) : { unknown: [], rest: all };
-  const refused = new Map<string, Problem>();
+  const { unknown, rest: validated } = file ? await rejectedSettings(file, all, check) : { unknown: [], rest: all };
+  const rejected = new Map<string, Problem>();
   for (const batch of [...sameButForCase(validated), ...batchesOf(validated, null)]) {
     for (const [change, result] of await check(batch))
-      if (hasFailed(result)) refused.set(`${change.kind} ${change.name}`, problemOf(cluster, change, result));
+      if (hasFailed(result)) rejected.set(`${change.kind} ${change.name}`, problemOf(cluster, change, result));
   }
-  for (const problem of refused.values()) problems.push(problem);
+  for (const problem of rejected.values()) problems.push(problem);
   const altering = fitting.find(({ kind }) => NEED_ALTER.includes(kind));
   if (altering !== undefined && !(await cluster.first.may("alter")))
-    refuse(
+    reject(
       altering,
       `this user is not authorized to change users, ACLs or replica assignments${grantAdvice(permissionOn(cluster, "cluster", "alter"))}`,
     );
-  else for (const [change, why] of (await movesFor(cluster, fitting)).stuck) refuse(change, why);
+  else for (const [change, why] of (await movesFor(cluster, fitting)).stuck) reject(change, why);
   const ofThrottle = isThrottled ? await throttleProblems(cluster.first, fitting) : [];
   return [...unknown, ...problems, ...ofThrottle, ...(await deletionProblems(cluster.first, fitting))];
 }
@@ -158,7 +158,7 @@ function problemOf(cluster: ClusterClient, change: Change, result: Result): Prob
     api === undefined
       ? permissionOn(cluster, { group: change.name }, "alter-configs")
       : permissionFor(cluster, api, change.name);
-  return { line: change.line, message: refusalOf(subjectOf(change), result, right).message };
+  return { line: change.line, message: rejectionOf(subjectOf(change), result, right).message };
 }
 
 /**

@@ -42,9 +42,9 @@ export async function exportCluster(
     settings: await can("settings", true, "describe-configs"),
   });
   const groups = await ownSettings(client, (await configuredGroups(client)) ?? []);
-  const [refusal] = groups.refused.values();
-  if (refusal !== undefined)
-    note(`the settings of ${someNames([...groups.refused.keys()])} are not exported: ${refusal.message}`);
+  const [rejection] = groups.rejected.values();
+  if (rejection !== undefined)
+    note(`the settings of ${someNames([...groups.rejected.keys()])} are not exported: ${rejection.message}`);
   const schemas = registry === null ? {} : await (await import("./schemas.js")).exportSchemas(registry, note);
   if (Object.keys(schemas).length > 0)
     note(

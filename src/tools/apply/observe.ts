@@ -8,9 +8,9 @@ import { listPartitionReassignments, mayListReassignments } from "../../client/a
 import { hasFailed } from "../../client/admin/results.js";
 import { describeMetadata } from "../../client/admin/topics.js";
 import { describeUserScramCredentials } from "../../client/admin/users.js";
-import { isRefusedWith } from "../../client/cluster/errors.js";
+import { isRejectedWith } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, permissionFor } from "../../client/cluster/refusals.js";
+import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { rulesThatMatch } from "../access/acls.js";
 import { quotasOf } from "../access/quotas.js";
@@ -59,7 +59,7 @@ export async function observe(client: KafkaClient, interest: Interest): Promise<
   const acls = interest.acls ? await rulesThatMatch(client, [{}]).catch(withoutAuthorizer) : [];
   const users = interest.users ? await describeUserScramCredentials(client, null) : [];
   const groups = await ownSettings(client, interest.groups ?? []);
-  for (const refusal of groups.refused.values()) throw refusal;
+  for (const rejection of groups.rejected.values()) throw rejection;
   return {
     groups: groups.settings,
     brokers: metadata.brokers.length,
@@ -74,7 +74,7 @@ export async function observe(client: KafkaClient, interest: Interest): Promise<
 }
 
 function withoutAuthorizer(error: unknown): null {
-  if (isRefusedWith(error, "SECURITY_DISABLED")) return null;
+  if (isRejectedWith(error, "SECURITY_DISABLED")) return null;
   throw error;
 }
 
@@ -93,7 +93,7 @@ async function topicConfigs(client: KafkaClient, all: readonly string[], interes
     if (hasFailed(topic)) {
       if (!interest.configsOf(topic.name)) continue;
       const right = permissionFor(client, "DescribeTopicConfigs", topic.name);
-      throw refusalOf(`cannot read the settings of topic ${topic.name}`, topic, right);
+      throw rejectionOf(`cannot read the settings of topic ${topic.name}`, topic, right);
     }
     const configs = topic.configs.map(
       ({ name, value, source }) => [name, { value, isOwn: source === "topic" }] as const,
@@ -106,7 +106,7 @@ async function topicConfigs(client: KafkaClient, all: readonly string[], interes
 async function clusterSettings(client: KafkaClient): Promise<ClusterState["settings"]> {
   const [defaults] = await describeConfigs(client, "broker", [""]);
   if (hasFailed(defaults))
-    throw refusalOf(
+    throw rejectionOf(
       "cannot read the settings of the cluster",
       defaults,
       permissionFor(client, "DescribeClusterConfigs"),

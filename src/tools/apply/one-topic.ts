@@ -6,7 +6,7 @@ import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 import { configValues } from "../../client/admin/configs.js";
 import { describeTopic } from "../../client/admin/topics.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered, isRefusedWith, UserError } from "../../client/cluster/errors.js";
+import { answered, isRejectedWith, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { SHORT } from "../../client/cluster/retry.js";
 import type { ClusterFile } from "../cluster-file/cluster-file.js";
@@ -45,7 +45,7 @@ export function deleteAfterAsking(client: KafkaClient, name: string, caution: Ca
     const withWarnings = (text: string) => [...warnings, text].join("\n");
     const data = { name, partitions, records, uncountedPartitions, ...(schemas !== null && { schemaLoss: schemas }) };
     if (dryRun) {
-      await refuseInvalid(cluster, [{ kind: "delete-topic", line: null, name, partitions: partitions ?? 0 }]);
+      await rejectInvalid(cluster, [{ kind: "delete-topic", line: null, name, partitions: partitions ?? 0 }]);
       return { text: withWarnings(`would delete ${name} with ${lost}; ${NOTHING}`), data: { ...data, deleted: false } };
     }
     const list = loss === undefined ? `${name}, which is not visible to this user` : lossTable([loss]);
@@ -59,7 +59,7 @@ export function deleteAfterAsking(client: KafkaClient, name: string, caution: Ca
 /** Like `deleteAfterAsking`, but succeeds if the topic does not exist. */
 export function deleteIfExists(client: KafkaClient, name: string, caution: Caution): Promise<CommandResult> {
   return deleteAfterAsking(client, name, caution).catch((error: unknown) => {
-    if (!isRefusedWith(error, "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
+    if (!isRejectedWith(error, "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
     const data = { name, partitions: 0, records: 0, uncountedPartitions: 0, deleted: false };
     return { text: `${name} does not exist; ${NOTHING}`, data };
   });
@@ -81,7 +81,7 @@ export function alterAfterAsking(
     const warnings = (await answered(splitKeyWarnings(cluster, growing))) ?? [];
     if (dryRun && (settings.length > 0 || options.partitions !== undefined)) {
       const changes = await alterations(client, name, settings, options.partitions);
-      await refuseInvalid(cluster, changes);
+      await rejectInvalid(cluster, changes);
       for (const warning of warnings) caution.warn?.(warning);
       return {
         text: [changesTable(changes), "", ...losses, NOTHING].join("\n"),
@@ -167,7 +167,7 @@ async function untilKnown(client: KafkaClient, name: string): Promise<Uuid> {
   }
 }
 
-async function refuseInvalid(cluster: ClusterClient, changes: readonly Change[]): Promise<void> {
+async function rejectInvalid(cluster: ClusterClient, changes: readonly Change[]): Promise<void> {
   const up = (await cluster.first.metadata([])).brokers.length;
   const problems = await validate(cluster, changes, { up, planned: null });
   if (problems.length > 0) throw new UserError(problems.map(({ message }) => message).join("\n"));

@@ -8,7 +8,7 @@ import { isScram } from "../../protocol/security/scram.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { BrokerClient } from "../../client/connection/broker-client.js";
-import { LoginRefused } from "../../client/connection/sasl-login.js";
+import { LoginRejected } from "../../client/connection/sasl-login.js";
 import { usersOf, usersWithOtherHashes } from "../access/stored-users.js";
 import type { ClusterState, PasswordHash } from "../cluster-file/cluster-file.js";
 
@@ -67,7 +67,7 @@ async function tryLogin({ reach, address, broker }: KafkaClient, login: Password
     await probe.logIn();
     return "same";
   } catch (error) {
-    if (error instanceof LoginRefused) return error.refusal.kind === "bad-credentials" ? "stale" : "unknown";
+    if (error instanceof LoginRejected) return error.rejection.kind === "bad-credentials" ? "stale" : "unknown";
     throw new UserError(`cannot compare the password of ${login.user}: ${errorMessage(error)}`);
   } finally {
     if (probe?.isOpen === true) probe.close();

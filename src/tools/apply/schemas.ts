@@ -1,6 +1,6 @@
 /** Handles the `schemas` section for `kontiki apply` and `kontiki export`. */
 import { Retriable, UserError } from "../../client/cluster/errors.js";
-import { NoRegistry, RegistryRefusal } from "../../client/schemas/errors.js";
+import { NoRegistry, RegistryResponseError } from "../../client/schemas/errors.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import { someNames } from "../../platform/format/lists.js";
 import type { Problem } from "../cluster-file/cluster-file.js";
@@ -35,15 +35,15 @@ export async function planSchemaChanges(
     return { subjects: [], problems: [{ line: wanted[0]?.line ?? null, message: `schemas: ${error.message}` }] };
   });
   const steps = subjects.flatMap((plan) => changesOf(plan).map((change) => ({ plan, change })));
-  const refusals = [...problems, ...subjects.flatMap(breakProblems)];
+  const rejections = [...problems, ...subjects.flatMap(breakProblems)];
   for (const { wanted: subject } of new Set(steps.map(({ plan }) => plan))) {
-    const mode = (await registry.mode(subject.subject).catch(ifRefused)) ?? "READWRITE";
+    const mode = (await registry.mode(subject.subject).catch(ifRejected)) ?? "READWRITE";
     const message = `subject ${subject.subject}: the registry rejects changes in ${mode} mode`;
-    if (mode !== "READWRITE") refusals.push({ line: subject.line, message });
+    if (mode !== "READWRITE") rejections.push({ line: subject.line, message });
   }
   return {
     changes: steps.map(({ change }) => change),
-    problems: refusals,
+    problems: rejections,
     notes: subjects.flatMap(({ wanted: { subject }, found, latest }) =>
       found === null || found.version === latest
         ? []
@@ -54,8 +54,8 @@ export async function planSchemaChanges(
 }
 
 /** Ignores an error response, because not every registry supports modes. */
-function ifRefused(error: unknown): null {
-  if (error instanceof RegistryRefusal) return null;
+function ifRejected(error: unknown): null {
+  if (error instanceof RegistryResponseError) return null;
   throw error;
 }
 
@@ -78,7 +78,7 @@ async function carryOut(
       statuses.set(change, "done");
     } catch (error) {
       if (!(error instanceof UserError)) throw error;
-      const isOpen = error instanceof Retriable || (error instanceof RegistryRefusal && error.status >= 500);
+      const isOpen = error instanceof Retriable || (error instanceof RegistryResponseError && error.status >= 500);
       statuses.set(change, isOpen ? "unknown" : "failed");
       return { statuses, problems: [{ line: change.line, message: `subject ${change.name}: ${error.message}` }] };
     }

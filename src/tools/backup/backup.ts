@@ -21,7 +21,7 @@ import { isReadable, readCatalog, readManifest, unreadableFiles } from "./catalo
 import { groupSettings, readCluster, topicSettings } from "./cluster-state.js";
 import { positionOf, positions } from "./leaders.js";
 import { LONG, retryFor } from "../../client/cluster/retry.js";
-import { refusalIn, TopicGone, UserError } from "../../client/cluster/errors.js";
+import { rejectionIn, TopicGone, UserError } from "../../client/cluster/errors.js";
 import { clusterState } from "../reassign/cluster-state.js";
 import { SCHEMAS_LEFT_OUT } from "../schemas/other-ids.js";
 import { type Job, LogBackup } from "./log-backup.js";
@@ -38,7 +38,7 @@ import {
   manifestKey,
   OFFSETS_TOPIC,
   recordBytesOf,
-  type Refused,
+  type DeniedPart,
   settingOf,
   type StoredLog,
   type StoredTopic,
@@ -46,7 +46,7 @@ import {
 } from "./manifest.js";
 import { partitionsOf, type Point, type Scope, survey, type Survey, takePoint, within } from "./point.js";
 import { predecessors } from "./predecessors.js";
-import { CLUSTER_PARTS, isRefusal, type Part, PARTS } from "./parts.js";
+import { CLUSTER_PARTS, isAccessError, type Part, PARTS } from "./parts.js";
 import { backupResult } from "./report.js";
 import { type Running, whileRunning } from "./running.js";
 import { seriesIn } from "./series.js";
@@ -129,7 +129,7 @@ async function readAll(job: Job, options: BackupOptions) {
   try {
     return await new Backup(job, options, []).run();
   } catch (error) {
-    if (!isRefusal(error) || refusalIn(error)?.right?.name !== OFFSETS_TOPIC) throw error;
+    if (!isAccessError(error) || rejectionIn(error)?.right?.name !== OFFSETS_TOPIC) throw error;
     if (options.ifAllowed?.includes("groups") !== true)
       throw error.append("; use --without groups to exclude the groups");
     return new Backup(job, options, [{ part: "groups", text: `without groups: ${error.message}` }]).run();
@@ -154,11 +154,11 @@ async function publish(store: Store, manifest: Manifest, running: Running): Prom
 interface Shortfall {
   readonly warnings: readonly string[];
   /** Parts to which the cluster denied all access. */
-  readonly wholly: readonly Refused[];
-  readonly partly: readonly Refused[];
+  readonly wholly: readonly DeniedPart[];
+  readonly partly: readonly DeniedPart[];
 }
 
-const refusedGroupsText = (groups: readonly string[]): readonly string[] =>
+const deniedGroupsText = (groups: readonly string[]): readonly string[] =>
   groups.length === 0 ? [] : [`without the groups that its user may not describe: ${someNames(groups)}`];
 
 class Backup {
@@ -172,7 +172,7 @@ class Backup {
   constructor(
     readonly job: Job,
     readonly options: BackupOptions,
-    readonly refused: readonly Refused[],
+    readonly denied: readonly DeniedPart[],
   ) {
     const topics = options.topics && [...new Set(options.topics)].sort();
     const internal = topics?.find(isInternal);
@@ -182,8 +182,8 @@ class Backup {
       );
     this.#scope = {
       topics,
-      groups: options.without?.includes("groups") !== true && !refused.some(({ part }) => part === "groups"),
-      skipsRefusedGroups: topics !== null || options.ifAllowed?.includes("groups") === true,
+      groups: options.without?.includes("groups") !== true && !denied.some(({ part }) => part === "groups"),
+      skipsDeniedGroups: topics !== null || options.ifAllowed?.includes("groups") === true,
     };
   }
 
@@ -209,7 +209,7 @@ class Backup {
       const tails = await this.#extend(described.filter(isCompacted), point, point.pointMs, "reading compacted topics");
       const gaps = tails.logs.filter((one) => one.hasGaps).map((one) => partitionKey(one.place));
       if (points < POINTS_MAX && (gaps.length > 0 || tails.changed.length > 0)) continue;
-      const { cluster, hidden, refused } = await readCluster(side, parts, ifAllowed);
+      const { cluster, hidden, refused: denied } = await readCluster(side, parts, ifAllowed);
       const others = described.filter((one) => !isCompacted(one));
       const rest = await this.#extend(others, point, point.pointMs, "reading");
       const changed = [...tails.changed, ...rest.changed];
@@ -226,7 +226,7 @@ class Backup {
       const groups = within(point.groups, new Map(stored.map((log) => [partitionKey(log), { offset: log.end }])));
       const ofGroups = this.#scope.groups ? await groupSettings(side, groups, this.#scope.topics === null) : null;
       const [unread, areGroupsOptional] = [ofGroups?.warnings ?? [], ifAllowed.includes("groups")];
-      const lacking = [...refusedGroupsText(point.refusedGroups), ...(areGroupsOptional ? unread : [])];
+      const lacking = [...deniedGroupsText(point.deniedGroups), ...(areGroupsOptional ? unread : [])];
       const warnings = [
         ...(areGroupsOptional ? [] : unread),
         ...(truncated === "" ? [] : [`${truncated} lost records that were backed up: only earlier backups have them`]),
@@ -238,8 +238,8 @@ class Backup {
       const contents = { topics, cluster, logs: stored, groups, groupSettings: ofGroups?.found ?? [] };
       const shortfall = {
         warnings,
-        wholly: [...this.refused, ...refused],
-        partly: lacking.map((text): Refused => ({ part: "groups", text })),
+        wholly: [...this.denied, ...denied],
+        partly: lacking.map((text): DeniedPart => ({ part: "groups", text })),
       };
       return { manifest: this.#manifest(point, contents, shortfall), point, logs };
     }

@@ -7,10 +7,10 @@ import { ABOUT_RECORDS, type SourceSetting } from "../copy/settings.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { configuredGroups, ownSettings } from "../groups/settings.js";
 import { someNames } from "../../platform/format/lists.js";
-import { errorOf, permissionOn } from "../../client/cluster/refusals.js";
+import { errorOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { exportCredentials } from "../../client/admin/users.js";
-import type { Refused, StoredCluster, StoredGroup, StoredGroupSettings } from "./manifest.js";
-import { type ClusterPart, isRefusal, LoginNeeded, type Part } from "./parts.js";
+import type { DeniedPart, StoredCluster, StoredGroup, StoredGroupSettings } from "./manifest.js";
+import { type ClusterPart, isAccessError, LoginNeeded, type Part } from "./parts.js";
 
 const NO_PARTS = { users: false, acls: false, quotas: false, settings: false };
 
@@ -46,13 +46,13 @@ export function groupSettings(side: ClusterClient, groups: readonly StoredGroup[
     const names =
       (await configuredGroups(client))?.filter((group) => isAll || stored.has(group)) ??
       groups.filter(({ type }) => type === "share").map(({ group }) => group);
-    const { settings, refused } = await ownSettings(client, [...names].sort());
+    const { settings, rejected: denied } = await ownSettings(client, [...names].sort());
     const found = [...settings].flatMap(([group, own]): StoredGroupSettings[] =>
       own.size === 0 ? [] : [{ group, settings: Object.fromEntries(own) }],
     );
-    const [first] = refused.values();
+    const [first] = denied.values();
     const warnings = first
-      ? [`the settings of ${someNames([...refused.keys()])} are not in the backup: ${first.message}`]
+      ? [`the settings of ${someNames([...denied.keys()])} are not in the backup: ${first.message}`]
       : [];
     return { found, warnings };
   });
@@ -60,17 +60,17 @@ export function groupSettings(side: ClusterClient, groups: readonly StoredGroup[
 
 /** @param optional parts to omit if the cluster denies access to them */
 export async function readCluster(side: ClusterClient, parts: readonly ClusterPart[], optional: readonly Part[]) {
-  const refused: Refused[] = [];
+  const denied: DeniedPart[] = [];
   const read = async <T>(part: ClusterPart, ask: (client: KafkaClient) => Promise<T>): Promise<T | null> => {
     try {
       return parts.includes(part) ? await side.anyBroker(ask) : null;
     } catch (error) {
-      if (!isRefusal(error)) throw error;
+      if (!isAccessError(error)) throw error;
       if (!optional.includes(part))
         throw error.append(
           `; use --without ${part} to exclude them, or --if-allowed ${part} to exclude them only if access is denied`,
         );
-      refused.push({ part, text: `without ${part}: ${error.message}` });
+      denied.push({ part, text: `without ${part}: ${error.message}` });
       return null;
     }
   };
@@ -86,7 +86,7 @@ export async function readCluster(side: ClusterClient, parts: readonly ClusterPa
     quotas: quotas?.quotas ?? null,
     settings: settings && Object.fromEntries(shown),
   };
-  return { cluster, refused, hidden: values.filter(([, value]) => value === null).map(([name]) => name) };
+  return { cluster, refused: denied, hidden: values.filter(([, value]) => value === null).map(([name]) => name) };
 }
 
 async function credentialsOf(client: KafkaClient): Promise<NonNullable<StoredCluster["users"]>> {

@@ -44,12 +44,12 @@ export async function listBackups(store: Store) {
 }
 
 function notesOn(header: Header): readonly string[] {
-  const { scope, refused = [], warnings } = header;
+  const { scope, refused: denied = [], warnings } = header;
   const unwanted = unwantedIn(header);
   return [
     ...(scope === null ? [] : [`only ${someNames(scope, 3)}`]),
     ...(unwanted.length === 0 ? [] : [`without ${unwanted.join(", ")}`]),
-    ...refused.map(({ part, text }) => (header.without.includes(part) ? `without ${part} (access denied)` : text)),
+    ...denied.map(({ part, text }) => (header.without.includes(part) ? `without ${part} (access denied)` : text)),
     ...warnings,
   ];
 }

@@ -38,7 +38,7 @@ export interface Header {
   /** The parts that were omitted, because of --without or because access was denied. */
   readonly without: readonly Part[];
   /** Parts with denied access. Unless also in `without`, a part is only incomplete. Older versions omit this field. */
-  readonly refused?: readonly Refused[];
+  readonly refused?: readonly DeniedPart[];
   readonly topics: readonly { readonly name: string; readonly id: Uuid }[];
   readonly bytes: number;
   /** The size excluding the offsets topic, to which even an idle consumer writes. Older versions omit this field. */
@@ -51,7 +51,7 @@ export interface Header {
 export type Measured = Header & { readonly recordBytes: number };
 
 /** A part to which the cluster denied access. Unlike a warning, this does not prevent pruning after the backup. */
-export interface Refused {
+export interface DeniedPart {
   readonly part: Part;
   /** A sentence that says what is missing, and why. */
   readonly text: string;

@@ -30,4 +30,4 @@ export function isWanted(part: Part, options: WantedParts): boolean {
 export class LoginNeeded extends UserError {}
 
 /** Whether the error means that the backup's user was denied access. */
-export const isRefusal = (error: unknown): error is UserError => error instanceof LoginNeeded || isDenied(error);
+export const isAccessError = (error: unknown): error is UserError => error instanceof LoginNeeded || isDenied(error);

@@ -23,14 +23,14 @@ import {
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { type Position, positionOf, positions } from "./leaders.js";
 import { LONG, retryFor } from "../../client/cluster/retry.js";
-import { errorOf, permissionOn, permissionFor } from "../../client/cluster/refusals.js";
+import { errorOf, permissionOn, permissionFor } from "../../client/cluster/error-responses.js";
 import { holdCommits } from "../../client/admin/transactions.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { listGroups } from "../../client/admin/groups.js";
 import { fetchStartOffsets } from "../../client/admin/share-groups.js";
 import { fetchOffsetsOfGroups } from "../../client/admin/committed-offsets.js";
 import { OFFSETS_TOPIC, type StoredGroup } from "./manifest.js";
-import { isRefusal } from "./parts.js";
+import { isAccessError } from "./parts.js";
 
 const HOLD_MS = 5_000;
 /** The delay between attempts, which lets the held commits complete. */
@@ -43,7 +43,7 @@ export interface Scope {
   readonly topics: readonly string[] | null;
   readonly groups: boolean;
   /** Whether to skip a group that the user may not describe, instead of failing the backup. */
-  readonly skipsRefusedGroups: boolean;
+  readonly skipsDeniedGroups: boolean;
 }
 
 export interface Survey {
@@ -56,7 +56,7 @@ export interface Point extends Survey {
   readonly heldMs: number;
   readonly groups: readonly StoredGroup[];
   /** The groups that are left out, since the user may not describe them. */
-  readonly refusedGroups: readonly string[];
+  readonly deniedGroups: readonly string[];
 }
 
 export const partitionsOf = (topics: readonly { name: string; partitions: number }[]): readonly TopicPartition[] =>
@@ -110,8 +110,8 @@ export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
         found.flatMap((one) => one.groups),
         ends,
       );
-      const refusedGroups = found.flatMap((one) => one.refused).sort();
-      return { pointMs, heldMs, topics, ends, groups, refusedGroups };
+      const deniedGroups = found.flatMap((one) => one.rejected).sort();
+      return { pointMs, heldMs, topics, ends, groups, deniedGroups };
     } finally {
       for (const one of holders) one.close();
     }
@@ -208,12 +208,12 @@ async function topicsOf(side: ClusterClient, scope: Scope): Promise<Survey["topi
  * Reads the offsets of a coordinator's groups, excluding those in open transactions. For a user with cluster
  * permissions, ListGroups also returns groups that the user may not describe.
  */
-async function groupsAt(coordinator: KafkaClient, { skipsRefusedGroups }: Scope) {
-  const refused: string[] = [];
+async function groupsAt(coordinator: KafkaClient, { skipsDeniedGroups }: Scope) {
+  const denied: string[] = [];
   const skip = (group: string, error: unknown): [] => {
-    if (!isRefusal(error)) throw error;
-    if (!skipsRefusedGroups) throw error.append("; use --if-allowed groups to skip such groups");
-    refused.push(group);
+    if (!isAccessError(error)) throw error;
+    if (!skipsDeniedGroups) throw error.append("; use --if-allowed groups to skip such groups");
+    denied.push(group);
     return [];
   };
   const listed = await listGroups(coordinator);
@@ -229,7 +229,7 @@ async function groupsAt(coordinator: KafkaClient, { skipsRefusedGroups }: Scope)
   for (const [group, offsets] of await fetchOffsetsOfGroups(coordinator, namesOf(false)))
     if (offsets instanceof UserError) skip(group, offsets);
     else found.push({ group, offsets });
-  return { groups: found, refused };
+  return { groups: found, rejected: denied };
 }
 
 /** Keeps only offsets of the given partitions, capped at the end offset, because a client can commit any number. */

@@ -12,7 +12,7 @@ import { errorMessage } from "../../platform/base/realm.js";
 import type { World } from "../../platform/world/world.js";
 import { answered } from "../../client/cluster/errors.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { isRefused, type Store } from "./store/store.js";
+import { isRejected, type Store } from "./store/store.js";
 
 const RUNNING = "running/";
 const ENDED = `${RUNNING}ended-`;
@@ -54,7 +54,7 @@ export async function whileRunning<T>(
     try {
       if (added === 0) return await write(first);
     } catch (error) {
-      if (!isRefused(error)) throw error;
+      if (!isRejected(error)) throw error;
     }
     await write(`${first}.${++added}`);
   };
@@ -95,7 +95,7 @@ export async function whileRunning<T>(
       for (const key of written) await store.remove(key);
     } catch (error) {
       // If this fails too, the process's files expire after `STALE_MS`.
-      if (isRefused(error)) await answered(store.put(ENDED + name, Buffer.from(`${clock.wallMs()}\n`)));
+      if (isRejected(error)) await answered(store.put(ENDED + name, Buffer.from(`${clock.wallMs()}\n`)));
     }
   }
 }

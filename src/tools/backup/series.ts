@@ -12,11 +12,11 @@ export interface Keep {
 }
 
 /** Whether the cluster denied access to all or some of the part. */
-const wasRefused = ({ refused = [] }: Header, part: Part): boolean => refused.some((one) => one.part === part);
+const wasDenied = ({ refused: denied = [] }: Header, part: Part): boolean => denied.some((one) => one.part === part);
 
 /** The parts that were excluded with --without. */
 export const unwantedIn = (header: Header): readonly Part[] =>
-  header.without.filter((part) => !wasRefused(header, part));
+  header.without.filter((part) => !wasDenied(header, part));
 
 /** Groups backups into series that have the same cluster, topic selection and parts. */
 export const seriesIn = <H extends Header>(headers: readonly H[]): readonly (readonly H[])[] => [
@@ -53,7 +53,7 @@ export function lastBeforeLoss(series: readonly Measured[]): Measured | undefine
 function indispensable(series: readonly Measured[]): readonly (Header | undefined)[] {
   return [
     series.findLast(({ warnings }) => warnings.length === 0),
-    ...PARTS.map((part) => series.findLast((one) => !wasRefused(one, part))),
+    ...PARTS.map((part) => series.findLast((one) => !wasDenied(one, part))),
     lastBeforeLoss(series),
   ];
 }

@@ -10,7 +10,7 @@ import { hasFailed } from "../../client/admin/results.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { Address, KafkaClient } from "../../client/cluster/kafka-client.js";
 import { canDescribeCluster, describeCluster } from "../../client/cluster/lookups.js";
-import { errorOf, grantAdvice, refusalOf, permissionOn } from "../../client/cluster/refusals.js";
+import { errorOf, grantAdvice, rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { VERSION } from "../../client/connection/version.js";
 import { shownValue } from "./secrets.js";
 import { type Asking, type Content, eachInTime } from "./section.js";
@@ -53,8 +53,8 @@ export async function reportsOf(asking: Asking, nodes: readonly Node[]) {
         const answer = await describeMetrics(client, { nodeId: id, seriesMax: SERIES_MAX });
         if (answer === null)
           throw new UserError("the broker runs an older build or Apache Kafka, and does not report node details");
-        const refusal = hasFailed(answer) ? refusalOf("refused", answer) : null;
-        if (refusal !== null) throw new UserError(answer.message ?? refusal.message, refusal.fault);
+        const rejection = hasFailed(answer) ? rejectionOf("refused", answer) : null;
+        if (rejection !== null) throw new UserError(answer.message ?? rejection.message, rejection.fault);
         return { node: id, ...answer, metrics: answer.metrics.toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
       }, address ?? undefined),
   );

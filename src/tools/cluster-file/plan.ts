@@ -67,7 +67,7 @@ interface NewCredential {
 export interface Plan {
   readonly changes: readonly Change[];
   /** Nothing may be changed unless this is empty. */
-  readonly refusals: readonly Problem[];
+  readonly rejections: readonly Problem[];
 }
 
 export interface PlanOptions {
@@ -91,7 +91,7 @@ export function planChanges(file: ClusterFile, state: ClusterState, options: Pla
       .map(({ line, acl }): Change => ({ kind: "add-acl", line, name: acl.principal, acl })),
     ...quotaFindings(file, state),
   ];
-  return { changes: findings.filter((one) => "kind" in one), refusals: findings.filter((one) => "message" in one) };
+  return { changes: findings.filter((one) => "kind" in one), rejections: findings.filter((one) => "message" in one) };
 }
 
 function clusterFindings(wanted: readonly WantedSetting[], { settings }: ClusterState): readonly Finding[] {

@@ -38,7 +38,7 @@ export function readSections(document: Tree, collect: Collect): ClusterFile {
   const section = <Item>(name: (typeof SECTIONS)[number], split: (tree: Tree) => readonly Item[]) =>
     collect(`${name}: `, () => split(sections[name]?.value ?? { kind: "empty", line: 1 }));
   const unique = <T extends { readonly line: number }>(all: readonly T[], nameOf: (one: T) => string) => {
-    collect("", () => refuseTwice(all, nameOf));
+    collect("", () => rejectDuplicates(all, nameOf));
     return [...new Map(all.map((one) => [nameOf(one), one])).values()];
   };
   const topics = section("topics", (tree) => namedEntries(tree, "orders: {partitions: 12}")).flatMap((entry) =>
@@ -75,7 +75,7 @@ function sectionsOf(tree: Tree) {
   return fieldsOf(entries, SECTIONS);
 }
 
-function refuseTwice<T extends { readonly line: number }>(all: readonly T[], nameOf: (one: T) => string): [] {
+function rejectDuplicates<T extends { readonly line: number }>(all: readonly T[], nameOf: (one: T) => string): [] {
   const lines = new Map<string, number>();
   for (const one of all) {
     const name = nameOf(one);

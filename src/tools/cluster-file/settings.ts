@@ -29,7 +29,7 @@ export function readSetting(scope: Scope, entry: Entry): WantedSetting {
   if (/[:=]/.test(key)) throw new Mistake(line, `expected a colon and a space after ${key.replace(/[:=].*/s, "")}`);
   const name = scope === "broker" ? changeableName(key) : key;
   const rule = ruleOf(scope, name);
-  if (rule === null) refuseMisspelled(scope, entry);
+  if (rule === null) rejectMisspelled(scope, entry);
   if (rule === null ? SECRET.test(name) : rule.type === "password")
     throw new Mistake(
       line,
@@ -54,7 +54,7 @@ export function changeableName(name: string): string {
   return synonyms?.[0]?.name ?? name;
 }
 
-function refuseMisspelled(scope: Scope, { line, key }: Entry): void {
+function rejectMisspelled(scope: Scope, { line, key }: Entry): void {
   const counterpart =
     scope === "topic"
       ? TOPIC_SETTINGS.find(({ synonyms }) => synonyms.some(({ name }) => name === key || name === `log.${key}`))

@@ -28,11 +28,11 @@ export function findSources(inputs: readonly Input[], { recursive }: { readonly 
   const leftOut: string[] = [];
   let [bytes, entries] = [0, 0];
   const isFull = () => bytes > FILE_MAX_BYTES || entries > ENTRIES_MAX;
-  const refuse = (name: string, wrong: string) => void sources.push({ name, content: { wrong } });
+  const reject = (name: string, wrong: string) => void sources.push({ name, content: { wrong } });
 
   const add = (name: string, content: Source["content"], folder: string, at?: string) => {
     bytes += "wrong" in content ? 0 : content.length;
-    if (isFull()) refuse(name, `with this file, the total size exceeds the limit of ${sizeText(FILE_MAX_BYTES)}`);
+    if (isFull()) reject(name, `with this file, the total size exceeds the limit of ${sizeText(FILE_MAX_BYTES)}`);
     else
       sources.push({
         name,
@@ -44,12 +44,12 @@ export function findSources(inputs: readonly Input[], { recursive }: { readonly 
   const visit = (name: string, path: string, depth: number): void => {
     const inside = readInputFolder(path);
     if (inside === null) return add(name, readInputFile(path, FILE_MAX_BYTES), pathBeside(path, ".."), path);
-    if ("wrong" in inside) return refuse(name, inside.wrong);
+    if ("wrong" in inside) return reject(name, inside.wrong);
     entries += inside.length;
-    if (isFull()) return refuse(name, `the input exceeds the limit of ${ENTRIES_MAX} files and directories`);
+    if (isFull()) return reject(name, `the input exceeds the limit of ${ENTRIES_MAX} files and directories`);
     if (depth > DEPTH_MAX) {
       entries = Infinity;
-      return refuse(name, `directories are nested more than ${DEPTH_MAX} levels deep: check for a symbolic link loop`);
+      return reject(name, `directories are nested more than ${DEPTH_MAX} levels deep: check for a symbolic link loop`);
     }
     for (const entry of inside) if (!isFull()) visitEntry(`${name.replace(/[\\/]+$/, "")}/${entry.name}`, entry, depth);
   };
@@ -66,9 +66,9 @@ export function findSources(inputs: readonly Input[], { recursive }: { readonly 
       continue;
     }
     const before = sources.length;
-    if (input === "") refuse('""', "the path is empty");
+    if (input === "") reject('""', "the path is empty");
     else visit(input, absolutePath(input), 0);
-    if (sources.length === before) refuse(input, "the directory contains no .yaml, .yml or .json file");
+    if (sources.length === before) reject(input, "the directory contains no .yaml, .yml or .json file");
   }
   // An entry that was skipped in its directory may also have been passed explicitly.
   const given = new Set(inputs.flatMap((input) => (typeof input === "string" ? absolutePath(input) : [])));

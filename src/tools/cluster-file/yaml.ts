@@ -64,7 +64,7 @@ const PLACEHOLDER = /\$\{|\{\{/;
 export function parseDocuments(bytes: Uint8Array, start = 0): readonly Tree[] {
   const lines = decodeText(bytes).text.replace(/\r\n?/g, "\n").replace(INNER_BOM, "").replace(SPACE_AFTER_NAME, "$1 ");
   const text = lines.startsWith("{") ? lines.replace(BETWEEN_JSON, "$&--- ") : lines;
-  refuseTooMany(text, start);
+  checkSizeLimits(text, start);
   const trees = attempt(() => parseWithTabs(text, start));
   if (!(trees instanceof Mistake)) return trees;
   const isSyntax = trees instanceof SyntaxMistake;
@@ -119,7 +119,7 @@ function parse(text: string, start: number): readonly Tree[] {
 }
 
 /** Checks the size limits before the parser builds its tree, which can use 1,000 times as much memory as the text. */
-function refuseTooMany(text: string, start: number): void {
+function checkSizeLimits(text: string, start: number): void {
   let [line, depth, tokens, values, signs] = [start + 1, 0, 0, 0, 0];
   for (const lexeme of new yaml.Lexer().lex(text)) {
     if (lexeme === " ") continue;

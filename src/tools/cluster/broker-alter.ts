@@ -8,7 +8,7 @@ import { hasFailed, type Result } from "../../client/admin/results.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { answered, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, permissionOn } from "../../client/cluster/refusals.js";
+import { rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { lossesByDefaults } from "../apply/one-topic.js";
 import { HIDDEN, scrubbed } from "../bundle/secrets.js";
 import { changeableName } from "../cluster-file/settings.js";
@@ -101,16 +101,16 @@ async function send(cluster: ClusterClient, change: BrokerChange, options: { rea
   if (broker !== null) await brokerIds(cluster, broker);
   const [result] =
     (broker === null ? null : await cluster.tryBroker(broker, request)) ?? (await request(cluster.first));
-  if (hasFailed(result)) throw refusal(cluster, broker, configs, result);
+  if (hasFailed(result)) throw alterError(cluster, broker, configs, result);
   return configs;
 }
 
 /**
  * Adds advice to the errors for per-broker and non-dynamic settings. Kontiki's messages for them begin like Kafka's.
  */
-function refusal(cluster: ClusterClient, broker: number | null, configs: readonly SettingChange[], result: Result) {
+function alterError(cluster: ClusterClient, broker: number | null, configs: readonly SettingChange[], result: Result) {
   const what = `cannot change the settings of ${broker === null ? "the brokers" : whom(broker)}`;
-  const plain = refusalOf(what, result, permissionOn(cluster, "cluster", "alter-configs"));
+  const plain = rejectionOf(what, result, permissionOn(cluster, "cluster", "alter-configs"));
   const message = result.message ?? "";
   const words = message.split(/[^\w.-]+/);
   const [name, value] = configs.find(([key]) => words.includes(key)) ?? [];

@@ -9,7 +9,7 @@ import { type ClusterClient, withClusterClient } from "../../client/cluster/clus
 import { UserError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, permissionFor } from "../../client/cluster/refusals.js";
+import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { HIDDEN, shownValue } from "../bundle/secrets.js";
 import type { CommandResult } from "../common/result.js";
 
@@ -96,7 +96,7 @@ export async function brokerIds(cluster: ClusterClient, wanted: number | null): 
 async function configsOf(broker: KafkaClient, id: number): Promise<readonly Config[]> {
   const [described] = await describeConfigs(broker, "broker", [String(id)]);
   if (!hasFailed(described)) return described.configs;
-  throw refusalOf(
+  throw rejectionOf(
     `cannot read the settings of broker ${id}`,
     described,
     permissionFor(broker, "DescribeClusterConfigs"),

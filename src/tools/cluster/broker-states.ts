@@ -47,7 +47,7 @@ export function sharedLines(
  * Returns, by broker id, why running brokers could not join the cluster. Brokers are queried concurrently, so dead
  * brokers do not delay the others.
  */
-export async function refusedBrokers(
+export async function rejectedBrokers(
   { reach }: KafkaClient,
   brokers: readonly (Address & { readonly brokerId: number })[],
 ): Promise<ReadonlyMap<number, string>> {

@@ -10,7 +10,7 @@ import { UserError } from "../../client/cluster/errors.js";
 import { silenceText } from "../../client/cluster/fault-text.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf } from "../../client/cluster/refusals.js";
+import { rejectionOf } from "../../client/cluster/error-responses.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { CommandResult } from "../common/result.js";
 import { askQuorum } from "../voters/election.js";
@@ -105,7 +105,7 @@ export async function unregisterBroker(client: KafkaClient, id: number): Promise
     );
   if (state === "down") {
     const result = await unregister(client, id);
-    if (hasFailed(result)) throw refusalOf(`cannot unregister broker ${id}`, result);
+    if (hasFailed(result)) throw rejectionOf(`cannot unregister broker ${id}`, result);
   }
   const others = brokers.map((one) => one.nodeId).filter((one) => one !== id);
   const quorum = await askQuorum(client);

@@ -185,7 +185,7 @@ interface Reports {
   readonly answer: QuorumAnswer;
   readonly states: ReadonlyMap<number, ReportedState>;
   /** Why running brokers could not join the cluster, by broker id. */
-  readonly refused: ReadonlyMap<number, string>;
+  readonly rejected: ReadonlyMap<number, string>;
   readonly settings: SettingFindings;
   /** Rates change with every poll, while an assessment may be cached. */
   readonly replication?: Replication;
@@ -199,7 +199,7 @@ export function diagnose(assessment: Assessment, reports: Reports) {
   const {
     answer,
     states,
-    refused,
+    rejected,
     settings,
     revive,
     adviser = adviserFor(null),
@@ -212,7 +212,7 @@ export function diagnose(assessment: Assessment, reports: Reports) {
   const certificates = certificateFindings(states);
   const criticalRack = quorumRack(quorum?.members ?? [], brokers);
   const problems = [
-    ...brokerStateProblems(brokers, refused),
+    ...brokerStateProblems(brokers, rejected),
     // Without a quorum leader, the brokers' reports would only repeat that problem.
     ...(answer.kind === "leaderless" ? [answer.why] : brokerProblems(states)),
     ...(quorum === null ? [] : laggingVoters(quorum)),
@@ -283,11 +283,11 @@ export function outsideProblem({ nodeId, troubles }: ReportedState, quorum: Quor
   return `broker ${nodeId} does not serve clients yet${why === "" ? "" : `: ${why}`}`;
 }
 
-function brokerStateProblems(brokers: readonly BrokerInfo[], refused: ReadonlyMap<number, string>): readonly string[] {
+function brokerStateProblems(brokers: readonly BrokerInfo[], rejected: ReadonlyMap<number, string>): readonly string[] {
   return brokers
     .filter((one) => one.state !== "up")
     .map(({ id, state }) => {
-      const why = refused.get(id);
+      const why = rejected.get(id);
       return `broker ${id} is ${state}${why === undefined ? "" : `, although its process is running${why === "" ? "" : `: ${why}`}`}`;
     });
 }

@@ -3,7 +3,7 @@ import { describeLogDirs, type LogDir, mayDescribeLogDirs } from "../../client/a
 import { withConnections } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { grantAdvice, permissionFor } from "../../client/cluster/refusals.js";
+import { grantAdvice, permissionFor } from "../../client/cluster/error-responses.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 
 /** Log directories by broker id. */

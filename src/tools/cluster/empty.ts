@@ -13,9 +13,9 @@ import { deleteRecords, type TopicDescription } from "../../client/admin/topics.
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { compareMetadata, currentLeaders } from "../../client/cluster/current-metadata.js";
-import { isRefusedWith, Retriable, UserError } from "../../client/cluster/errors.js";
+import { isRejectedWith, Retriable, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { errorOf, refusalOf, permissionOn } from "../../client/cluster/refusals.js";
+import { errorOf, rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { retryFor, SHORT } from "../../client/cluster/retry.js";
 import { commandOn } from "../common/advice.js";
 import type { Ask } from "../common/operator.js";
@@ -141,7 +141,7 @@ export function emptyTopic(client: KafkaClient, { name: topic, id: topicId, part
   };
   return withClusterClient(client, (cluster) => cluster.withRetries({ topic, topicId }, () => attempt(cluster))).catch(
     (error: unknown) => {
-      const cause = isRefusedWith(error, "POLICY_VIOLATION") ? compacted(topic) : error;
+      const cause = isRejectedWith(error, "POLICY_VIOLATION") ? compacted(topic) : error;
       const done = planned.map(({ partition }) => partition).filter((partition) => !left.has(partition));
       throw cause instanceof UserError && done.length > 0
         ? cause.append(`; already emptied: ${named("partition", done)}`)
@@ -155,7 +155,7 @@ function chosenPartitions(client: KafkaClient, topic: TopicDescription, wanted: 
   const what = `cannot empty topic ${name}`;
   if (topic.isInternal) throw new UserError(`${what}: it is an internal topic`);
   if (!isAuthorized(topic.rights, "delete"))
-    throw refusalOf(what, { error: "TOPIC_AUTHORIZATION_FAILED" }, permissionOn(client, { topic: name }, "delete"));
+    throw rejectionOf(what, { error: "TOPIC_AUTHORIZATION_FAILED" }, permissionOn(client, { topic: name }, "delete"));
   const missing = wanted?.find((partition) => partition >= partitions.length);
   if (missing !== undefined)
     throw new UserError(`${what}: it has no partition ${missing}; its last partition is ${partitions.length - 1}`);

@@ -159,10 +159,10 @@ export function clientImpact(reasons: readonly Reason[], partitions: number): st
   const count = (is: (reason: Reason) => boolean) =>
     groups.reduce((sum, group) => sum + (is(group) ? group.members.length : 0), 0);
   const leaderless = count(stopsReaders);
-  const refusing = count(stopsWriters);
+  const rejecting = count(stopsWriters);
   const felt = [
     ...(leaderless === 0 ? [] : [`${leaderless} of them cannot be read or written`]),
-    ...(refusing === 0 ? [] : [`${refusing} of them cannot be written with acks=all`]),
+    ...(rejecting === 0 ? [] : [`${rejecting} of them cannot be written with acks=all`]),
   ];
   const damaged = count((one) => hasCode(one, ...CORRUPT));
   const stalled = count((one) => hasCode(one, "stalled"));

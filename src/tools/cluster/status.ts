@@ -7,7 +7,7 @@ import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-clie
 import { adviserFor } from "../common/advice.js";
 import { type CommandResult, UNHEALTHY } from "../common/result.js";
 import { askQuorum, waitForElection } from "../voters/election.js";
-import { brokerStates, hasHungDisk, refusedBrokers } from "./broker-states.js";
+import { brokerStates, hasHungDisk, rejectedBrokers } from "./broker-states.js";
 import { certificateFindings } from "./certificates.js";
 import { assess, diagnose, diskFindings, outsideProblem, settingFindings, unhealthyText } from "./diagnosis.js";
 import { disksText } from "./disk-status.js";
@@ -95,7 +95,7 @@ async function look(brokerClients: ClusterClient, options: StatusOptions) {
   const { layout, metadata } = await readLayout(client, null);
   const alive = metadata.brokers;
   const down = cluster.brokers.filter(({ brokerId, isFenced }) => isFenced || !alive.includes(brokerId));
-  const [states, refused] = await Promise.all([brokerStates(clients), refusedBrokers(client, down)]);
+  const [states, rejected] = await Promise.all([brokerStates(clients), rejectedBrokers(client, down)]);
   // DescribeLogDirs would wait for a disk that hangs.
   const found = diskFindings(await disksOf(new Map([...clients].filter(([id]) => !hasHungDisk(states.get(id))))));
   const replication = await readReplication(states, (id) => answered(brokerClients.atBroker(id, describeReplication)));
@@ -104,7 +104,7 @@ async function look(brokerClients: ClusterClient, options: StatusOptions) {
   const { brokers, partitions, unhealthy } = assessment;
   const settings = await settingFindings(clients, assessment);
   const adviser = adviserFor(bootstrap ?? null);
-  const reports = { answer, states, refused, settings, revive, adviser, replication };
+  const reports = { answer, states, rejected, settings, revive, adviser, replication };
   const { quorum, quorumRack, problems, sentence, notes } = diagnose(assessment, reports);
   const disks = found.statuses;
   const rows = brokers.map((one) => [one.id, one.address ?? "-", one.rack ?? "-", one.state]);
@@ -146,7 +146,7 @@ async function look(brokerClients: ClusterClient, options: StatusOptions) {
   const mayPass =
     !healthy &&
     answer.kind !== "leaderless" &&
-    brokers.every((one) => one.state === "up" || refused.has(one.id)) &&
+    brokers.every((one) => one.state === "up" || rejected.has(one.id)) &&
     unhealthy.every(isPassing);
   return { result: { text, data, exitCode: healthy ? 0 : UNHEALTHY }, mayPass };
 }

@@ -18,10 +18,10 @@ import {
 } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered, refusalIn, UserError } from "../../client/cluster/errors.js";
+import { answered, rejectionIn, UserError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { API_PERMISSIONS, type Refusal, refusalOf, permissionFor } from "../../client/cluster/refusals.js";
+import { API_PERMISSIONS, type Rejection, rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { isSameValue } from "../cluster-file/settings.js";
@@ -87,7 +87,7 @@ export async function createTopic(
   if (topic.error === "TOPIC_ALREADY_EXISTS")
     throw new TopicExists(
       `${what}: it already exists (TOPIC_ALREADY_EXISTS); "${commandOn("topics describe", name)}" shows the topic, and --if-not-exists suppresses this error`,
-      refusalOf(what, topic).fault,
+      rejectionOf(what, topic).fault,
     );
   await accepted(client, name, what, topic, "CreateTopics");
   const data = { name, id: topic.id, partitions: topic.partitions, replicas: topic.replicas };
@@ -255,7 +255,7 @@ export async function existingTopic(client: KafkaClient, name: string, what: str
  *
  * @throws UserError, which suggests a similar name if the topic does not exist
  */
-export async function accepted<T extends Result | Refusal>(
+export async function accepted<T extends Result | Rejection>(
   client: KafkaClient,
   name: string,
   what: string,
@@ -263,9 +263,12 @@ export async function accepted<T extends Result | Refusal>(
   api: keyof typeof API_PERMISSIONS,
 ): Promise<T> {
   if (result === undefined) throw new UserError(`${what}: no response`);
-  const refusal = refusalOf(what, result, permissionFor(client, api, name));
-  if (refusalIn(refusal)?.error === "NONE") return result;
-  if (refusalIn(refusal)?.error !== "UNKNOWN_TOPIC_OR_PARTITION") throw refusal;
+  const rejection = rejectionOf(what, result, permissionFor(client, api, name));
+  if (rejectionIn(rejection)?.error === "NONE") return result;
+  if (rejectionIn(rejection)?.error !== "UNKNOWN_TOPIC_OR_PARTITION") throw rejection;
   const near = await didYouMeanTopic(client, name);
-  throw new UserError(`${what}: it does not exist${near || '; "kontiki topics list" shows all topics'}`, refusal.fault);
+  throw new UserError(
+    `${what}: it does not exist${near || '; "kontiki topics list" shows all topics'}`,
+    rejection.fault,
+  );
 }

@@ -2,7 +2,7 @@
  * Waits for a group coordinator. A cluster with too few brokers cannot create its offsets topic. Brokers may still be
  * starting, so the cause is reported immediately but the lookup is retried.
  */
-import { refusalIn } from "../../client/cluster/errors.js";
+import { rejectionIn } from "../../client/cluster/errors.js";
 import { coordinatorOf } from "../../client/cluster/lookups.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { OFFSETS_TOPIC_NOT_CREATED } from "../../platform/base/wire-phrases.js";
@@ -23,7 +23,7 @@ export async function awaitCoordinator(
   { warn, wayOut }: Advice,
 ): Promise<string | null> {
   const textOf = (error: unknown) => {
-    const cause = OFFSETS_TOPIC_NOT_CREATED.exec(refusalIn(error)?.detail ?? "")?.[1];
+    const cause = OFFSETS_TOPIC_NOT_CREATED.exec(rejectionIn(error)?.detail ?? "")?.[1];
     return cause === undefined ? null : `no group coordinator is available: ${cause}; alternatively, ${wayOut}`;
   };
   let isSaid = false;

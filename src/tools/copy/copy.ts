@@ -23,7 +23,7 @@ import { arrivedText, planResult, progressText, resultOf } from "./report.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
 import { currentLeaders, requireCurrentMetadata, requireCurrentTopics } from "../../client/cluster/current-metadata.js";
 import { retryFor, type RetryPolicy } from "../../client/cluster/retry.js";
-import { permissionFor } from "../../client/cluster/refusals.js";
+import { permissionFor } from "../../client/cluster/error-responses.js";
 import { needsOf, roomForCopy } from "./sizes.js";
 import { checkSchemas } from "./schemas.js";
 import { CopyScope } from "./scope.js";

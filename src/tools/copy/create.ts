@@ -2,11 +2,11 @@
 import { counted } from "../../platform/base/counted.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 import { commandOn } from "../common/advice.js";
-import { isRefusedWith, Retriable } from "../../client/cluster/errors.js";
+import { isRejectedWith, Retriable } from "../../client/cluster/errors.js";
 import type { Settings } from "../cluster/settings.js";
 import { ABOUT_RECORDS, settingsFor, type SourceSetting } from "./settings.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { errorOf, permissionOn, permissionFor } from "../../client/cluster/refusals.js";
+import { errorOf, permissionOn, permissionFor } from "../../client/cluster/error-responses.js";
 import { createPartitions, createTopics } from "../../client/admin/topics.js";
 import { hasFailed } from "../../client/admin/results.js";
 
@@ -35,11 +35,11 @@ export async function shapeTopic(
   const defaults = usual.configs;
   const { kept, leftOut, raised } = settingsFor(topic.settings, defaults);
   const replicas = given ?? Math.max(usual.replicas, Math.min(topic.replicas, target.brokers.length));
-  const { settings, refused } = await accepted(target, { ...topic, replicas, settings: kept });
+  const { settings, rejected } = await accepted(target, { ...topic, replicas, settings: kept });
   if (leftOut.length > 0) warn(`${name} is created without ${leftOut.map((one) => one.name).join(", ")}`);
   for (const one of raised)
     warn(`${name} is created with ${one.name}=${one.value}, the target's minimum; the source has ${one.was}`);
-  for (const one of refused) warn(`${name} is created without ${one.name}=${one.value}, which the target rejects`);
+  for (const one of rejected) warn(`${name} is created without ${one.name}=${one.value}, which the target rejects`);
   for (const one of settings.filter(demandsSchemas))
     warn(
       `${name} is created with ${one.name}=true: the target rejects produced records unless their schemas are in its topic ${SCHEMAS_TOPIC}`,
@@ -77,21 +77,21 @@ async function accepted(target: ClusterClient, topic: NewTopic) {
   const tryWith = (settings: readonly SourceSetting[]) =>
     ask(target, { ...topic, settings }, "validate").then(
       () => null,
-      (error: unknown) => (isRefusedWith(error, "INVALID_CONFIG") ? error : Promise.reject(error as Error)),
+      (error: unknown) => (isRejectedWith(error, "INVALID_CONFIG") ? error : Promise.reject(error as Error)),
     );
-  if ((await tryWith(topic.settings)) === null) return { settings: topic.settings, refused: [] };
-  const [settings, refused]: [SourceSetting[], SourceSetting[]] = [[], []];
+  if ((await tryWith(topic.settings)) === null) return { settings: topic.settings, rejected: [] };
+  const [settings, rejected]: [SourceSetting[], SourceSetting[]] = [[], []];
   for (const one of topic.settings) {
-    const refusal = await tryWith([...settings, one]);
-    if (refusal !== null && ABOUT_RECORDS.includes(one.name)) {
+    const rejection = await tryWith([...settings, one]);
+    if (rejection !== null && ABOUT_RECORDS.includes(one.name)) {
       const command = target.aim(commandOn("topics create", topic.name, `--partitions ${topic.partitions}`));
-      throw refusal.append(
+      throw rejection.append(
         `; create the topic with "${command}" and the settings that you want, and run this command again`,
       );
     }
-    (refusal === null ? settings : refused).push(one);
+    (rejection === null ? settings : rejected).push(one);
   }
-  return { settings, refused };
+  return { settings, rejected };
 }
 
 /** Sends CreateTopics. @returns null if the topic exists, possibly from an attempt whose response was lost */

@@ -13,7 +13,7 @@ import {
 } from "../disks/room.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { errorOf, grantAdvice, permissionFor } from "../../client/cluster/refusals.js";
+import { errorOf, grantAdvice, permissionFor } from "../../client/cluster/error-responses.js";
 import { describeLogDirs, isStray, mayDescribeLogDirs } from "../../client/admin/log-dirs.js";
 import { configValues } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";

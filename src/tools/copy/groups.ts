@@ -4,7 +4,7 @@
  */
 import { Semaphore } from "../../platform/base/semaphore.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { isRefusedWith, Retriable, UserError } from "../../client/cluster/errors.js";
+import { isRejectedWith, Retriable, UserError } from "../../client/cluster/errors.js";
 import { quoted } from "../../platform/format/shell.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { awaitCoordinator } from "./await-coordinator.js";
@@ -78,7 +78,7 @@ interface Wanted {
 type Both = Pick<Sides, "source" | "target" | "warn">;
 
 /** With DESCRIBE on the cluster, ListGroups also returns groups that the user may not describe. */
-const isHidden = (error: unknown) => isRefusedWith(error, "GROUP_AUTHORIZATION_FAILED") && error.cluster === "source";
+const isHidden = (error: unknown) => isRejectedWith(error, "GROUP_AUTHORIZATION_FAILED") && error.cluster === "source";
 
 export async function copyGroups(sides: Both, wanted: Wanted): Promise<CopiedGroups> {
   const { names, rewind, dryRun = false } = wanted;
@@ -212,7 +212,7 @@ async function committedOf(coordinator: KafkaClient, group: string): Promise<rea
 /** Omits the source's leader epochs, which would make a consumer conclude that the target's log was truncated. */
 export function commit(coordinator: KafkaClient, group: string, changes: readonly CommittedOffset[]): Promise<void> {
   return commitOffsets(coordinator, group, changes).catch((error: unknown) => {
-    throw isRefusedWith(error, "UNKNOWN_MEMBER_ID")
+    throw isRejectedWith(error, "UNKNOWN_MEMBER_ID")
       ? new Retriable(`a member has joined ${group}`, error.fault)
       : error;
   });

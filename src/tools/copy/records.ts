@@ -10,7 +10,7 @@
 import { groupBy } from "../../platform/base/group-by.js";
 import { Semaphore } from "../../platform/base/semaphore.js";
 import type { Clock } from "../../platform/world/clock.js";
-import { refusalIn, UserError, Retriable } from "../../client/cluster/errors.js";
+import { rejectionIn, UserError, Retriable } from "../../client/cluster/errors.js";
 import { durationText } from "../../platform/format/durations.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { RetryNotes } from "../common/retry-notes.js";
@@ -128,10 +128,10 @@ export class RecordsCopy {
     this.#untilMs = Math.min(this.#untilMs, this.#clock.nowMs() + this.options.roundMs);
     const waiting = new Set<PartitionCopy>(); // these partitions are not fetched until there is disk space
     for (const one of this.partitions.filter((some) => some.waitsFor > 0 && isOpen(some))) {
-      const refusal = await this.#attempt([], () => this.#gate.check(one, one.waitsFor));
-      if (refusal === null) continue;
+      const rejection = await this.#attempt([], () => this.#gate.check(one, one.waitsFor));
+      if (rejection === null) continue;
       waiting.add(one);
-      this.#fail([], refusal);
+      this.#fail([], rejection);
     }
     const lanes = groupBy(
       this.partitions.filter((one) => !waiting.has(one)),
@@ -228,9 +228,9 @@ export class RecordsCopy {
     for (const { done } of admitted) done();
   }
 
-  #hold({ one, piece }: Sent, refusal: NoRoom): void {
+  #hold({ one, piece }: Sent, rejection: NoRoom): void {
     one.waitsFor = piece.batches.length;
-    this.#fail([one], refusal);
+    this.#fail([one], rejection);
   }
 
   async #send(leader: number, sent: readonly Sent[], lane: number): Promise<void> {
@@ -245,14 +245,14 @@ export class RecordsCopy {
       const outcome = outcomes?.[i];
       one.waitsFor = 0;
       if (outcome instanceof NoRoom) this.#hold({ one, piece }, outcome);
-      else if (outcome instanceof UserError) await this.#refused({ one, piece }, outcome);
+      else if (outcome instanceof UserError) await this.#handleRejection({ one, piece }, outcome);
       else if (outcome !== undefined) one.confirm(outcome.end);
     }
   }
 
-  async #refused({ one, piece }: Sent, refusal: UserError): Promise<void> {
-    const raise = () => this.#limits.raise(one.topic, largestBatchBytes(piece.batches), refusal);
-    const error = refusalIn(refusal)?.error === "MESSAGE_TOO_LARGE" ? await this.#attempt([one], raise) : refusal;
+  async #handleRejection({ one, piece }: Sent, rejection: UserError): Promise<void> {
+    const raise = () => this.#limits.raise(one.topic, largestBatchBytes(piece.batches), rejection);
+    const error = rejectionIn(rejection)?.error === "MESSAGE_TOO_LARGE" ? await this.#attempt([one], raise) : rejection;
     if (error !== null) this.#fail([one], error);
   }
 

@@ -10,7 +10,7 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { type ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
-import { errorOf, refusalOf, permissionOn, permissionFor } from "../../client/cluster/refusals.js";
+import { errorOf, rejectionOf, permissionOn, permissionFor } from "../../client/cluster/error-responses.js";
 
 /** A response may exceed this limit by one batch. */
 const RESPONSE_MAX_BYTES = 8 * 1024 * 1024;
@@ -149,7 +149,7 @@ async function appendOnce(client: KafkaClient, sent: readonly Sent[]): Promise<r
     partitions: sent.map(({ topicId, partition, records }) => ({ topicId, partition, records })),
   });
   if (answer === null) throw new AppendUnanswered("a broker has closed the connection");
-  if (answer.errorCode !== 0) throw refusalOf("cannot copy", answer);
+  if (answer.errorCode !== 0) throw rejectionOf("cannot copy", answer);
   if (answer.throttleTimeMs > 0) await client.reach.clock.sleep(answer.throttleTimeMs);
   return sent.map((where, i) => {
     const one = answer.partitions[i];

@@ -29,11 +29,11 @@ export function resumeAt({ source, target, endsCopied, meetsCopied, hasRecords }
   const isEmpty = target.start === target.end;
   if (target.end > source.end) {
     if (endsCopied)
-      return refuse(`the source ends at offset ${source.end}, but was already copied up to offset ${target.end}`);
+      return reject(`the source ends at offset ${source.end}, but was already copied up to offset ${target.end}`);
     const isSwitched = meetsCopied || source.end === 0;
-    return isSwitched ? { do: "continue", from: source.end } : refuse(foreign(target));
+    return isSwitched ? { do: "continue", from: source.end } : reject(foreign(target));
   }
-  if (!isEmpty && !endsCopied) return refuse(foreign(target));
+  if (!isEmpty && !endsCopied) return reject(foreign(target));
   if (target.end <= source.start && !hasRecords) return { do: "begin", from: source.start };
   if (target.end < source.start) {
     const why = `the source deleted offsets ${target.end} to ${source.start - 1} before they were copied`;
@@ -46,7 +46,7 @@ export function resumeAt({ source, target, endsCopied, meetsCopied, hasRecords }
   return { do: "continue", from: target.end };
 }
 
-const refuse = (why: string): Resume => ({ do: "refuse", why });
+const reject = (why: string): Resume => ({ do: "refuse", why });
 
 const foreign = ({ end }: Extent) =>
   `the target's offset ${end - 1} was not copied from this source: another producer writes to the target, or the source topic was recreated`;

@@ -68,8 +68,8 @@ export class RoomGate {
   async admit(where: TopicPartition, bytes: number): Promise<(() => void) | NoRoom> {
     const key = partitionKey(where);
     await this.#refresh(key, bytes);
-    const refusal = this.#refusal(key, bytes);
-    if (refusal !== null) return refusal;
+    const rejection = this.#rejection(key, bytes);
+    if (rejection !== null) return rejection;
     for (const one of this.#byPartition.get(key) ?? []) one.roomBytes -= bytes;
     const passed = { key, bytes, isDone: false };
     this.#passed.add(passed);
@@ -79,7 +79,7 @@ export class RoomGate {
   /** Checks without reserving. @returns null if there is enough disk space */
   async check(where: TopicPartition, bytes: number): Promise<NoRoom | null> {
     await this.#refresh(partitionKey(where), bytes);
-    return this.#refusal(partitionKey(where), bytes);
+    return this.#rejection(partitionKey(where), bytes);
   }
 
   /** Warns once per disk that the command is waiting for space. */
@@ -96,7 +96,7 @@ export class RoomGate {
     return this.#byPartition.get(key)?.find(({ roomBytes }) => roomBytes < bytes);
   }
 
-  #refusal(key: string, bytes: number): NoRoom | null {
+  #rejection(key: string, bytes: number): NoRoom | null {
     const short = this.#shortOf(key, bytes);
     if (short === undefined) return null;
     const { disk, roomBytes } = short;

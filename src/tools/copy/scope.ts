@@ -5,7 +5,7 @@
  */
 import { counted } from "../../platform/base/counted.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered, isRefusedWith, Retriable, UserError } from "../../client/cluster/errors.js";
+import { answered, isRejectedWith, Retriable, UserError } from "../../client/cluster/errors.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { addPartitions } from "./create.js";
 import { PartitionCopy, type Sides } from "./partition.js";
@@ -102,7 +102,7 @@ export class CopyScope {
       await side.refresh(names, 0);
       this.#absentMs.delete(side);
     } catch (error) {
-      if (!isRefusedWith(error, "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
+      if (!isRejectedWith(error, "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
       const firstMs = this.#absentMs.get(side) ?? side.clock.nowMs();
       this.#absentMs.set(side, firstMs);
       if (side.clock.nowMs() - firstMs < GONE_AFTER_LOOKS * this.options.lookEveryMs) throw error;

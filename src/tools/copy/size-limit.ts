@@ -4,7 +4,7 @@
  */
 import { commandOn } from "../common/advice.js";
 import { answered, isDenied, Retriable, type UserError } from "../../client/cluster/errors.js";
-import { errorOf, grantAdvice, permissionOn } from "../../client/cluster/refusals.js";
+import { errorOf, grantAdvice, permissionOn } from "../../client/cluster/error-responses.js";
 import { incrementalAlterConfigs } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
@@ -29,11 +29,11 @@ export class SizeLimits {
   constructor(readonly sides: Sides) {}
 
   /**
-   * @param refusal the MESSAGE_TOO_LARGE error for a batch of size `bytes`
+   * @param rejection the MESSAGE_TOO_LARGE error for a batch of size `bytes`
    * @returns a Retriable if the limit was raised, or else the original error
    */
-  raise(topic: string, bytes: number, refusal: UserError): Promise<UserError> {
-    const raising = this.#turn.then(() => this.#raise(topic, bytes, refusal));
+  raise(topic: string, bytes: number, rejection: UserError): Promise<UserError> {
+    const raising = this.#turn.then(() => this.#raise(topic, bytes, rejection));
     this.#turn = raising.catch(() => undefined);
     return raising;
   }
@@ -50,13 +50,13 @@ export class SizeLimits {
     }
   }
 
-  async #raise(topic: string, bytes: number, refusal: UserError): Promise<UserError> {
+  async #raise(topic: string, bytes: number, rejection: UserError): Promise<UserError> {
     const { source, target, warn } = this.sides;
     const again = new Retriable(`the raised ${LIMIT} of ${topic} has not taken effect yet`).inCluster("target");
     const before = this.#raised.get(topic);
     const [theirs, own] = [await limitOf(source, topic), await limitOf(target, topic)];
-    if (own.bytes >= bytes && before === undefined) return refusal;
-    if (before === undefined && own.bytes < theirs.bytes) return refusal;
+    if (own.bytes >= bytes && before === undefined) return rejection;
+    if (before === undefined && own.bytes < theirs.bytes) return rejection;
     const wanted = Math.max(bytes, before?.bytes ?? 0);
     // Record the change before sending it, because it may take effect even if its response is lost.
     this.#raised.set(topic, { was: before === undefined ? own.was : before.was, bytes: wanted });
@@ -66,7 +66,7 @@ export class SizeLimits {
       if (!isDenied(error)) throw error;
       if (before === undefined) this.#raised.delete(topic);
       const advice = grantAdvice(permissionOn(target, { topic }, "alter-configs"));
-      return refusal.append(
+      return rejection.append(
         `. The copy raises the limit automatically if the user is authorized to change topic settings${advice}`,
       );
     }

@@ -7,7 +7,7 @@ import { partitionKey, type TopicPartition } from "../../client/cluster/topic-pa
 import { checkRoom } from "./disk-survey.js";
 import type { Extent } from "./requests.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { grantAdvice, permissionFor } from "../../client/cluster/refusals.js";
+import { grantAdvice, permissionFor } from "../../client/cluster/error-responses.js";
 import { describeLogDirs, mayDescribeLogDirs, partitionSizes } from "../../client/admin/log-dirs.js";
 import type { TopicPlan } from "./topics.js";
 

@@ -7,7 +7,7 @@ import { isCopied, skip, SPAN_MAX } from "./batches.js";
 import { appendCopied, fetchCommitted, fetchError, type Extent, NoRoom, type Place } from "./requests.js";
 import type { RoomGate } from "./room-gate.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { errorOf, grantAdvice, permissionOn } from "../../client/cluster/refusals.js";
+import { errorOf, grantAdvice, permissionOn } from "../../client/cluster/error-responses.js";
 import { deleteRecords } from "../../client/admin/topics.js";
 
 /** Limits the offsets that one append skips, because every `SPAN_MAX` offsets roll a segment in the target. */

@@ -16,7 +16,7 @@ import { appendCopied, AppendUnanswered } from "./requests.js";
 import type { TopicSelection } from "./selection.js";
 import { differences, type Retention, retentionOf, shorterRetention, type SourceSetting } from "./settings.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { errorOf, permissionFor } from "../../client/cluster/refusals.js";
+import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { describeConfigs } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
 

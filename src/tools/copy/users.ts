@@ -5,7 +5,7 @@ import { hasFailed } from "../../client/admin/results.js";
 import { describeUserScramCredentials, type StoredCredential } from "../../client/admin/users.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { errorOf, permissionOn } from "../../client/cluster/refusals.js";
+import { errorOf, permissionOn } from "../../client/cluster/error-responses.js";
 import {
   checkedCredentials,
   type StoredUsers,

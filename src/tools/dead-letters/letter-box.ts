@@ -85,8 +85,8 @@ export async function* lettersIn(
  * @throws UserError if this user may not describe the group's configs
  */
 export async function deadLetterTopic(client: KafkaClient, group: string): Promise<string | null> {
-  const { settings, refused } = await ownSettings(client, [group]);
-  for (const refusal of refused.values()) throw refusal;
+  const { settings, rejected } = await ownSettings(client, [group]);
+  for (const rejection of rejected.values()) throw rejection;
   return settings.get(group)?.get(TOPIC_SETTING) || null;
 }
 

@@ -8,7 +8,7 @@ import { initProducerId, type ProducerId } from "../../client/admin/producers.js
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { errorOf, permissionFor } from "../../client/cluster/refusals.js";
+import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { LONG } from "../../client/cluster/retry.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { type Outcome, Producer } from "../../client/producer/producer.js";
@@ -22,7 +22,7 @@ export interface Line {
   readonly record: NewRecord;
 }
 
-interface Refused {
+interface Rejected {
   readonly line: number;
   readonly reason: string;
 }
@@ -87,7 +87,7 @@ export class Logs {
    * Produces idempotently with acks=all.
    * @returns the first rejected record, if any. Later records may or may not have been written.
    */
-  async append({ topic, partition }: TopicPartition, lines: readonly Line[]): Promise<Refused | null> {
+  async append({ topic, partition }: TopicPartition, lines: readonly Line[]): Promise<Rejected | null> {
     const producer = await this.#producerFor(topic);
     const outcomes = await Promise.all(
       lines.map(({ record }) => new Promise<Outcome>((settle) => producer.send({ record, settle }, partition))),

@@ -3,7 +3,7 @@ import { describeLogDirs, isStray, type ReplicaLog } from "../../client/admin/lo
 import { hasFailed } from "../../client/admin/results.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, permissionFor } from "../../client/cluster/refusals.js";
+import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { type DeletedEarly, deletedEarlyIn } from "../cluster/deleted-early.js";
 
@@ -37,7 +37,7 @@ export async function disksOf(
 ): Promise<readonly BrokerDisk[]> {
   const described = await describeLogDirs(client, partitions);
   if (hasFailed(described))
-    throw refusalOf(`cannot list the disks of broker ${broker}`, described, permissionFor(client, "DescribeLogDirs"));
+    throw rejectionOf(`cannot list the disks of broker ${broker}`, described, permissionFor(client, "DescribeLogDirs"));
   return described.dirs.map((dir): BrokerDisk => {
     const logs = dir.replicas.filter((log) => !isStray(log));
     return {

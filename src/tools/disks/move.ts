@@ -13,7 +13,7 @@ import { type ClusterClient, withClusterClient } from "../../client/cluster/clus
 import { UserError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, permissionFor } from "../../client/cluster/refusals.js";
+import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { existingTopic } from "../cluster/topics.js";
 import type { ProgressLine } from "../common/operator.js";
@@ -139,11 +139,11 @@ function checked(move: BrokerMove, disks: readonly BrokerDisk[]): BrokerMove {
   const { folder, failure, cordoned, freeBytes } = target;
   const elsewhere = disks.flatMap((disk) => (disk === target ? [] : disk.replicas));
   const bytes = bytesOf(elsewhere) - bytesOf(target.arriving);
-  const refuse = (why: string) => new UserError(`cannot move ${topic} to ${folder} on broker ${broker}: ${why}`);
-  if (failure !== null) throw refuse(`that disk has failed (${failure})`);
-  if (cordoned && elsewhere.length > 0) throw refuse("the directory is in cordoned.log.dirs");
+  const moveError = (why: string) => new UserError(`cannot move ${topic} to ${folder} on broker ${broker}: ${why}`);
+  if (failure !== null) throw moveError(`that disk has failed (${failure})`);
+  if (cordoned && elsewhere.length > 0) throw moveError("the directory is in cordoned.log.dirs");
   if (bytes > (freeBytes ?? Infinity))
-    throw refuse(
+    throw moveError(
       `${sizeText(bytes)} do not fit into ${sizeText(freeBytes ?? 0)} of free disk space; move fewer partitions with --partition`,
     );
   return { ...move, folder };
@@ -164,7 +164,7 @@ async function submit(client: KafkaClient, move: BrokerMove, bytesPerSecond: num
   const failure = results.find(({ error }) => !IGNORED.includes(error));
   if (failure === undefined) return;
   const what = `cannot move ${partitionKey(failure)} on broker ${move.broker}`;
-  throw refusalOf(what, failure, permissionFor(client, "AlterReplicaLogDirs"));
+  throw rejectionOf(what, failure, permissionFor(client, "AlterReplicaLogDirs"));
 }
 
 /**

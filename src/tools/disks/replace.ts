@@ -10,7 +10,7 @@ import { describeTopics } from "../../client/admin/topics.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, permissionOn } from "../../client/cluster/refusals.js";
+import { rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import type { ProgressLine } from "../common/operator.js";
 import { type CommandResult, UNHEALTHY } from "../common/result.js";
@@ -58,7 +58,7 @@ async function replace(client: KafkaClient, { broker, folder: given }: ReplaceOp
   const what = `cannot replace ${folder} of broker ${broker}`;
   if (answer === null)
     throw new UserError(`${what}: the broker runs an older build or Apache Kafka; restart it to use the new disk`);
-  if (hasFailed(answer)) throw refusalOf(what, answer, permissionOn(client, "cluster", "alter"));
+  if (hasFailed(answer)) throw rejectionOf(what, answer, permissionOn(client, "cluster", "alter"));
   return { folder, replicas: answer.replicas, leaderless: answer.leaderless };
 }
 

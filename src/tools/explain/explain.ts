@@ -14,7 +14,7 @@ import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { answered, UnknownTopic } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, permissionFor } from "../../client/cluster/refusals.js";
+import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { aimedAt } from "../common/advice.js";
@@ -72,7 +72,7 @@ export async function explainPartition(
     const near = await didYouMeanTopic(client, topic);
     throw new UnknownTopic(`topic ${topic} does not exist${near || ";"} "kontiki topics list" shows all topics`);
   }
-  if (error !== "NONE") throw refusalOf(topic, described, permissionFor(client, "Metadata", topic));
+  if (error !== "NONE") throw rejectionOf(topic, described, permissionFor(client, "Metadata", topic));
   const located = await locate(survey, metadata, (one) => one.partition === partition);
   const events = located.map(() => ({ topic, partition }));
   const { cluster, partitions } = await inspect(survey, { metadata, partitions: located, events });

@@ -6,7 +6,7 @@ import { NetworkFault } from "../../platform/world/network.js";
 import { ZOOKEEPER } from "../../platform/base/wire-phrases.js";
 import { hasQuorum } from "../../client/admin/quorum.js";
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered, refusalIn, Retriable } from "../../client/cluster/errors.js";
+import { answered, rejectionIn, Retriable } from "../../client/cluster/errors.js";
 import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { canDescribeCluster, describeCluster } from "../../client/cluster/lookups.js";
 import { waitForElection } from "../voters/election.js";
@@ -102,7 +102,7 @@ async function brokersOf(client: KafkaClient): Promise<readonly ListedBroker[]> 
   const cluster = await describeCluster(client).then(
     (description) => description.cluster,
     (error: unknown) => {
-      if (canDescribeCluster(client) && refusalIn(error) === null) throw error;
+      if (canDescribeCluster(client) && rejectionIn(error) === null) throw error;
       return null;
     },
   );

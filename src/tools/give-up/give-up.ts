@@ -9,7 +9,7 @@ import { type ClusterConnections, retryWhileMoving, withConnections } from "../.
 import { answered, Retriable, UserError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, permissionOn } from "../../client/cluster/refusals.js";
+import { rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
@@ -103,10 +103,10 @@ async function request(broker: KafkaClient, partition: TopicPartition, loss?: Ac
     throw new UserError(`${what}: ${addressText(broker.address)} has closed the connection; ${advice}`);
   }
   if (!hasFailed(result)) return result;
-  const refusal = refusalOf(what, result, permissionOn(broker, "cluster", "alter"));
+  const rejection = rejectionOf(what, result, permissionOn(broker, "cluster", "alter"));
   if (result.error === "UNKNOWN_TOPIC_OR_PARTITION")
-    throw new UserError(`${what}: it does not exist${await didYouMeanTopic(broker, partition.topic)}`, refusal.fault);
-  throw result.error === "POLICY_VIOLATION" ? new UserError(`${what}: ${result.message}`, refusal.fault) : refusal;
+    throw new UserError(`${what}: it does not exist${await didYouMeanTopic(broker, partition.topic)}`, rejection.fault);
+  throw result.error === "POLICY_VIOLATION" ? new UserError(`${what}: ${result.message}`, rejection.fault) : rejection;
 }
 
 async function factsOf(

@@ -51,7 +51,7 @@ export interface Plan extends TopicPartition, Pick<Facts, "isInternal" | "groups
 /** @param firstOffset the value of `--first-offset` @throws UserError */
 export function planGiveUp(facts: Facts, firstOffset: number | null): Plan {
   const { topic, partition, isInternal, groups, transactions, state, copies } = facts;
-  const refuse = (why: string) => new UserError(`cannot give up ${partitionKey(facts)}: ${why}`);
+  const giveUpError = (why: string) => new UserError(`cannot give up ${partitionKey(facts)}: ${why}`);
   const survivors = state.replicas.filter((replica) => replica.state === "up").map(({ broker }) => broker);
   const epochOf = (broker: number) => copies.get(broker)?.lastEpoch ?? -1;
   const endOf = (broker: number) => copies.get(broker)?.end ?? 0;
@@ -73,14 +73,14 @@ export function planGiveUp(facts: Facts, firstOffset: number | null): Plan {
   };
   if (state.leader >= 0) {
     const last = plan.damaged.at(-1);
-    if (last === undefined) throw refuse(`broker ${keep} is its leader, and has not detected any corrupt records`);
+    if (last === undefined) throw giveUpError(`broker ${keep} is its leader, and has not detected any corrupt records`);
     const other = survivors.find((id) => id !== keep && (copies.get(id)?.intactEnd ?? 0) >= last.next);
     if (other !== undefined)
-      throw refuse(
+      throw giveUpError(
         `broker ${other} has an intact copy of the corrupt records, and will repair them once it is in sync`,
       );
     if (firstOffset !== null)
-      throw refuse("the partition has a leader, so its offsets do not change: omit --first-offset");
+      throw giveUpError("the partition has a leader, so its offsets do not change: omit --first-offset");
     return plan;
   }
   const lostFrom = kept?.end ?? 0;
@@ -91,9 +91,9 @@ export function planGiveUp(facts: Facts, firstOffset: number | null): Plan {
     .filter((at) => at + 2 * MARGIN <= FIRST_NEW_OFFSET_MAX);
   const known = Math.max(state.firstNewOffset, ...survivors.map(endOf), ...committed);
   if (firstOffset !== null && firstOffset < known)
-    throw refuse(`offsets below ${known} were in use: --first-offset must be at least ${known}`);
+    throw giveUpError(`offsets below ${known} were in use: --first-offset must be at least ${known}`);
   if (firstOffset === null && groups === null && keep === null)
-    throw refuse(
+    throw giveUpError(
       "the partition's last offset cannot be estimated, because the groups cannot be listed: specify --first-offset",
     );
   return { ...plan, lostFrom, firstNewOffset: firstOffset ?? (Math.ceil(known / MARGIN) + 1) * MARGIN };

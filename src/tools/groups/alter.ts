@@ -27,10 +27,10 @@ export async function alterGroup(
     if (setting instanceof Mistake) throw new UsageError(setting.message);
     return [setting.name, setting.value] as const;
   });
-  const { settings, refused } = await ownSettings(client, [group]);
-  for (const refusal of refused.values()) throw refusal;
-  const refusal = await changeSettings(client, group, changes);
-  if (refusal !== null) throw refusal;
+  const { settings, rejected } = await ownSettings(client, [group]);
+  for (const rejection of rejected.values()) throw rejection;
+  const rejection = await changeSettings(client, group, changes);
+  if (rejection !== null) throw rejection;
   return settingsResult(group, new Map([...(settings.get(group) ?? []), ...changes]));
 }
 

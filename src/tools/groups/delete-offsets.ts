@@ -7,13 +7,13 @@ import { deleteOffsets } from "../../client/admin/committed-offsets.js";
 import { isAbsent } from "../../client/admin/groups.js";
 import { deleteShareGroupOffsets } from "../../client/admin/share-groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
-import { isRefusedWith, UserError } from "../../client/cluster/errors.js";
+import { isRejectedWith, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/advice.js";
 import type { CommandResult } from "../common/result.js";
 import { lookUpGroup } from "./coordinator.js";
-import { refuseMembers } from "./reset.js";
+import { requireEmptyGroup } from "./reset.js";
 import type { Change, TopicChoice } from "./reset-plan.js";
 import { unknownGroup } from "./show.js";
 
@@ -55,7 +55,7 @@ export async function planOffsetDeletion(
   const isShare = membership.type === "share";
   // A coordinator knows the subscriptions only of members that use the consumer protocol.
   if (isShare || (membership.protocolType ?? "consumer") !== "consumer")
-    refuseMembers(group, membership, `; ${NOTHING}`);
+    requireEmptyGroup(group, membership, `; ${NOTHING}`);
   const all = [...committed].map(([key, before]): Change => ({ ...partitionOf(key), before, after: null }));
   const byTopic = groupBy(all, ({ topic }) => topic);
   const chosen = topics.flatMap(({ topic, partitions }) => {
@@ -88,7 +88,7 @@ export async function applyOffsetDeletion(client: KafkaClient, plan: OffsetDelet
           : deleteOffsets(coordinator, group, partitions, (name) => `cannot delete the offsets of ${name}`),
       );
     } catch (error) {
-      const cause = isRefusedWith(error, "GROUP_SUBSCRIBED_TO_TOPIC") ? stillSubscribed(group, topic) : error;
+      const cause = isRejectedWith(error, "GROUP_SUBSCRIBED_TO_TOPIC") ? stillSubscribed(group, topic) : error;
       if (!(cause instanceof UserError) || done.length === 0) throw cause;
       throw cause.append(`; the offsets in ${someNames(done)} were deleted`);
     }

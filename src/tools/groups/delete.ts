@@ -3,11 +3,11 @@ import { counted } from "../../platform/base/counted.js";
 import { table } from "../../platform/base/table.js";
 import { deleteGroup, isAbsent } from "../../client/admin/groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
-import { refusalIn, UserError } from "../../client/cluster/errors.js";
+import { rejectionIn, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { CommandResult } from "../common/result.js";
 import { lookUpGroup } from "./coordinator.js";
-import { refuseMembers } from "./reset.js";
+import { requireEmptyGroup } from "./reset.js";
 import { unknownGroup } from "./show.js";
 
 /** Validates all groups first, so that nothing is deleted if a name is wrong. */
@@ -20,7 +20,7 @@ export async function deleteGroups(
   for (const group of new Set(names)) {
     const { membership, committed } = await lookUpGroup(client, group);
     if (isAbsent(membership) && committed.size === 0) throw await unknownGroup(client, group);
-    refuseMembers(group, membership, dryRun ? "" : "; nothing was deleted");
+    requireEmptyGroup(group, membership, dryRun ? "" : "; nothing was deleted");
     groups.push({ group, partitions: committed.size });
   }
   const rows = groups.map((one) => [one.group, one.partitions]);
@@ -42,6 +42,6 @@ async function deleteOne(client: KafkaClient, group: string, done: string): Prom
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
     const joined = `group ${group} was not deleted, because a member has joined: stop its consumers first`;
-    throw (refusalIn(error)?.error === "NON_EMPTY_GROUP" ? new UserError(joined, error.fault) : error).append(done);
+    throw (rejectionIn(error)?.error === "NON_EMPTY_GROUP" ? new UserError(joined, error.fault) : error).append(done);
   }
 }

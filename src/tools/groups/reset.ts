@@ -11,7 +11,7 @@ import { commitOffsets, deleteOffsets } from "../../client/admin/committed-offse
 import { type GroupDescription, isAbsent } from "../../client/admin/groups.js";
 import { alterShareGroupOffsets, deleteShareGroupOffsets, memberHasJoined } from "../../client/admin/share-groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
-import { answered, isRefusedWith, UnknownTopic, UserError } from "../../client/cluster/errors.js";
+import { answered, isRejectedWith, UnknownTopic, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/advice.js";
@@ -38,7 +38,7 @@ export interface ResetOptions {
 
 export async function resetGroup(client: KafkaClient, group: string, options: ResetOptions): Promise<CommandResult> {
   const { membership, committed } = await lookUpGroup(client, group);
-  refuseMembers(group, membership, options.dryRun ? "" : "; nothing was changed");
+  requireEmptyGroup(group, membership, options.dryRun ? "" : "; nothing was changed");
   const isNew = isAbsent(membership) && committed.size === 0;
   const isShare = isNew ? options.share === true : membership.type === "share";
   if (options.share === true && !isShare)
@@ -106,7 +106,7 @@ function effectText(group: string, moved: readonly Change[]): string {
 }
 
 /** @throws UserError */
-export function refuseMembers(group: string, { members }: GroupDescription, after: string): void {
+export function requireEmptyGroup(group: string, { members }: GroupDescription, after: string): void {
   if (members.length === 0) return;
   const named = [...new Set(members.map(({ name }) => name))].slice(0, 5).join(", ");
   throw new UserError(
@@ -242,6 +242,6 @@ async function commit(client: KafkaClient, group: string, changes: readonly Chan
       if (deleted.length > 0) await deleteOffsets(coordinator, group, deleted, what);
     });
   } catch (error) {
-    throw isRefusedWith(error, ...JOINED) ? memberHasJoined(group, error) : error;
+    throw isRejectedWith(error, ...JOINED) ? memberHasJoined(group, error) : error;
   }
 }

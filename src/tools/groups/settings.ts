@@ -8,7 +8,7 @@ import {
 import { hasFailed } from "../../client/admin/results.js";
 import type { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, permissionOn } from "../../client/cluster/refusals.js";
+import { rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 
 export type GroupSettings = ReadonlyMap<string, string>;
 
@@ -18,22 +18,23 @@ export const configuredGroups = (client: KafkaClient) => listConfigResources(cli
 /** @returns each group's config overrides, and an error for each group whose configs cannot be read */
 export async function ownSettings(client: KafkaClient, groups: readonly string[]) {
   const settings = new Map<string, GroupSettings>();
-  const refused = new Map<string, UserError>();
+  const rejected = new Map<string, UserError>();
   for (const result of await describeConfigs(client, "group", groups)) {
     const { name: group } = result;
     const own = result.configs.filter(({ source }) => source === "group");
     const right = permissionOn(client, { group }, "describe-configs");
-    if (hasFailed(result)) refused.set(group, refusalOf(`cannot read the settings of group ${group}`, result, right));
+    if (hasFailed(result))
+      rejected.set(group, rejectionOf(`cannot read the settings of group ${group}`, result, right));
     else settings.set(group, new Map(own.map(({ name, value }) => [name, value ?? ""])));
   }
-  return { settings, refused };
+  return { settings, rejected };
 }
 
 /** Sets the configs that the group does not override yet. @returns an error message, or null on success */
 export async function addSettings(client: KafkaClient, group: string, wanted: GroupSettings): Promise<string | null> {
-  const { settings, refused } = await ownSettings(client, [group]);
+  const { settings, rejected } = await ownSettings(client, [group]);
   const missing = [...wanted].filter(([name]) => settings.get(group)?.has(name) === false);
-  return (refused.get(group) ?? (await changeSettings(client, group, missing)))?.message ?? null;
+  return (rejected.get(group) ?? (await changeSettings(client, group, missing)))?.message ?? null;
 }
 
 /** @returns the error, or null on success */
@@ -41,5 +42,5 @@ export async function changeSettings(client: KafkaClient, group: string, configs
   if (configs.length === 0) return null;
   const [result] = await incrementalAlterConfigs(client, [{ type: "group", name: group, configs }]);
   const right = permissionOn(client, { group }, "alter-configs");
-  return hasFailed(result) ? refusalOf(`cannot change the settings of group ${group}`, result, right) : null;
+  return hasFailed(result) ? rejectionOf(`cannot change the settings of group ${group}`, result, right) : null;
 }

@@ -1,7 +1,7 @@
 /** Shared helpers for console forms: parsing fields like command-line options, and building authorization errors. */
 import { UsageError, UserError } from "../../client/cluster/errors.js";
 import type { Permission } from "../../client/cluster/faults.js";
-import { grantAdvice } from "../../client/cluster/refusals.js";
+import { grantAdvice } from "../../client/cluster/error-responses.js";
 
 /** @returns null for an empty field. @throws UsageError that names the field */
 export function typed<T>(field: string, text: string, read: (text: string) => T): T | null {

@@ -23,7 +23,7 @@ import {
   ownersOf,
 } from "../../client/admin/groups.js";
 import { describeHeld, describeShareGroupOffsets, type HeldPartition } from "../../client/admin/share-groups.js";
-import { isRefusedWith, Retriable } from "../../client/cluster/errors.js";
+import { isRejectedWith, Retriable } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { coordinatorOf } from "../../client/cluster/lookups.js";
@@ -147,7 +147,7 @@ async function visibleMembers(visit: Visit, coordinator: KafkaClient, group: str
     try {
       return await describeGroup(coordinator, group);
     } catch (error) {
-      if (!isRefusedWith(error, "TOPIC_AUTHORIZATION_FAILED")) throw error;
+      if (!isRejectedWith(error, "TOPIC_AUTHORIZATION_FAILED")) throw error;
       memory.hidden = { group, untilMs: clock.nowMs() + HIDDEN_MS };
     }
   visit.note("the members are not shown: the group reads topics that this user is not authorized to describe");

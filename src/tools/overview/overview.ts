@@ -5,7 +5,7 @@ import type { Coordination, NodeRow, Overview, OverviewQuery } from "../../proto
 import { hasQuorum } from "../../client/admin/quorum.js";
 import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
 import { askQuorum } from "../voters/election.js";
-import { refusedBrokers } from "../cluster/broker-states.js";
+import { rejectedBrokers } from "../cluster/broker-states.js";
 import { diagnose, outsideProblem, settingFindings, unhealthyText } from "../cluster/diagnosis.js";
 import { activeController } from "../cluster/status-text.js";
 import { reviveAdvice } from "../common/revive.js";
@@ -33,9 +33,9 @@ export async function overview(
   if (state?.isServing === false) return outsideCluster(client, state);
   return visiting(client, memory, async (visit) => {
     const down = visit.cluster.brokers.filter(({ isFenced }) => isFenced);
-    const [seen, refused, revive] = await Promise.all([
+    const [seen, rejected, revive] = await Promise.all([
       survey(visit, null, { wantsTraffic: true, span }),
-      refusedBrokers(client, down),
+      rejectedBrokers(client, down),
       down.length === 0 ? null : reviveAdvice(addressText(client.address)),
     ]);
     const { assessment, troubles } = seen;
@@ -51,7 +51,7 @@ export async function overview(
       answer: seen.quorum,
       replication: seen.replication,
       states,
-      refused,
+      rejected,
       settings,
       revive,
       adviser,

@@ -17,7 +17,7 @@ import { describeTopic } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { UnknownTopic } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf, permissionFor } from "../../client/cluster/refusals.js";
+import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { deletedEarlyNotesFor } from "../cluster/deleted-early.js";
 import { healthOf } from "../cluster/health.js";
 import type { TopicLayout } from "../cluster/layout.js";
@@ -140,7 +140,7 @@ const unknown = (name: string) => new UnknownTopic(`topic ${name} does not exist
 async function rightsOn(client: KafkaClient, name: string): Promise<number> {
   const topic = await describeTopic(client, name, "with-rights");
   if (topic.error === "UNKNOWN_TOPIC_OR_PARTITION" || topic.error === "INVALID_TOPIC_EXCEPTION") throw unknown(name);
-  if (hasFailed(topic)) throw refusalOf(`topic ${name}`, topic, permissionFor(client, "Metadata", name));
+  if (hasFailed(topic)) throw rejectionOf(`topic ${name}`, topic, permissionFor(client, "Metadata", name));
   return topic.rights;
 }
 

@@ -146,11 +146,11 @@ export class Consumer {
     if (this.#memory.lent(filled)) this.#memory.give(new Uint8Array(filled.buffer));
   }
 
-  #onError({ tally }: Consumption, cursor: Cursor, refusal: { readonly errorCode: number }, nowMs: number): void {
+  #onError({ tally }: Consumption, cursor: Cursor, rejection: { readonly errorCode: number }, nowMs: number): void {
     cursor.atMs = nowMs + RETRY_MS;
     tally.retries++;
-    if (errorName(refusal.errorCode) !== "OFFSET_OUT_OF_RANGE")
-      return this.links.noteRefusal("Fetch", cursor.partition, refusal, tally);
+    if (errorName(rejection.errorCode) !== "OFFSET_OUT_OF_RANGE")
+      return this.links.noteRejection("Fetch", cursor.partition, rejection, tally);
     tally.noteError("OFFSET_OUT_OF_RANGE", `partition ${cursor.partition} no longer has offset ${cursor.offset}`);
     const { leaders } = this.links;
     // Retention deleted the offset, or a new leader's log is shorter. Pause until the valid range is known.

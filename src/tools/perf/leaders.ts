@@ -7,7 +7,7 @@ import type { Uuid } from "../../platform/base/ids.js";
 import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
-import { errorOf, permissionFor } from "../../client/cluster/refusals.js";
+import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { listTopicOffsets } from "../../client/admin/offsets.js";
 

@@ -1,7 +1,7 @@
 /** A producer's or consumer's connections to each leader. Lost connections are reopened in the background. */
 import { isRetriable } from "../../client/connection/retriable.js";
 import { errorName } from "../../protocol/wire/errors.js";
-import { errorOf, type Refusal, permissionFor } from "../../client/cluster/refusals.js";
+import { errorOf, type Rejection, permissionFor } from "../../client/cluster/error-responses.js";
 import { KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
 import type { Leaders } from "./leaders.js";
@@ -111,14 +111,14 @@ export class Links {
   }
 
   /** Counts a partition-level error. @throws UserError unless it is retriable */
-  noteRefusal(api: "Produce" | "Fetch", partition: number, refusal: Refusal, tally: Tally): void {
+  noteRejection(api: "Produce" | "Fetch", partition: number, rejection: Rejection, tally: Tally): void {
     const { topic } = this.leaders;
-    const name = errorName(refusal.errorCode);
+    const name = errorName(rejection.errorCode);
     const advice = /^(MESSAGE|RECORD_LIST)_TOO_LARGE$/.test(name)
       ? "; lower --batch-size or --size, or raise the topic's max.message.bytes (--config)"
       : "";
     const right = permissionFor(this.leaders.cluster, api, topic);
-    const { message, fault } = errorOf(`partition ${partition} of ${topic}`, refusal, right).append(advice);
+    const { message, fault } = errorOf(`partition ${partition} of ${topic}`, rejection, right).append(advice);
     tally.noteError(name, message);
     if (!isRetriable(name)) throw new UserError(message, fault);
     this.leaders.invalidate();

@@ -154,7 +154,7 @@ class Producer {
         this.#progressMs = nowMs;
         this.of.onAcknowledged(batch.slice, batch.bytes, nowMs);
       } else {
-        links.noteRefusal("Produce", batch.slice.partition, result, tally);
+        links.noteRejection("Produce", batch.slice.partition, result, tally);
         this.#retry(batch);
       }
     }

@@ -12,7 +12,7 @@ import { ClusterClient, withClusterClient } from "../../client/cluster/cluster-c
 import { deleteShown } from "../common/delete-shown.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { describeLogDirs, mayDescribeLogDirs } from "../../client/admin/log-dirs.js";
-import { errorOf, permissionFor } from "../../client/cluster/refusals.js";
+import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";
 import type { Leaders } from "./leaders.js";
 import type { PerfOptions } from "./options.js";
 import { spareBytes } from "./plan.js";

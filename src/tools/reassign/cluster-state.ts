@@ -5,7 +5,7 @@ import { hasFailed, type Result } from "../../client/admin/results.js";
 import { describeTopics } from "../../client/admin/topics.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { errorOf, refusalOf } from "../../client/cluster/refusals.js";
+import { errorOf, rejectionOf } from "../../client/cluster/error-responses.js";
 import { byPartition, partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { isRetriable, remedyFor } from "../../client/connection/retriable.js";
 import type { CandidateBroker, PlacedPartition } from "./placement.js";
@@ -93,7 +93,7 @@ export async function clusterState(cluster: ClusterClient): Promise<ClusterState
 /** Reassignments that are under way. */
 export async function movingPartitions(cluster: ClusterClient): Promise<readonly Reassignment[]> {
   const listed = await untilDecided(cluster, listPartitionReassignments, (result) => [result]);
-  if (hasFailed(listed)) throw refusalOf("cannot list the moves in progress", { error: listed.error });
+  if (hasFailed(listed)) throw rejectionOf("cannot list the moves in progress", { error: listed.error });
   return listed.reassignments;
 }
 

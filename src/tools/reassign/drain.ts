@@ -44,7 +44,7 @@ export async function drainBrokers(
     let moved = 0;
     for (let round = 0; ; round++) {
       const seen = await clusterState(cluster);
-      if (round === 0) refuseUnknown(seen, ids);
+      if (round === 0) rejectUnknown(seen, ids);
       const moves = drainMoves(seen, leaving);
       const open = seen.brokers.filter(({ id, isCordoned }) => leaving.has(id) && !isCordoned);
       const cordons = open.map(({ id }): ConfigChange => ({
@@ -140,7 +140,7 @@ async function removeCordon(cluster: ClusterClient, ids: readonly number[]): Pro
   while (!(await isUncordoned()) && cluster.clock.nowMs() < untilMs) await cluster.clock.sleep(LOOK_MS);
 }
 
-function refuseUnknown({ brokers, partitions }: ClusterState, ids: readonly number[]): void {
+function rejectUnknown({ brokers, partitions }: ClusterState, ids: readonly number[]): void {
   const known = new Set([
     ...brokers.map(({ id }) => id),
     ...partitions.flatMap(({ replicas, removing }) => [...replicas, ...removing]),

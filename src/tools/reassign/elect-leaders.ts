@@ -8,7 +8,7 @@ import { describeMetadata, type PartitionDescription } from "../../client/admin/
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UnknownTopic } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { errorOf, refusalOf, permissionOn, permissionFor } from "../../client/cluster/refusals.js";
+import { errorOf, rejectionOf, permissionOn, permissionFor } from "../../client/cluster/error-responses.js";
 import { retryFor, SHORT } from "../../client/cluster/retry.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import type { CommandResult } from "../common/result.js";
@@ -71,7 +71,7 @@ async function partitionsOf(cluster: ClusterClient, names: readonly string[] | n
   return topics.flatMap((topic) => {
     if (topic.error === "UNKNOWN_TOPIC_OR_PARTITION") throw new UnknownTopic(`topic ${topic.name} does not exist`);
     if (topic.error !== "NONE")
-      throw refusalOf(`topic ${topic.name}`, topic, permissionFor(cluster, "Metadata", topic.name));
+      throw rejectionOf(`topic ${topic.name}`, topic, permissionFor(cluster, "Metadata", topic.name));
     return topic.partitions;
   });
 }

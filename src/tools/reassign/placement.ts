@@ -97,7 +97,7 @@ export function planDrain(
   const concerned = held
     .filter(({ replicas }) => replicas.some((id) => leaving.has(id)))
     .sort((a, b) => b.bytes - a.bytes);
-  refuseFactors(concerned, candidates, leaving);
+  checkReplicationFactors(concerned, candidates, leaving);
   const tries = [byReplicas, byDiskUsage].map((order) =>
     drainedBy(held, concerned, candidates, new Racks(brokers), leaving, order),
   );
@@ -178,7 +178,7 @@ function least<T>(among: readonly T[], of: (one: T) => readonly number[]): T | n
   return best?.one ?? null;
 }
 
-function refuseFactors(
+function checkReplicationFactors(
   concerned: readonly PlacedPartition[],
   candidates: readonly CandidateBroker[],
   leaving: ReadonlySet<number>,

@@ -9,7 +9,7 @@ import { hasFailed } from "../../client/admin/results.js";
 import { describeMetadata } from "../../client/admin/topics.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { unchangedCommand } from "../../client/cluster/fault-text.js";
-import { refusalOf } from "../../client/cluster/refusals.js";
+import { rejectionOf } from "../../client/cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/advice.js";
 import { logDirectories, movingPartitions, type PartitionState, untilDecided } from "./cluster-state.js";
@@ -85,9 +85,9 @@ async function submit(cluster: ClusterClient, targets: readonly ReassignmentTarg
     (client) => alterPartitionReassignments(client, targets),
     (whole) => [whole, ...whole.partitions],
   );
-  if (hasFailed(result)) throw refusalOf("cannot move partitions", result);
+  if (hasFailed(result)) throw rejectionOf("cannot move partitions", result);
   const failure = result.partitions.find(({ error }) => !IGNORED.includes(error));
-  if (failure !== undefined) throw refusalOf(`cannot move ${partitionKey(failure)}`, failure);
+  if (failure !== undefined) throw rejectionOf(`cannot move ${partitionKey(failure)}`, failure);
 }
 
 async function waitForMoves(cluster: ClusterClient, portion: readonly Move[], progress: Progress): Promise<void> {

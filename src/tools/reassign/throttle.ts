@@ -7,7 +7,7 @@ import { type ConfigChange, configValues, incrementalAlterConfigs } from "../../
 import { hasFailed } from "../../client/admin/results.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf } from "../../client/cluster/refusals.js";
+import { rejectionOf } from "../../client/cluster/error-responses.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { brokerConfigs } from "../cluster/settings.js";
 import { clusterState, untilDecided } from "./cluster-state.js";
@@ -23,7 +23,7 @@ export async function alterSettings(cluster: ClusterClient, all: readonly Config
   const alter = (client: KafkaClient) => incrementalAlterConfigs(client, changes);
   for (const [i, result] of (await untilDecided(cluster, alter, (results) => results)).entries())
     if (hasFailed(result) && result.error !== "UNKNOWN_TOPIC_OR_PARTITION")
-      throw refusalOf(`cannot change the settings of ${changes[i]?.type} ${changes[i]?.name}`, result);
+      throw rejectionOf(`cannot change the settings of ${changes[i]?.type} ${changes[i]?.name}`, result);
 }
 
 /** The throttled replicas of a topic: none, `*` for all, or a list. */

@@ -1,7 +1,7 @@
 /** One Fetch request to a leader, and the records in its response. */
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { errorOf, permissionFor } from "../../client/cluster/refusals.js";
+import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Uuid } from "../../platform/base/ids.js";

@@ -1,10 +1,10 @@
 /** A consumer group member. It uses the classic protocol, which all clients and brokers support. */
 import { commitOffsets, fetchOffsets } from "../../client/admin/committed-offsets.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered, isRefusedWith, Retriable, UserError } from "../../client/cluster/errors.js";
+import { answered, isRejectedWith, Retriable, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { coordinatorOf } from "../../client/cluster/lookups.js";
-import { errorOf, type Refusal, permissionFor } from "../../client/cluster/refusals.js";
+import { errorOf, type Rejection, permissionFor } from "../../client/cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { quoted } from "../../platform/format/shell.js";
@@ -33,7 +33,7 @@ const MEMBERS_SINCE = 3;
 
 /** Whether the error means that the member has to join again. */
 export const mustRejoin = (error: unknown): boolean =>
-  isRefusedWith(error, "REBALANCE_IN_PROGRESS", "ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID");
+  isRejectedWith(error, "REBALANCE_IN_PROGRESS", "ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID");
 
 /** Each method makes one attempt, and throws Retriable while the coordinator moves. */
 export class GroupMember {
@@ -153,7 +153,7 @@ export class GroupMember {
     return new Map(topics.map(({ name, partitions }) => [name ?? "", partitions.length]));
   }
 
-  #check(response: Refusal): void {
+  #check(response: Rejection): void {
     const name = errorName(response.errorCode);
     if (name === "NONE") return;
     if (name === "UNKNOWN_MEMBER_ID") this.#memberId = "";

@@ -90,17 +90,17 @@ export class Rounds {
     if (failure !== null) this.#producer.close(failure);
     else if (outcomes.every((outcome) => outcome === undefined || outcome.kind === "written"))
       return tally.passed(lines.length);
-    const refused: { readonly number: number; readonly reason: string }[] = [];
+    const rejected: { readonly number: number; readonly reason: string }[] = [];
     for (const [i, { number }] of lines.entries()) {
       const outcome = outcomes[i];
       if (outcome?.kind === "written") tally.acknowledged.add(number);
-      else if (outcome?.kind === "refused") refused.push({ number, reason: outcome.reason });
+      else if (outcome?.kind === "refused") rejected.push({ number, reason: outcome.reason });
       else if (outcome?.kind === "failed") {
         failure ??= outcome.error;
         if (outcome.isInDoubt) tally.unknown.add(number);
       }
     }
-    const reasons = [...groupBy(refused, ({ reason }) => reason)].map(
+    const reasons = [...groupBy(rejected, ({ reason }) => reason)].map(
       ([reason, ones]) => `${tally.names(spansOf(ones.map(({ number }) => number)))}: ${withAdvice(reason)}`,
     );
     throw failure ?? new UserError(reasons.join("\n  "));

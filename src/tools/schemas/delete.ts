@@ -41,7 +41,7 @@ export async function deleteSchemas(
   const rows = [];
   for (const number of versions) {
     const { id, type } = await registry.version(subject, number, { deleted: true });
-    if (live.includes(number)) await refuseReferenced(registry, subject, number, versions);
+    if (live.includes(number)) await rejectReferenced(registry, subject, number, versions);
     rows.push([subject, number, id, type]);
   }
   const shown = table(["SUBJECT", "VERSION", "ID", "TYPE"], rows);
@@ -70,7 +70,7 @@ export async function deleteSchemas(
 }
 
 /** @param doomed the subject's versions that are also being deleted */
-async function refuseReferenced(registry: RegistryClient, subject: string, version: number, doomed: readonly number[]) {
+async function rejectReferenced(registry: RegistryClient, subject: string, version: number, doomed: readonly number[]) {
   const ids = await registry.referencedBy(subject, version);
   const users = [];
   for (const id of ids) users.push(...((await unlessMissing(registry.versionsOfId(id))) ?? []));

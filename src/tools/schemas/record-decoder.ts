@@ -5,7 +5,7 @@
  *
  * The decoder never throws for a bad record, and queries the registry only for records that have a schema id.
  */
-import { NoRegistry, RegistryRefusal, unlessMissing } from "../../client/schemas/errors.js";
+import { NoRegistry, RegistryResponseError, unlessMissing } from "../../client/schemas/errors.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import type { Schema } from "../../client/schemas/responses.js";
 import { errorMessage, isPromise } from "../../platform/base/realm.js";
@@ -152,7 +152,7 @@ export class RecordDecoder {
     try {
       return await this.registry.schemaById(id, subject);
     } catch (error) {
-      if (!(error instanceof RegistryRefusal) || error.status >= 500) throw error;
+      if (!(error instanceof RegistryResponseError) || error.status >= 500) throw error;
       // The message may quote the subject, which may have any name.
       if (SCHEMA_CONTEXT.test(error.detail.replaceAll(subject ?? "", ""))) throw new SchemaError(error.detail);
       if (subject === undefined || (error.status !== 404 && error.status !== 403)) throw error;
@@ -179,7 +179,7 @@ function cacheKey(id: SchemaId, subject: string | undefined): SchemaId {
 function causeOf(error: unknown): Failure["cause"] {
   if (error instanceof NoRegistry) return "no-registry";
   if (error instanceof SchemaError) return "invalid-schema";
-  if (!(error instanceof RegistryRefusal)) return "unavailable";
+  if (!(error instanceof RegistryResponseError)) return "unavailable";
   if (error.status === 403) return "denied";
   return error.code > 40400 && error.code < 40500 ? "invalid-schema" : "unavailable"; // a reference is missing
 }

@@ -6,7 +6,7 @@
 import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { someNames } from "../../platform/format/lists.js";
-import type { Findings, Refusal } from "./types.js";
+import type { Findings, Rejection } from "./types.js";
 
 const CAUSES = {
   retention: {
@@ -120,7 +120,7 @@ function totalText(losses: readonly Loss[]): string {
 /** Returns an error for each cause with losses that are not accepted, and a warning for those that are. */
 export function decideLosses(losses: readonly Loss[], names: readonly string[], step: "takeover" | "finish"): Findings {
   const accepted = new Set(names);
-  const refusals: Refusal[] = [];
+  const rejections: Rejection[] = [];
   const notes: string[] = [];
   for (const [cause, all] of groupBy(losses, (loss) => loss.cause)) {
     const { what, fix } = CAUSES[cause];
@@ -135,7 +135,10 @@ export function decideLosses(losses: readonly Loss[], names: readonly string[], 
       step === "finish"
         ? ""
         : " (as a setting: kontiki.takeover.accept.loss; in a container: KONTIKI_TAKEOVER_ACCEPT_LOSS; in the chart: takeover.acceptLoss)";
-    refusals.push({ code: cause, message: `${describe(open)}. ${fix}. To accept the loss, add ${option}${elsewhere}` });
+    rejections.push({
+      code: cause,
+      message: `${describe(open)}. ${fix}. To accept the loss, add ${option}${elsewhere}`,
+    });
   }
-  return { refusals, notes };
+  return { refusals: rejections, notes };
 }

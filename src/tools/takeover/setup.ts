@@ -31,10 +31,10 @@ import { lonePorts, quorumOverlay, VOTERS, votersText } from "./settings/new-quo
 import { withoutOldSettings } from "./settings/old-settings.js";
 import { type Given, originOf, type Owner, ownerOf, type Places, placesOf } from "./settings/places.js";
 import {
-  TakeoverRefused,
+  TakeoverRejected,
   type Findings,
   type Origin,
-  type Refusal,
+  type Rejection,
   type TakeoverSetup,
   type Values,
   type Voter,
@@ -64,7 +64,7 @@ const KAFKA_FILE = "kontiki.takeover.settings";
 const NO_FINDINGS: Findings = { refusals: [], notes: [] };
 const LOOPBACK = "127.0.0.1";
 
-/** Writes nothing. @throws SettingsError, TakeoverRefused */
+/** Writes nothing. @throws SettingsError, TakeoverRejected */
 export async function prepareTakeover(
   world: SetupWorld,
   source: SettingsSource,
@@ -78,7 +78,7 @@ export async function prepareTakeover(
   const record = await readRecord(world.disk, places);
   const origin = record?.origin ?? originOf(owner, apart ?? own);
   const old = withoutOldSettings(own, origin);
-  if (record === null && old.refusals.length > 0) throw new TakeoverRefused(old.refusals);
+  if (record === null && old.refusals.length > 0) throw new TakeoverRejected(old.refusals);
   const isNew = record === null && (owner?.writer !== "kontiki" || origin === "kontiki-zookeeper");
   const isKafkas = isNew && apart === null && origin !== "kontiki-zookeeper";
   const ignored = ignoredSettings(new Map([...own].filter(([name]) => isKafkas && !(name in old.overlay))));
@@ -96,7 +96,7 @@ export async function prepareTakeover(
   const kafka = apart ?? resolved(unescaped(given, overlay, source), source.environment);
   const { config, warnings, warningCodes } = settle(source, given, places, overlay);
   if (options.voters !== undefined && votersText(options.voters) !== votersText(config.voters))
-    throw refusal(
+    throw rejection(
       "other-voters",
       `--voters differs from ${votersText(config.voters)}, which ${record === null ? "the settings specify: remove either the option or the setting" : 'this takeover was started with: omit --voters, or run "kontiki takeover undo" first'}`,
     );
@@ -172,7 +172,7 @@ function unescaped({ values: given, places }: GivenSettings, overlay: Overlay, s
 }
 
 /** Kafka does not start with PLAIN but without a JAAS configuration, so it had one that was not given here. */
-function missingUsers({ listeners }: NodeConfig): readonly Refusal[] {
+function missingUsers({ listeners }: NodeConfig): readonly Rejection[] {
   return listeners
     .filter(({ security: { sasl } }) => sasl?.mechanisms.includes("PLAIN") === true && sasl.plainUsers === null)
     .map(({ name }) => ({
@@ -202,7 +202,7 @@ function idOf(own: Given, owner: Owner | null, recorded: number | null, places: 
   const id = givenId(own) ?? owner?.nodeId ?? recorded;
   if (id === null) throw nothingIn(places);
   if (owner?.nodeId != null && owner.nodeId !== id)
-    throw refusal(
+    throw rejection(
       "other-node",
       `${owner.path} belongs to node ${owner.nodeId}, but these are the settings of node ${id}: use the settings of node ${owner.nodeId}`,
     );
@@ -241,7 +241,7 @@ async function quorumOf(world: SetupWorld, node: Node, options: SetupOptions): P
     all.some((voter) => voter.id === id) &&
     !/controller/.test(own.get("process.roles") ?? "")
   )
-    throw refusal(
+    throw rejection(
       "broker-role",
       `node ${id} will become a voter of the quorum: remove process.roles from its settings`,
     );
@@ -276,7 +276,7 @@ async function freePort(network: Network, own: Given): Promise<number> {
       if (!(error instanceof NetworkFault) || error.code !== "address-in-use") throw error;
     }
   }
-  throw refusal("no-port", "no port is free for the controller: specify a port with --voters");
+  throw rejection("no-port", "no port is free for the controller: specify a port with --voters");
 }
 
 function settle(source: SettingsSource, given: GivenSettings, places: Places, overlay: Overlay) {
@@ -291,18 +291,18 @@ function settle(source: SettingsSource, given: GivenSettings, places: Places, ov
   } catch (error) {
     if (!(error instanceof SettingsError)) throw error;
     const lines = error.message.split("\n");
-    throw new TakeoverRefused(
+    throw new TakeoverRejected(
       lines.map((line) => ({ code: "settings", message: `the node would not start: ${line}` })),
     );
   }
 }
 
-function nothingIn(places: Places): TakeoverRefused {
+function nothingIn(places: Places): TakeoverRejected {
   const paths = [...new Set(allFolders(places).map(({ from }) => from))].join(", ");
-  return refusal(
+  return rejection(
     "no-data",
     `found nothing to take over in ${paths}, which has no meta.properties: check that these are the broker's settings, that they include log.dirs, and, in a container, that Kafka's volume is mounted there`,
   );
 }
 
-const refusal = (code: string, message: string) => new TakeoverRefused([{ code, message }]);
+const rejection = (code: string, message: string) => new TakeoverRejected([{ code, message }]);

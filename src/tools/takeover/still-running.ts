@@ -11,7 +11,7 @@ import { isWildcard, readListeners, type Address } from "../../node/addresses.js
 import { dialOnce } from "../../platform/world/dial-once.js";
 import type { Disk } from "../../platform/world/disk.js";
 import type { World } from "../../platform/world/world.js";
-import type { Findings, Refusal, TakeoverSetup } from "./types.js";
+import type { Findings, Rejection, TakeoverSetup } from "./types.js";
 import { WARNING } from "./warnings.js";
 
 type Where = Pick<TakeoverSetup, "folders" | "metadata">;
@@ -31,26 +31,26 @@ export async function stillRunning(
 ): Promise<Findings> {
   const { disk, clock, network } = world;
   const name = setup.origin === "kontiki-zookeeper" ? "Kontiki" : "Kafka";
-  const refuse = (sign: string): Findings => ({ refusals: [running(name, sign)], notes: [] });
+  const reject = (sign: string): Findings => ({ refusals: [running(name, sign)], notes: [] });
 
   const leftLocks: { readonly path: string; readonly isHeld: boolean | null }[] = [];
   for (const path of kafkaFolders(setup).map((folder) => `${folder}/${LOCK}`)) {
     if (await disk.exists(path)) leftLocks.push({ path, isHeld: (await disk.isLocked?.(path)) ?? null });
   }
   const held = leftLocks.find(({ isHeld }) => isHeld === true);
-  if (held !== undefined) return refuse(`a process holds the lock ${held.path}`);
+  if (held !== undefined) return reject(`a process holds the lock ${held.path}`);
 
   const addresses = ownAddresses(setup.kafkaSettings);
   const ends = await Promise.all(addresses.map((address) => dialOnce(network, address, DIAL_MS)));
   const open = addresses[ends.indexOf(null)];
   if (open !== undefined)
-    return refuse(`a process is listening on ${open.host}:${open.port}, one of the configured listeners`);
+    return reject(`a process is listening on ${open.host}:${open.port}, one of the configured listeners`);
 
   if (leftLocks.length === 0) return { refusals: [], notes: [] };
   const before = await filesStamp(disk, setup);
   await clock.sleep(WATCH_MS);
   if ((await filesStamp(disk, setup)) !== before)
-    return refuse(`files in ${kafkaFolders(setup).join(", ")} are still changing`);
+    return reject(`files in ${kafkaFolders(setup).join(", ")} are still changing`);
 
   const unknown = leftLocks.find(({ isHeld }) => isHeld === null);
   if (unknown === undefined) return { refusals: [], notes: [] };
@@ -58,7 +58,7 @@ export async function stillRunning(
   return { refusals: [], notes: [note] };
 }
 
-function running(name: string, sign: string): Refusal {
+function running(name: string, sign: string): Rejection {
   return {
     code: "kafka-running",
     message: `${name} is still running: ${sign}. Stop ${name} on every node, and prevent it from restarting`,

@@ -4,7 +4,7 @@ import { SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
 import type { StoredUsers } from "../access/stored-users.js";
 import { readKraft } from "./kraft/read-kraft.js";
 import { METADATA_FOLDER } from "./logs/kafka-folder.js";
-import { type KafkaCluster, TakeoverRefused } from "./types.js";
+import { type KafkaCluster, TakeoverRejected } from "./types.js";
 import { readZooKeeper } from "./zookeeper/read-zookeeper.js";
 
 /** These problems prevent a takeover, but do not affect the users that were read. */
@@ -17,11 +17,11 @@ export interface UsersSource {
   readonly zookeeperData?: readonly string[] | undefined;
 }
 
-/** @throws TakeoverRefused */
+/** @throws TakeoverRejected */
 export async function readStoredUsers(world: World, source: UsersSource): Promise<StoredUsers> {
-  const { clusterId, kept, refusals } = await readCluster(world, source);
-  const serious = refusals.filter(({ code }) => !HARMLESS.has(code));
-  if (serious.length > 0) throw new TakeoverRefused(serious);
+  const { clusterId, kept, refusals: rejections } = await readCluster(world, source);
+  const serious = rejections.filter(({ code }) => !HARMLESS.has(code));
+  if (serious.length > 0) throw new TakeoverRejected(serious);
   const credentials = kept.flatMap(({ type, name: user, values }) =>
     SCRAM_MECHANISMS.flatMap((mechanism) => {
       const credential = type === "user" ? values[mechanism] : undefined;

@@ -10,7 +10,7 @@ import type { Disk } from "../../platform/world/disk.js";
 import { readText } from "./record.js";
 import type { Agreement } from "./steps/agreement.js";
 import { pack, unpack } from "./steps/line.js";
-import { refuse } from "./steps/refusals.js";
+import { rejectTakeover } from "./steps/rejections.js";
 import type { NodeBuilt } from "./types.js";
 
 export const PLAN_FILE = "takeover-plan";
@@ -41,13 +41,13 @@ export interface LogEnd {
   readonly markers?: number;
 }
 
-/** @throws TakeoverRefused if the file is corrupt */
+/** @throws TakeoverRejected if the file is corrupt */
 export async function readPlan(disk: Disk, folder: string): Promise<StoredPlan | null> {
   const path = `${folder}/${PLAN_FILE}`;
   const bytes = await disk.readFile(path);
   if (bytes === null) return null;
   const advice = 'run "kontiki takeover undo" on every node, and repeat the takeover';
-  return unpack<StoredPlan>(bytes) ?? refuse("plan-damaged", `${path} is corrupt: ${advice}`);
+  return unpack<StoredPlan>(bytes) ?? rejectTakeover("plan-damaged", `${path} is corrupt: ${advice}`);
 }
 
 export function writePlan(disk: Disk, folder: string, stored: StoredPlan): Promise<void> {

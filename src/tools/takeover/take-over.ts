@@ -19,7 +19,7 @@ import { joinRunning } from "./steps/late-node.js";
 import { homeOf, LocalNode, occupiedFolders } from "./steps/local-node.js";
 import { followFounder } from "./steps/member.js";
 import type { TakeoverOptions, TakeoverOutcome } from "./steps/options.js";
-import { noData, refuse } from "./steps/refusals.js";
+import { noData, rejectTakeover } from "./steps/rejections.js";
 import { Lookout } from "./steps/running-cluster.js";
 import { lookAtSource, surveyNode } from "./steps/survey-node.js";
 import { removePlan } from "./stored.js";
@@ -34,13 +34,16 @@ const FIRST_LOOK_MS = 1_000;
  * Waits indefinitely for the other nodes. On return, this node may start. After a crash or disk error, the same call
  * resumes the takeover.
  *
- * @throws TakeoverRefused, DiskFault
+ * @throws TakeoverRejected, DiskFault
  */
 export async function takeOver(world: World, setup: TakeoverSetup, options: TakeoverOptions): Promise<TakeoverOutcome> {
   const { disk } = world;
   const record = await readRecord(disk, setup);
   if (record?.state === "undoing")
-    refuse("undoing", 'a rollback to Kafka was started but has not completed: run "kontiki takeover undo" again first');
+    rejectTakeover(
+      "undoing",
+      'a rollback to Kafka was started but has not completed: run "kontiki takeover undo" again first',
+    );
   if (record !== null && record.state !== "begun" && record.state !== "built") {
     await removePlan(disk, homeOf(setup));
     return { did: "already", report: null, notes: [] };
@@ -69,7 +72,7 @@ async function takePart(node: LocalNode): Promise<"taken-over" | "joined"> {
   if (lookout.found === null) {
     const founder = founderOf(setup.voters, options.without);
     if (founder === null)
-      refuse("no-quorum", "--without excludes every voter: a majority of the voters must participate");
+      rejectTakeover("no-quorum", "--without excludes every voter: a majority of the voters must participate");
     if (founder.id === setup.nodeId) await new Gathering(node, lookout).run();
     else await followFounder(node, founder, lookout);
   }
@@ -82,17 +85,17 @@ async function takePart(node: LocalNode): Promise<"taken-over" | "joined"> {
 export async function dryRun(world: World, setup: TakeoverSetup, options: TakeoverOptions): Promise<TakeoverReport> {
   const source = await lookAtSource(world.disk, setup);
   const record = await readRecord(world.disk, setup);
-  if (record !== null && record.state !== "begun" && record.state !== "built") refuse("taken-over", TAKEN_OVER);
+  if (record !== null && record.state !== "begun" && record.state !== "built") rejectTakeover("taken-over", TAKEN_OVER);
   // Read the time first: the scan may take hours, during which Kafka deletes segments that were already scanned.
   const nowMs = world.clock.wallMs();
   const { survey } = await surveyNode(world, setup, { ...options, source, isDryRun: true });
-  const refusals = [
+  const rejections = [
     ...(source.kind === "kafka" ? [] : [noData(setup)]),
     ...survey.refusals,
     ...(await occupiedFolders(world, setup, record)),
   ];
   const { without, acceptLoss } = options;
-  return decidePlan([{ ...survey, refusals }], { without, acceptLoss, nowMs, isDryRun: true }).report;
+  return decidePlan([{ ...survey, refusals: rejections }], { without, acceptLoss, nowMs, isDryRun: true }).report;
 }
 
 const TAKEN_OVER =

@@ -12,22 +12,22 @@ import type { NodeId, Uuid } from "../../platform/base/ids.js";
 import type { KeptType } from "../../controller/metadata/image.js";
 
 /** A reason why the takeover cannot proceed. The message describes the problem and a workaround. */
-export interface Refusal {
+export interface Rejection {
   /** A machine-readable code, such as "tiered-topic". */
   readonly code: string;
   readonly message: string;
 }
 
-export class TakeoverRefused extends Error {
+export class TakeoverRejected extends Error {
   override readonly name = "TakeoverRefused";
-  constructor(readonly refusals: readonly Refusal[]) {
+  constructor(readonly refusals: readonly Rejection[]) {
     super(refusals.map(({ message }) => message).join("\n"));
   }
 }
 
 /** The results of a step: errors that prevent the takeover, and notes for the user. */
 export interface Findings {
-  readonly refusals: readonly Refusal[];
+  readonly refusals: readonly Rejection[];
   readonly notes: readonly string[];
 }
 

@@ -7,7 +7,7 @@ import { UserError } from "../../client/cluster/errors.js";
 import { SEE_CHECK } from "../../client/cluster/fault-text.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { grantAdvice, refusalOf, permissionOn } from "../../client/cluster/refusals.js";
+import { grantAdvice, rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { noteDuring, type ProgressLine } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
 import { type NodeTrace, traceReport } from "./report.js";
@@ -61,6 +61,6 @@ async function ask(node: number, client: KafkaClient, options: TraceOptions): Pr
   const advice = trace.error === "CLUSTER_AUTHORIZATION_FAILED" ? grantAdvice(right) : "";
   throw new UserError(
     `cannot trace node ${node}: ${trace.message ?? trace.error}${advice}`,
-    refusalOf("", trace, right).fault,
+    rejectionOf("", trace, right).fault,
   );
 }

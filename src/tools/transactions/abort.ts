@@ -7,7 +7,7 @@ import { durationText } from "../../platform/format/durations.js";
 import { initProducerId } from "../../client/admin/producers.js";
 import { describeTransactions, writeAbortMarker } from "../../client/admin/transactions.js";
 import { type ClusterConnections, withAllBrokers } from "../../client/cluster/cluster-client.js";
-import { refusalIn, Retriable, UserError } from "../../client/cluster/errors.js";
+import { rejectionIn, Retriable, UserError } from "../../client/cluster/errors.js";
 import { CHECK_ADVICE } from "../../client/cluster/fault-text.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { SHORT } from "../../client/cluster/retry.js";
@@ -61,14 +61,14 @@ async function fence(client: KafkaClient, transactionalId: string, coordinator: 
       return null;
     } catch (error) {
       // Return a broker's error to avoid an automatic retry: each request may fence a newly started producer.
-      if (error instanceof UserError && refusalIn(error) !== null) return error;
+      if (error instanceof UserError && rejectionIn(error) !== null) return error;
       throw error;
     }
   };
   for (const untilMs = clock.nowMs() + ABORTED_MS; clock.nowMs() < untilMs; await clock.sleep(SHORT.everyMs)) {
-    const refusal = await withAllBrokers(client, attempt);
-    if (refusal === null) return;
-    if (refusalIn(refusal)?.error !== "CONCURRENT_TRANSACTIONS") throw refusal;
+    const rejection = await withAllBrokers(client, attempt);
+    if (rejection === null) return;
+    if (rejectionIn(rejection)?.error !== "CONCURRENT_TRANSACTIONS") throw rejection;
   }
   throw new UserError(
     `${transactionalId} is being aborted, and markers are still missing; "kontiki transactions describe ${transactionalId}" shows where`,

@@ -9,11 +9,11 @@ import {
 } from "../../client/admin/transactions.js";
 import type { ClusterConnections } from "../../client/cluster/cluster-client.js";
 import { type CoordinatorList, listAtCoordinators, TRANSACTIONS } from "../../client/cluster/coordinator-lists.js";
-import { isRefusedWith, Retriable, UsageError, UserError } from "../../client/cluster/errors.js";
+import { isRejectedWith, Retriable, UsageError, UserError } from "../../client/cluster/errors.js";
 import { silenceText } from "../../client/cluster/fault-text.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { errorOf } from "../../client/cluster/refusals.js";
+import { errorOf } from "../../client/cluster/error-responses.js";
 
 const STATES = "Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit and CompleteAbort";
 
@@ -31,7 +31,7 @@ export async function listTransactions(
     TRANSACTIONS,
     async (client, coordinator) => {
       const { transactions, unknownStates } = await listAt(client, coordinator, filters).catch((error: unknown) => {
-        if (!isRefusedWith(error, "INVALID_REGULAR_EXPRESSION")) throw error;
+        if (!isRejectedWith(error, "INVALID_REGULAR_EXPRESSION")) throw error;
         throw new UsageError(`--pattern: ${filters.pattern} is not a regular expression`, error.fault);
       });
       if (unknownStates.length === 0) return transactions;

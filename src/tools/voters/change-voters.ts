@@ -5,7 +5,7 @@ import { addRaftVoter, type Quorum, removeRaftVoter } from "../../client/admin/q
 import { hasFailed, type Result } from "../../client/admin/results.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { Address, KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf } from "../../client/cluster/refusals.js";
+import { rejectionOf } from "../../client/cluster/error-responses.js";
 import type { CommandResult } from "../common/result.js";
 import { askQuorum } from "./election.js";
 
@@ -34,7 +34,7 @@ export async function addVoter(
   const listeners = known === null ? (quorum.listeners.get(id) ?? []) : [{ name: "CONTROLLER", ...known.at }];
   const answer = await addRaftVoter(client, { id, directory, listeners }, CATCH_UP_MS);
   if (answer.error === "DUPLICATE_VOTER") return shown(id, "is already a voter", voters.length);
-  if (hasFailed(answer)) throw refused(`cannot make node ${id} a voter`, answer);
+  if (hasFailed(answer)) throw voterChangeError(`cannot make node ${id} a voter`, answer);
   return shown(id, "is now a voter", voters.length + 1);
 }
 
@@ -48,7 +48,7 @@ export async function removeVoter(client: KafkaClient, id: number): Promise<Comm
     throw new UserError(
       `node ${id} is not a voter but still replicates the metadata log: stop it, wait a moment, then remove it`,
     );
-  if (hasFailed(answer)) throw refused(`cannot remove voter ${id}`, answer);
+  if (hasFailed(answer)) throw voterChangeError(`cannot remove voter ${id}`, answer);
   return shown(id, "is no longer a voter", voters.filter((member) => member.id !== id).length);
 }
 
@@ -68,9 +68,9 @@ async function ledQuorum(client: KafkaClient): Promise<Quorum> {
   return answer.quorum;
 }
 
-function refused(what: string, result: Result): UserError {
-  const refusal = refusalOf(what, result);
-  if (result.error !== "REQUEST_TIMED_OUT") return refusal;
+function voterChangeError(what: string, result: Result): UserError {
+  const rejection = rejectionOf(what, result);
+  if (result.error !== "REQUEST_TIMED_OUT") return rejection;
   const detail = result.message ?? "the request timed out";
-  return new UserError(`the outcome is unknown (check with "kontiki voters"): ${detail}`, refusal.fault);
+  return new UserError(`the outcome is unknown (check with "kontiki voters"): ${detail}`, rejection.fault);
 }

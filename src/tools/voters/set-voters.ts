@@ -11,7 +11,7 @@ import { hasFailed, type Result } from "../../client/admin/results.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { refusalOf } from "../../client/cluster/refusals.js";
+import { rejectionOf } from "../../client/cluster/error-responses.js";
 import type { CommandResult } from "../common/result.js";
 import { askQuorum, type QuorumAnswer } from "./election.js";
 import { describeMembers, entries, type QuorumMember, summarize } from "./members.js";
@@ -157,7 +157,7 @@ async function changeVoters(
     );
     if (step.do === "forget") forgotten.add(step.member.directory);
     const changed = await cluster.anyBroker((at) => change(at, step.do, step.member, answer), untilMs - clock.nowMs());
-    if (!PASSING.has(changed.error)) throw refusalOf(`node ${step.member.id}`, changed);
+    if (!PASSING.has(changed.error)) throw rejectionOf(`node ${step.member.id}`, changed);
     if (hasFailed(changed)) {
       if (changed.message !== null) show(changed.message);
       await clock.sleep(LOOK_MS);

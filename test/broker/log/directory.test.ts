@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { epoch, nodeId, offset, uuid } from "../../../src/platform/base/ids.js";
-import { LogDirectoryRefused } from "../../../src/broker/log/directory/folder-owner.js";
+import { UnusableLogDirectory } from "../../../src/broker/log/directory/folder-owner.js";
 import { hostMaking } from "../../platform/host/making.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import { FolderTaken } from "../../../src/broker/log/partition-log.js";
@@ -29,7 +29,7 @@ describe("log directory ownership", () => {
     second.kill();
     await expect(new Incarnation(disk).open({ clusterId: "cluster-b" })).rejects.toThrow(/cluster-a.*cluster-b/);
     await expect(new Incarnation(disk).open({ clusterId: "cluster-a", nodeId: nodeId(7) })).rejects.toThrow(
-      LogDirectoryRefused,
+      UnusableLogDirectory,
     );
     expect(disk.file("data/meta.properties").toString()).toMatch(
       /^version=1\ncluster.id=cluster-a\nnode.id=1\ndirectory.id=/,

@@ -1,6 +1,6 @@
 /** Topics that demand registered schemas, on a simulated broker whose registry the test plays. */
 import { expect, onTestFinished, test } from "vitest";
-import { REMEMBERED_MS } from "../../../src/broker/replication/leader/refused-sequences.js";
+import { REMEMBERED_MS } from "../../../src/broker/replication/leader/rejected-sequences.js";
 import { REGISTERED_LIMITS } from "../../../src/broker/schemas/registered-schemas.js";
 import { buildBatch, type BatchOptions, type NewRecord } from "../../../src/protocol/records/builder.js";
 import { SCHEMA_USES_MAX } from "../../../src/protocol/records/schema-uses.js";

@@ -6,7 +6,7 @@ import {
   makeLeaderView,
   maximalIsr,
   onFollowerFetch,
-  onProposalRefused,
+  onProposalRejected,
   divergence,
   propose,
   settleIsr,
@@ -215,7 +215,7 @@ describe("controller responses and metadata updates", () => {
   ] as const)("after %s: %s, and the proposal stays pending: %s", (error, next, counts) => {
     const view = leader({ isr: [one, two] });
     view.proposed = [one, two, three];
-    expect(onProposalRefused(view, 10, error)).toBe(next);
+    expect(onProposalRejected(view, 10, error)).toBe(next);
     expect(view.proposed !== null).toBe(counts);
   });
 
@@ -223,7 +223,7 @@ describe("controller responses and metadata updates", () => {
     const view = leader({ isr: [one, two] });
     settleIsr(view, { isr: [one], partitionEpoch: 11, recovering: false });
     view.proposed = [one, two];
-    expect(onProposalRefused(view, 10, "INELIGIBLE_REPLICA")).toBe("over");
+    expect(onProposalRejected(view, 10, "INELIGIBLE_REPLICA")).toBe("over");
     expect(view.proposed).toEqual([one, two]);
   });
 });

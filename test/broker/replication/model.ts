@@ -11,7 +11,7 @@ import {
   checkLeader,
   makeLeaderView,
   onFollowerFetch,
-  onProposalRefused,
+  onProposalRejected,
   divergence,
   settleIsr,
   wantedIsr,
@@ -248,7 +248,7 @@ export class Model {
       settleIsr(view, { isr: answer.isr, partitionEpoch: answer.partitionEpoch, recovering: false });
       if (answer.partitionEpoch === view.partitionEpoch) view.proposed = null;
     } else {
-      const next = onProposalRefused(view, ask.partitionEpoch, answer.error);
+      const next = onProposalRejected(view, ask.partitionEpoch, answer.error);
       this.#note(`refused: ${next}`);
       if (this.plant === "refusal-ends-proposal") view.proposed = null;
     }

@@ -1,7 +1,7 @@
 /** Producer state stays within its share of memory, and idempotence holds while new producers are rejected. */
 import { afterEach, expect, test } from "vitest";
 import { ENTRY_BYTES, ID_BYTES, producerMemory } from "../../../src/broker/log/producers/producer-memory.js";
-import { REMEMBERED_MS } from "../../../src/broker/replication/leader/refused-sequences.js";
+import { REMEMBERED_MS } from "../../../src/broker/replication/leader/rejected-sequences.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
 import { HandCluster } from "./brokers.js";
 

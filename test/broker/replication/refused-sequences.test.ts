@@ -5,8 +5,8 @@ import {
   IN_FLIGHT_MS,
   REMEMBERED_MAX,
   REMEMBERED_MS,
-  RefusedSequences,
-} from "../../../src/broker/replication/leader/refused-sequences.js";
+  RejectedSequences,
+} from "../../../src/broker/replication/leader/rejected-sequences.js";
 import type { PartitionRef, ProduceItem } from "../../../src/broker/replication/replicas.js";
 import { retriesInOrder } from "../../../src/broker/server/api/00-produce.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
@@ -211,7 +211,7 @@ test("a name that is too long for a topic is not remembered", () => {
 /** Judged by the memory alone. */
 function remembering() {
   let nowMs = 0;
-  const refused = new RefusedSequences({ nowMs: () => nowMs });
+  const refused = new RejectedSequences({ nowMs: () => nowMs });
   const topicId = uuid("topic0000000000000000w");
   const item = (sequence: number, producerId = 7n, partition = 0, epoch = 0): ProduceItem => ({
     ref: { topic: "t", partition },

@@ -1,6 +1,11 @@
 /** What requests about transactions may be refused with, by version: what Apache Kafka 4.3 answers to them. Its clients give the producer up over any other error. */
 import { expect, test } from "vitest";
-import { codeOf, REFUSALS, type Refusal, type TransactionApi } from "../../../src/broker/server/api/transactional.js";
+import {
+  codeOf,
+  ALLOWED_ERRORS,
+  type AllowedError,
+  type TransactionApi,
+} from "../../../src/broker/server/api/transactional.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 
 const UNAVAILABLE = "NOT_COORDINATOR COORDINATOR_NOT_AVAILABLE COORDINATOR_LOAD_IN_PROGRESS";
@@ -30,7 +35,7 @@ const TOLD: readonly (readonly [TransactionApi, readonly [first: number, last: n
 ];
 
 function told<Api extends TransactionApi>(api: Api, version: number): readonly string[] {
-  return REFUSALS[api].map((error) => errorName(codeOf(api, error as Refusal<Api>, version)));
+  return ALLOWED_ERRORS[api].map((error) => errorName(codeOf(api, error as AllowedError<Api>, version)));
 }
 
 test.each(TOLD)("%s, versions %j, is rejected only with error codes that Kafka uses", (api, [first, last], errors) => {

@@ -1,6 +1,6 @@
 /** Which errors of a partition commands wait out, and which end them. */
 import { expect, test } from "vitest";
-import { errorOf } from "../../../src/client/cluster/refusals.js";
+import { errorOf } from "../../../src/client/cluster/error-responses.js";
 import { Retriable } from "../../../src/client/cluster/errors.js";
 import { ERROR_CODES } from "../../../src/protocol/wire/errors.js";
 

@@ -31,11 +31,11 @@ test("a batch stays what it is until it is answered, the next one counts on from
 test("a refused batch takes no numbers; it is halved until the line at fault is alone", () => {
   const lane = laneOf(4);
   expect(next(lane)).toEqual({ records: 4, sequence: 0 });
-  expect(lane.refused(tooLarge)).toEqual([]);
+  expect(lane.rejected(tooLarge)).toEqual([]);
   expect(next(lane)).toEqual({ records: 2, sequence: 0 });
-  lane.refused(tooLarge);
+  lane.rejected(tooLarge);
   expect(next(lane)).toEqual({ records: 1, sequence: 0 });
-  expect(lane.refused(tooLarge)).toEqual([{ entry: lineOf(1), reason: "no (MESSAGE_TOO_LARGE)" }]);
+  expect(lane.rejected(tooLarge)).toEqual([{ entry: lineOf(1), reason: "no (MESSAGE_TOO_LARGE)" }]);
   expect(next(lane)).toEqual({ records: 1, sequence: 0 });
   expect(numbers(lane.acknowledged())).toEqual([2]);
 });
@@ -44,7 +44,7 @@ test("where the leader names the records, the others go without them", () => {
   const lane = laneOf(5, 11);
   next(lane);
   expect(
-    lane.refused({
+    lane.rejected({
       error: "INVALID_RECORD",
       message: "some",
       wrong: [
@@ -63,14 +63,14 @@ test("where the leader names the records, the others go without them", () => {
 test("a leader that names a record which the batch does not have is asked with half of it, not for ever the same", () => {
   const lane = laneOf(4);
   next(lane);
-  expect(lane.refused({ error: "INVALID_RECORD", message: "no", wrong: [{ index: 9, message: null }] })).toEqual([]);
+  expect(lane.rejected({ error: "INVALID_RECORD", message: "no", wrong: [{ index: 9, message: null }] })).toEqual([]);
   expect(next(lane)).toEqual({ records: 2, sequence: 0 });
 });
 
 test("an error that is not about records is returned to the caller, and leaves no line in doubt", () => {
   const lane = laneOf(2);
   next(lane);
-  expect(lane.refused({ error: "TOPIC_AUTHORIZATION_FAILED", message: null, wrong: [] })).toBeNull();
+  expect(lane.rejected({ error: "TOPIC_AUTHORIZATION_FAILED", message: null, wrong: [] })).toBeNull();
   expect(numbers(lane.abandon().inDoubt)).toEqual([]);
 });
 
@@ -78,7 +78,7 @@ test("unless it was sent before: the first answer that did not come may have bee
   const lane = laneOf(2);
   next(lane);
   next(lane);
-  expect(lane.refused({ error: "TOPIC_AUTHORIZATION_FAILED", message: null, wrong: [] })).toBeNull();
+  expect(lane.rejected({ error: "TOPIC_AUTHORIZATION_FAILED", message: null, wrong: [] })).toBeNull();
   expect(numbers(lane.abandon().inDoubt)).toEqual([1, 2]);
 });
 

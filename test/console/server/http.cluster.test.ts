@@ -12,7 +12,7 @@ import { withConnections } from "../../../src/client/cluster/cluster-client.js";
 import { CALLS_MAX } from "../../../src/console/server/api.js";
 import { type Call, NotFound, type Routes } from "../../../src/console/server/route.js";
 import { BODY_MAX_BYTES, WAITING_MAX } from "../../../src/platform/host/http/web-server.js";
-import { refusalOf } from "../../../src/client/cluster/refusals.js";
+import { rejectionOf } from "../../../src/client/cluster/error-responses.js";
 import { Browser, refused } from "./browser.js";
 import { startConsole, type TestConsoleOptions } from "./serve.js";
 
@@ -25,7 +25,7 @@ let held: (Call & { readonly release: () => void })[] = [];
 const portOf = (client: KafkaClient) => client.broker.connection.connection.local.port;
 const ERRORS = {
   missing: new NotFound("no such group"),
-  denied: refusalOf("orders", { error: "TOPIC_AUTHORIZATION_FAILED" }),
+  denied: rejectionOf("orders", { error: "TOPIC_AUTHORIZATION_FAILED" }),
   later: new Retriable("no leader"),
   wrong: new UserError("it exists already"),
   bug: new Error("a secret"),

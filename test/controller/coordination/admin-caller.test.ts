@@ -1,6 +1,6 @@
 /** What a client's command meets on its way to the controller is no affair of the client's, as long as nobody has decided. */
 import { expect, test } from "vitest";
-import type { Refusal } from "../../../src/controller/coordination/admin.js";
+import type { Rejection } from "../../../src/controller/coordination/admin.js";
 import { AdminCaller } from "../../../src/controller/coordination/calls/admin-caller.js";
 import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
@@ -17,7 +17,7 @@ async function command(refusals: readonly ErrorName[]) {
     () => false,
   );
   let asked = 0;
-  const refuse = (error: ErrorName): Refusal => ({ ok: false, error, message: "not here" });
+  const refuse = (error: ErrorName): Rejection => ({ ok: false, error, message: "not here" });
   const told = caller.admin(() => {
     const error = refusals[asked++];
     const reply = { error: null, message: null, results: [] };

@@ -48,7 +48,7 @@ test("current voters are tried first, at their configured addresses, and the ini
 
 test("a rejection is reported once, even if other controllers are tried in between", () => {
   const search = new ControllerSearch(controllers, nodeId(7));
-  const refuse = (why: string) => search.refused(first.id, why);
+  const refuse = (why: string) => search.onRejected(first.id, why);
   expect(refuse("its disk is of another cluster")).toBe(true);
   search.notActive(second.id, { kind: "not-active", leader: first.id });
   expect(refuse("its disk is of another cluster")).toBe(false);

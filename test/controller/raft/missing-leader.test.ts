@@ -40,7 +40,7 @@ function seen(
     identity,
     config: { peers, ...more },
     applied: 0,
-    refusal,
+    bootstrapConflict: refusal,
     heard: new Map(heard.map(hello)),
     gone: new Set(),
     absent,

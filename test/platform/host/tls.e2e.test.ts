@@ -74,7 +74,7 @@ describe("TLS", () => {
       host: "127.0.0.1",
       port: 0,
       tls: served,
-      onRefused: (_: unknown, fault: NetworkFault) => void refused.push(fault),
+      onRejected: (_: unknown, fault: NetworkFault) => void refused.push(fault),
       ...more,
     };
     const { port } = await world.network.listen(options, (connection) => {

@@ -15,7 +15,7 @@ const exposure = (more: { readonly [name: string]: string }) => {
 
 test("a port in plain text is named with the two lines that close it, and the one that vouches for it", () => {
   const found = exposure({});
-  expect(found?.isRefused).toBe(true);
+  expect(found?.isRejected).toBe(true);
   expect(found?.why).toContain('"listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SSL"');
   expect(found?.why).toContain('"kontiki.controller.accepts=PLAINTEXT,SSL"');
   expect(found?.why).toContain("if only nodes can reach it, set kontiki.controller.accepts=PLAINTEXT");
@@ -53,5 +53,5 @@ test.each<[string, { readonly [name: string]: string }]>([
   ],
   ["lets everybody in where no rule speaks, as Kafka does", { "allow.everyone.if.no.acl.found": "true" }],
 ])("a cluster that %s is warned, and may begin", (_, settings) => {
-  expect(exposure(settings)).toMatchObject({ isRefused: false });
+  expect(exposure(settings)).toMatchObject({ isRejected: false });
 });

@@ -72,7 +72,7 @@ test("a backup has the schemas that were registered until the other topics' ends
   });
   const { ends } = await withClient(source, async (one) => {
     const side = new ClusterClient(one);
-    return takePoint(side, { topics: null, groups: false, skipsRefusedGroups: false }).finally(() => side.close());
+    return takePoint(side, { topics: null, groups: false, skipsDeniedGroups: false }).finally(() => side.close());
   });
   expect(count).toBeGreaterThan(0);
   expect(ends.get("_schemas-0")?.offset).toBe((await bounds(source, "_schemas"))[0]?.end);

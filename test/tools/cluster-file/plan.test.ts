@@ -39,7 +39,7 @@ test("what the file does not name is left alone, and equal values in another for
   });
   const text =
     "topics: {a: {config: {cleanup.policy: [compact, delete], min.cleanable.dirty.ratio: 0.50, retention.ms: default}}}";
-  expect(plan(text, state)).toEqual({ changes: [], refusals: [] });
+  expect(plan(text, state)).toEqual({ changes: [], rejections: [] });
 });
 
 test("partitions and replicas only grow", () => {
@@ -50,7 +50,7 @@ test("partitions and replicas only grow", () => {
   ]);
   expect(plan("topics: {a: {partitions: 1, replicas: 1}}", state)).toMatchObject({
     changes: [],
-    refusals: [{ line: 1 }, { line: 1 }],
+    rejections: [{ line: 1 }, { line: 1 }],
   });
 });
 
@@ -63,7 +63,7 @@ test("--delete-topics spares internal topics and those of tools, and refuses a f
     flagged: { ...topic(), isInternal: true },
   });
   expect(plan("topics: [a]", state, true).changes).toMatchObject([{ kind: "delete-topic", name: "b" }]);
-  expect(plan("topics: {}", state, true)).toMatchObject({ changes: [], refusals: [{ line: null }] });
+  expect(plan("topics: {}", state, true)).toMatchObject({ changes: [], rejections: [{ line: null }] });
 });
 
 test.each([
@@ -73,13 +73,13 @@ test.each([
   ["log", "logs"],
 ])("--delete-topics takes a new topic %s for a misspelling of %s, until it exists", (typed, real) => {
   const file = `topics:\n  - other\n  - ${typed}`;
-  const { changes, refusals } = plan(file, cluster({ [real]: topic(), unrelated: topic() }), true);
+  const { changes, rejections: refusals } = plan(file, cluster({ [real]: topic(), unrelated: topic() }), true);
   expect(refusals).toEqual([{ line: 3, message: expect.stringContaining(`did you mean ${real}?`) as string }]);
   expect(changes.filter(({ kind }) => kind === "delete-topic")).toMatchObject([{ name: "unrelated" }]);
-  expect(plan(file, cluster({ [real]: topic() })).refusals).toEqual([]);
+  expect(plan(file, cluster({ [real]: topic() })).rejections).toEqual([]);
   expect(plan(file, cluster({ [real]: topic(), [typed]: topic(), other: topic() }), true)).toMatchObject({
     changes: [{ kind: "delete-topic", name: real }],
-    refusals: [],
+    rejections: [],
   });
 });
 
@@ -91,7 +91,9 @@ test("hashes create a user, leave no old password valid, and are quoted in no me
     { kind: "create-user", line: 1, name: "a", credentials: [{ mechanism: "SCRAM-SHA-256", iterations: 8_192 }] },
   ]);
   const users = new Map([["a", [{ mechanism: "SCRAM-SHA-512", iterations: 4_096 }]]]);
-  expect(plan(text, cluster({}, { users })).refusals[0]?.message).toMatch(/also requires a password for SCRAM-SHA-512/);
+  expect(plan(text, cluster({}, { users })).rejections[0]?.message).toMatch(
+    /also requires a password for SCRAM-SHA-512/,
+  );
   const load = (file: string) => loadClusterFile("cluster.yaml", { bytes: Buffer.from(file) });
   for (const wrong of [text.replaceAll('"', ""), text.replace("256", "512"), text.replace("8192", "1")]) {
     const said = load(wrong).problems.map(({ message }) => message);
@@ -106,7 +108,7 @@ test("a new mechanism sets the password for those that the user has, too", () =>
   expect(plan("users: {a: {password: x, mechanisms: SCRAM-SHA-512}}", cluster({}, { users })).changes).toMatchObject([
     { kind: "set-password", credentials: [{ iterations: 8_192 }, { iterations: 4_096 }] },
   ]);
-  expect(plan("users: {b: {}}", cluster({}, { users })).refusals[0]?.message).toMatch(/user b does not exist/);
+  expect(plan("users: {b: {}}", cluster({}, { users })).rejections[0]?.message).toMatch(/user b does not exist/);
 });
 
 const ofA = (config: string) => `topics: {a: {config: {${config}}}}`;
@@ -183,7 +185,7 @@ test("an exported cluster plans no change, and all of it on an empty one, also w
   expect(leftOut).toEqual([]);
   expect(text).toContain("log.retention.bytes: 1GiB");
   for (const written of [text, JSON.stringify(data)]) {
-    expect(plan(written, state, true)).toEqual({ changes: [], refusals: [] });
+    expect(plan(written, state, true)).toEqual({ changes: [], rejections: [] });
     expect(plan(written, cluster({})).changes).toHaveLength(3 + odd.length + 2);
   }
 });

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { withClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import { requireCurrentMetadata } from "../../../src/client/cluster/current-metadata.js";
-import { AccessRefused, Retriable } from "../../../src/client/cluster/errors.js";
+import { AccessRejected, Retriable } from "../../../src/client/cluster/errors.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { uuid } from "../../../src/platform/base/ids.js";
 import type { MetadataResponse } from "../../../src/protocol/wire/messages/03-metadata.js";
@@ -199,7 +199,7 @@ test("metadata is unverified if another broker reports that the topic was recrea
   );
 });
 
-test.each([Retriable, AccessRefused])("a count is inexact if one in-sync follower fails with %o", async (Failure) => {
+test.each([Retriable, AccessRejected])("a count is inexact if one in-sync follower fails with %o", async (Failure) => {
   const { source } = await clusters();
   rewriteMetadata(source, (broker, response) => {
     if (broker === 3) throw new Failure("unavailable");

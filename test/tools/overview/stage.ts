@@ -3,7 +3,7 @@ import { expect, vi } from "vitest";
 import { type KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { retryFor } from "../../../src/client/cluster/retry.js";
 import { TopicLeaders } from "../../../src/client/cluster/topic-leaders.js";
-import { errorOf } from "../../../src/client/cluster/refusals.js";
+import { errorOf } from "../../../src/client/cluster/error-responses.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import { ViewMemory } from "../../../src/tools/overview/activity/memory.js";

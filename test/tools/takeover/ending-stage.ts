@@ -8,7 +8,7 @@ import { finishTakeover } from "../../../src/tools/takeover/ending/finish.js";
 import type { EndingOptions, Source } from "../../../src/tools/takeover/ending/taken-node.js";
 import { undoTakeover } from "../../../src/tools/takeover/ending/undo.js";
 import { allFolders } from "../../../src/tools/takeover/record.js";
-import { TakeoverRefused } from "../../../src/tools/takeover/types.js";
+import { TakeoverRejected } from "../../../src/tools/takeover/types.js";
 import { ONE, onStage, type Shape, type TakeoverStage } from "./steps/takeover-stage.js";
 
 export const BESIDE: Shape = { ...ONE, isBeside: true };
@@ -49,7 +49,7 @@ export async function run(stage: TakeoverStage, ending: Ending, way: Way = {}) {
     const source = { environment: {}, read: () => ({ values, places: new Map() }) };
     outcome.result = await ending(world, source, { ask: answer === null ? null : ask, config, acceptLoss }).catch(
       (error: unknown) => {
-        if (!(error instanceof TakeoverRefused)) throw error;
+        if (!(error instanceof TakeoverRejected)) throw error;
         outcome.shown ||= error.message;
         return error.refusals.map(({ code }) => code);
       },

@@ -47,8 +47,8 @@ const NEW_MEMBER_TIMEOUT_MS = 300_000;
 export const PENDING_MEMBERS_MAX = 10_000;
 
 export function join(group: Group, request: JoinRequest, turn: Turn): void {
-  if (isFull(group, request, turn)) return refuse(request, "GROUP_MAX_SIZE_REACHED", turn);
-  if (!acceptsProtocols(group, request)) return refuse(request, "INCONSISTENT_GROUP_PROTOCOL", turn);
+  if (isFull(group, request, turn)) return reject(request, "GROUP_MAX_SIZE_REACHED", turn);
+  if (!acceptsProtocols(group, request)) return reject(request, "INCONSISTENT_GROUP_PROTOCOL", turn);
   if (request.memberId === "") joinNew(group, request, turn);
   else joinAgain(group, request, turn);
 }
@@ -73,7 +73,7 @@ function joinNew(group: Group, request: JoinRequest, turn: Turn): void {
   }
   if (!request.needsId) return admit(group, request, request.newMemberId, turn);
   // Clients retry this error.
-  if (group.pending.size >= PENDING_MEMBERS_MAX) return refuse(request, "COORDINATOR_LOAD_IN_PROGRESS", turn);
+  if (group.pending.size >= PENDING_MEMBERS_MAX) return reject(request, "COORDINATOR_LOAD_IN_PROGRESS", turn);
   const deadlineMs = turn.nowMs + request.sessionTimeoutMs;
   group.pending.set(request.newMemberId, deadlineMs);
   turn.effects.push({ do: "wake", atMs: deadlineMs, memberId: request.newMemberId });
@@ -83,11 +83,11 @@ function joinNew(group: Group, request: JoinRequest, turn: Turn): void {
 function joinAgain(group: Group, request: JoinRequest, turn: Turn): void {
   if (group.pending.has(request.memberId)) {
     // Static members are never pending.
-    if (request.instanceId !== null) return refuse(request, "UNKNOWN_MEMBER_ID", turn);
+    if (request.instanceId !== null) return reject(request, "UNKNOWN_MEMBER_ID", turn);
     return admit(group, request, request.memberId, turn);
   }
   const found = findMember(group, request);
-  if (!found.ok) return refuse(request, found.error, turn);
+  if (!found.ok) return reject(request, found.error, turn);
   const { member } = found;
   const unchanged = sameProtocols(member.profile.protocols, request.protocols);
   // The response was lost, so it is sent again. A changed subscription, or a leader that rejoins, starts a new
@@ -173,6 +173,6 @@ function withReplaced(members: Group["members"], before: Member, after: Member):
   return members.replacing(before.id, after.id, after);
 }
 
-function refuse(request: JoinRequest, error: ErrorName, turn: Turn): void {
+function reject(request: JoinRequest, error: ErrorName, turn: Turn): void {
   respond(request.waiter, joinError(error, request.memberId), turn);
 }

@@ -36,21 +36,21 @@ export interface SyncRequest extends SyncingMember {
 
 export function sync(group: Group, request: SyncRequest, turn: Turn): void {
   const { current } = group;
-  const refuse = (error: ErrorName) => respond(request.waiter, syncError(error), turn);
+  const reject = (error: ErrorName) => respond(request.waiter, syncError(error), turn);
   const found = findMember(group, request);
-  if (!found.ok) return refuse(found.error);
-  if (request.generation !== current.generation) return refuse("ILLEGAL_GENERATION");
+  if (!found.ok) return reject(found.error);
+  if (request.generation !== current.generation) return reject("ILLEGAL_GENERATION");
   if (
     (request.protocolType !== null && request.protocolType !== current.protocolType) ||
     (request.protocolName !== null && request.protocolName !== current.protocol)
   )
-    return refuse("INCONSISTENT_GROUP_PROTOCOL");
+    return reject("INCONSISTENT_GROUP_PROTOCOL");
   const { member } = found;
   switch (group.state) {
     case "Empty":
-      return refuse("UNKNOWN_MEMBER_ID");
+      return reject("UNKNOWN_MEMBER_ID");
     case "PreparingRebalance":
-      return refuse("REBALANCE_IN_PROGRESS");
+      return reject("REBALANCE_IN_PROGRESS");
     case "Stable":
       group.unsynced.delete(member.id);
       extendSession(member, turn);

@@ -20,7 +20,7 @@ import type { JoinRequest } from "../classic/join.js";
 import type { SyncRequest } from "../classic/sync.js";
 import { groupRecord } from "../group-records.js";
 import type { GroupEntry, GroupStore } from "../group-store.js";
-import { findLeaving, NO_MEMORY, NOT_WRITTEN, refuse, type Caller, type Charged, type MemberName } from "../member.js";
+import { findLeaving, NO_MEMORY, NOT_WRITTEN, reject, type Caller, type Charged, type MemberName } from "../member.js";
 import type { DriverParts, ModernDriver } from "../modern/driver.js";
 import { fitsOneAppend, type GroupWriter } from "../modern/writer.js";
 import { postponeConsumer, type Postponement } from "../postpone.js";
@@ -93,7 +93,7 @@ export class ConsumerGroups implements ModernDriver {
     const { assignors } = this.#rules;
     if (request.assignor !== null && !assignors.includes(request.assignor))
       return reply(
-        refuse(
+        reject(
           "UNSUPPORTED_ASSIGNOR",
           `Assignor ${request.assignor} is not supported. Supported assignors: ${assignors.join(", ")}.`,
         ),
@@ -101,13 +101,13 @@ export class ConsumerGroups implements ModernDriver {
     const known = this.store.flushed(groupId);
     if (request.epoch !== 0 && (known === null || known.group.kind === "classic"))
       return reply(
-        refuse(request.epoch > 0 ? "UNKNOWN_MEMBER_ID" : "GROUP_ID_NOT_FOUND", `Consumer group ${groupId} not found.`),
+        reject(request.epoch > 0 ? "UNKNOWN_MEMBER_ID" : "GROUP_ID_NOT_FOUND", `Consumer group ${groupId} not found.`),
       );
     const entry = known ?? this.store.create(groupId);
     const before = entry.group;
     if (before.kind === "classic") return this.#upgrade(entry, before, request, reply);
     if (before.kind !== "consumer")
-      return reply(refuse("GROUP_ID_NOT_FOUND", `Group ${groupId} is not a consumer group.`));
+      return reply(reject("GROUP_ID_NOT_FOUND", `Group ${groupId} is not a consumer group.`));
     const turn = this.#turn(groupId);
     const decided = this.#decide(before, turn, (group) => onHeartbeat(group, request, turn));
     const response = !decided.ok || request.epoch < 0 || this.#admit(entry, turn, request) ? decided : NO_MEMORY;
@@ -133,8 +133,8 @@ export class ConsumerGroups implements ModernDriver {
     const turn = this.#turn(before.id);
     const group = newConsumerGroup(before.id);
     const response = decide(group, turn, () => {
-      const refusal = upgrade(before, group, turn);
-      if (refusal !== null) return refusal;
+      const rejection = upgrade(before, group, turn);
+      if (rejection !== null) return rejection;
       const response = onHeartbeat(group, request, turn);
       if (before.members.size > 0) beginSessions(group, turn);
       return response;
@@ -147,10 +147,10 @@ export class ConsumerGroups implements ModernDriver {
       return reply(response.ok ? NO_MEMORY : response);
     }
     const took = before.stored !== NO_RECORD ? [groupRecord(before.id, null)] : [];
-    const { refusal } = this.writer.append(entry, [...took, ...recordsOf(group.id, turn)]);
-    if (refusal !== null) {
+    const { rejection } = this.writer.append(entry, [...took, ...recordsOf(group.id, turn)]);
+    if (rejection !== null) {
       this.store.dropIfVacant(entry);
-      return reply(notTaken(refusal));
+      return reply(notTaken(rejection));
     }
     replayTurn(group, turn);
     entry.group = group;
@@ -224,7 +224,7 @@ export class ConsumerGroups implements ModernDriver {
   leaveClassic(entry: ConsumerEntry, name: MemberName): ErrorName {
     const found = findLeaving(entry.group, name);
     if (!found.ok) return found.error;
-    return this.#handle(entry, (group, turn) => removeMembers(group, [found.member.id], turn)).refusal ?? "NONE";
+    return this.#handle(entry, (group, turn) => removeMembers(group, [found.member.id], turn)).rejection ?? "NONE";
   }
 
   /** Null for a group that does not exist, or is of another kind. */
@@ -265,11 +265,11 @@ export class ConsumerGroups implements ModernDriver {
     entry: ConsumerEntry,
     rule: (group: ConsumerGroup, turn: Turn) => Result,
     respond: (reply: Result, error: ErrorName | null) => void = () => undefined,
-  ): { readonly reply: Result; readonly refusal: ErrorName | null } {
+  ): { readonly reply: Result; readonly rejection: ErrorName | null } {
     const { group } = entry;
     const turn = this.#turn(group.id);
     const reply = this.#decide(group, turn, rule);
-    return { reply, refusal: this.#finish(entry, group, turn, (error) => respond(reply, error)) };
+    return { reply, rejection: this.#finish(entry, group, turn, (error) => respond(reply, error)) };
   }
 
   /**
@@ -283,17 +283,17 @@ export class ConsumerGroups implements ModernDriver {
     respond: (error: ErrorName | null) => void,
   ): ErrorName | null {
     this.#arm(group, turn);
-    const { refusal, appended } = this.writer.append(entry, recordsOf(group.id, turn));
+    const { rejection, appended } = this.writer.append(entry, recordsOf(group.id, turn));
     replayTurn(group, turn, appended);
     this.store.dropIfVacant(entry);
-    if (refusal === null) {
+    if (rejection === null) {
       this.writer.whenCommitted(entry, respond);
       if (group.classicCount > 0) this.#downgradeIfClassic(entry, group);
       return null;
     }
     this.#rearm(group);
-    respond(refusal);
-    return refusal;
+    respond(rejection);
+    return rejection;
   }
 
   #arm(group: ConsumerGroup, turn: Turn): void {
@@ -327,14 +327,14 @@ export class ConsumerGroups implements ModernDriver {
     const records = [...removalOf(group).map((change) => recordOf(group.id, change)), groupRecord(group.id, value)];
     // The conversion must be atomic in the log, so a group that needs several appends is not downgraded.
     if (!fitsOneAppend(records)) return;
-    if (this.writer.append(entry, records).refusal !== null) return; // the next event tries again
+    if (this.writer.append(entry, records).rejection !== null) return; // the next event tries again
     this.classic.takeOver(entry, value, members.values());
     this.world.logger.info({ group: group.id, members: members.size }, "group downgraded to the classic protocol");
   }
 }
 
 function notTaken(error: ErrorName): HeartbeatResponse {
-  return refuse(error, NOT_WRITTEN);
+  return reject(error, NOT_WRITTEN);
 }
 
 function recordsOf(groupId: string, turn: Turn): readonly CoordinatorRecord[] {

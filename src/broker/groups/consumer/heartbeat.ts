@@ -2,7 +2,15 @@
  * Handles ConsumerGroupHeartbeat, which members use to join, keep their session alive, and leave. The cost of a
  * heartbeat that changes nothing is independent of the group size.
  */
-import { findMember, refuse, type Charged, type Client, type Found, type MemberName, type Refusal } from "../member.js";
+import {
+  findMember,
+  reject,
+  type Charged,
+  type Client,
+  type Found,
+  type MemberName,
+  type Rejection,
+} from "../member.js";
 import {
   AWAY,
   NO_ASSIGNMENT,
@@ -45,7 +53,7 @@ export interface Heartbeat extends MemberName, Client, Charged {
 }
 
 export type HeartbeatResponse =
-  | Refusal
+  | Rejection
   | {
       readonly ok: true;
       readonly memberId: string;
@@ -62,7 +70,7 @@ export function onHeartbeat(group: ConsumerGroup, request: Heartbeat, turn: Turn
 function heartbeat(group: ConsumerGroup, request: Heartbeat, turn: Turn): HeartbeatResponse {
   const found = request.epoch === 0 ? enter(group, request, turn) : find(group, request);
   if (!found.ok) return found;
-  if (request.patternFault !== null) return refuse("INVALID_REGULAR_EXPRESSION", request.patternFault);
+  if (request.patternFault !== null) return reject("INVALID_REGULAR_EXPRESSION", request.patternFault);
   const { member } = found;
   const session = sessionOf(group, member.id);
   // A request on an older connection is stale, and changes nothing. Its response may be lost, so it must not count as
@@ -72,7 +80,7 @@ function heartbeat(group: ConsumerGroup, request: Heartbeat, turn: Turn): Heartb
   session.connection = request.connection;
   const { owned } = request;
   if (member.current.state === "unknown" && owned?.size !== 0)
-    return refuse("FENCED_MEMBER_EPOCH", "Unknown member assignment: release all partitions and rejoin.");
+    return reject("FENCED_MEMBER_EPOCH", "Unknown member assignment: release all partitions and rejoin.");
 
   const profile = profileFrom(member.profile, request);
   if (profile !== member.profile) change(group, { of: "profile", id: member.id, value: profile }, turn);
@@ -131,12 +139,12 @@ function enter(group: ConsumerGroup, request: Heartbeat, turn: Turn): Found<Memb
   const holder = holderId === undefined || holderId === request.memberId ? undefined : group.members.get(holderId);
   if (holder !== undefined) {
     if (holder.profile.classic === null && holder.current.epoch !== AWAY)
-      return refuse("UNRELEASED_INSTANCE_ID", `Instance id ${request.instanceId} is in use by member ${holder.id}.`);
+      return reject("UNRELEASED_INSTANCE_ID", `Instance id ${request.instanceId} is in use by member ${holder.id}.`);
     return { ok: true, member: replace(group, holder, request.memberId, turn) };
   }
   if (known !== undefined) return { ok: true, member: known };
   if (group.members.size >= turn.rules.membersMax)
-    return refuse("GROUP_MAX_SIZE_REACHED", `The group has reached its maximum of ${turn.rules.membersMax} members.`);
+    return reject("GROUP_MAX_SIZE_REACHED", `The group has reached its maximum of ${turn.rules.membersMax} members.`);
   return { ok: true, member: newMember(request.memberId) };
 }
 
@@ -169,7 +177,7 @@ function find(group: ConsumerGroup, request: Heartbeat): Found<Member> {
   )
     return found;
   const message = `The member is at epoch ${epoch}, not ${request.epoch}: release all partitions and rejoin.`;
-  return refuse("FENCED_MEMBER_EPOCH", message);
+  return reject("FENCED_MEMBER_EPOCH", message);
 }
 
 /** @returns the same object if nothing has changed */

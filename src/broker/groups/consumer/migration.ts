@@ -15,7 +15,7 @@ import {
 } from "../classic/group.js";
 import { electProtocol } from "../classic/protocols.js";
 import { toStored } from "../classic/stored-group.js";
-import { refuse, type Refusal } from "../member.js";
+import { reject, type Rejection } from "../member.js";
 import { CONSUMERS } from "./classic-member.js";
 import { readAssignment, readSubscription, writeAssignment } from "./embedded-protocol.js";
 import { NOTHING, subscription, type ConsumerGroup, type CurrentAssignment } from "./group.js";
@@ -24,7 +24,7 @@ import { assignmentOf } from "./reconcile.js";
 import { change, type Turn } from "./turn.js";
 
 /** Initializes the new consumer `group` from the classic group. @returns an error if an upgrade is not possible */
-export function upgrade(classic: ClassicGroup, group: ConsumerGroup, turn: Turn): Refusal | null {
+export function upgrade(classic: ClassicGroup, group: ConsumerGroup, turn: Turn): Rejection | null {
   const { generation: epoch, protocolType, protocol } = classic.current;
   const begin = () => {
     change(group, { of: "group", value: { epoch, topicsHash: 0n } }, turn);
@@ -32,7 +32,7 @@ export function upgrade(classic: ClassicGroup, group: ConsumerGroup, turn: Turn)
     return null;
   };
   if (classic.members.size === 0) return begin();
-  const no = (why: string) => refuse("GROUP_ID_NOT_FOUND", `Classic group ${classic.id} cannot be upgraded: ${why}.`);
+  const no = (why: string) => reject("GROUP_ID_NOT_FOUND", `Classic group ${classic.id} cannot be upgraded: ${why}.`);
   if (!turn.rules.mayUpgrade) return no("group.consumer.migration.policy does not allow it");
   if (protocolType !== CONSUMERS) return no("its members are not consumers");
   if (classic.members.size > turn.rules.membersMax) return no("it has more members than group.consumer.max.size");

@@ -4,7 +4,7 @@
  */
 import type { CoordinatorRuntime } from "../../shards/runtime.js";
 import type { GroupCoordinatorShard } from "../group-shard.js";
-import { NO_MEMORY, NO_MEMORY_DELAY_MS, NOT_HERE, NO_LONGER_HERE, refuse } from "../member.js";
+import { NO_MEMORY, NO_MEMORY_DELAY_MS, NOT_HERE, NO_LONGER_HERE, reject } from "../member.js";
 import type { Heartbeat, HeartbeatResponse } from "./heartbeat.js";
 import { resolvePatterns, whyInvalid } from "./patterns/resolve.js";
 
@@ -18,7 +18,7 @@ export async function serveHeartbeat(
   mayDescribe: (topic: string) => boolean,
 ): Promise<HeartbeatResponse> {
   const found = runtime.find(groupId);
-  if (!found.ok) return refuse(found.error, NOT_HERE);
+  if (!found.ok) return reject(found.error, NOT_HERE);
   const { context } = found;
   const { consumer } = context.shard;
   const patterns = consumer.patternsToResolve(groupId, request.pattern);
@@ -26,7 +26,7 @@ export async function serveHeartbeat(
   const resolvedPatterns =
     patterns.size === 0 ? new Map() : await resolvePatterns(patterns, runtime.coordination.image, mayDescribe, world);
   const isInvalid = request.pattern !== null && patterns.has(request.pattern) && !resolvedPatterns.has(request.pattern);
-  if (!context.leading) return refuse("NOT_COORDINATOR", NO_LONGER_HERE);
+  if (!context.leading) return reject("NOT_COORDINATOR", NO_LONGER_HERE);
   const heartbeat = {
     ...request,
     memberId: request.memberId === "" ? world.random.uuidLong() : request.memberId,
@@ -36,5 +36,5 @@ export async function serveHeartbeat(
   const response = await new Promise<HeartbeatResponse>((resolve) => consumer.heartbeat(groupId, heartbeat, resolve));
   if (response === NO_MEMORY) await world.clock.sleep(NO_MEMORY_DELAY_MS);
   const error = await runtime.confirmLeadership(context);
-  return error === null ? response : refuse(error, NO_LONGER_HERE);
+  return error === null ? response : reject(error, NO_LONGER_HERE);
 }

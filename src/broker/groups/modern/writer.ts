@@ -19,7 +19,7 @@ const RECORD_OVERHEAD_BYTES = 32;
 
 export interface Appended {
   /** The error for the client if the log rejected a batch. Later records were not written. */
-  readonly refusal: ErrorName | null;
+  readonly rejection: ErrorName | null;
   /** The number of records that were appended. */
   readonly appended: number;
 }
@@ -58,31 +58,34 @@ export class GroupWriter {
     const { kind, group } = changes;
     const made = changes.undo();
     const replaced = entry.group === group || isVacant(entry.group) ? [] : tombstonesOf(entry.group);
-    const { refusal, appended } = this.append(entry, [...replaced, ...made.map((one) => kind.recordOf(group.id, one))]);
+    const { rejection, appended } = this.append(entry, [
+      ...replaced,
+      ...made.map((one) => kind.recordOf(group.id, one)),
+    ]);
     const taken = made.slice(0, Math.max(0, appended - replaced.length));
     for (const one of taken) kind.replay(group, one);
     if (taken.length > 0) entry.group = group;
     this.store.dropIfVacant(entry);
-    return refusal;
+    return rejection;
   }
 
   /** Appends the records, in several batches if necessary. The caller applies their changes. */
   append(entry: GroupEntry, records: readonly CoordinatorRecord[]): Appended {
-    const done = { refusal: null as ErrorName | null, appended: 0 };
+    const done = { rejection: null as ErrorName | null, appended: 0 };
     for (const piece of cut(records)) {
       this.store.writeGroup(entry, piece, (written) => {
         if (written.outcome === "appended") done.appended += piece.length;
-        else if (written.outcome === "refused") done.refusal = groupError(written.error);
+        else if (written.outcome === "refused") done.rejection = groupError(written.error);
       });
       this.store.log.flush();
-      if (done.refusal !== null) break;
+      if (done.rejection !== null) break;
     }
     return done;
   }
 
   /** Replies once all records of the group are committed: a new coordinator must not know less than a member does. */
   whenCommitted(entry: GroupEntry, respond: Reply): void {
-    const reply = this.#replies.ofWrite((refusal) => respond(refusal && groupError(refusal)));
+    const reply = this.#replies.ofWrite((rejection) => respond(rejection && groupError(rejection)));
     this.store.log.whenCommitted(entry.end, reply);
   }
 

@@ -1,6 +1,6 @@
 /** Handles ShareGroupHeartbeat, which members use to join, keep their session alive, and leave. */
 import { samePartitions, type Partitions } from "../consumer/partitions.js";
-import { refuse, type Charged, type Client, type Refusal } from "../member.js";
+import { reject, type Charged, type Client, type Rejection } from "../member.js";
 import { removalOfMember, type Turn } from "./change.js";
 import {
   NO_ASSIGNMENT,
@@ -30,7 +30,7 @@ export interface ShareHeartbeat extends Client, Charged {
 }
 
 export type ShareHeartbeatResponse =
-  | Refusal
+  | Rejection
   | {
       readonly ok: true;
       readonly epoch: number;
@@ -46,8 +46,8 @@ export function onHeartbeat(group: ShareGroup, request: ShareHeartbeat, turn: Tu
   const { memberId: id, epoch } = request;
   const known = group.members.get(id);
   if (known === undefined && epoch !== LEAVES && group.members.size >= turn.membersMax)
-    return refuse("GROUP_MAX_SIZE_REACHED", `The group has reached its maximum of ${turn.membersMax} members.`);
-  if (known === undefined && epoch !== JOINS) return refuse("UNKNOWN_MEMBER_ID", `The group has no member ${id}.`);
+    return reject("GROUP_MAX_SIZE_REACHED", `The group has reached its maximum of ${turn.membersMax} members.`);
+  if (known === undefined && epoch !== JOINS) return reject("UNKNOWN_MEMBER_ID", `The group has no member ${id}.`);
   if (epoch === LEAVES) {
     removeMember(group, id, turn);
     return { ok: true, epoch, heartbeatIntervalMs: 0, assignment: null, lacksState: false };
@@ -55,7 +55,7 @@ export function onHeartbeat(group: ShareGroup, request: ShareHeartbeat, turn: Tu
   const before = group.assignments.get(id) ?? NO_ASSIGNMENT;
   // The previous epoch is accepted, because the response with the current epoch may have been lost.
   if (epoch !== JOINS && epoch !== before.epoch && (epoch > before.epoch || epoch !== before.previousEpoch))
-    return refuse("FENCED_MEMBER_EPOCH", `The member is at epoch ${before.epoch}, not ${epoch}: rejoin.`);
+    return reject("FENCED_MEMBER_EPOCH", `The member is at epoch ${before.epoch}, not ${epoch}: rejoin.`);
 
   const profile = profileFrom(known, request);
   if (profile !== known) turn.changes.make({ of: "profile", id, value: profile });

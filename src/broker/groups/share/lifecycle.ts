@@ -19,7 +19,7 @@ import type { CoordinatorRuntime } from "../../shards/runtime.js";
 import type { Persisted, Persister } from "../../share/persister.js";
 import type { NamedPartitions } from "../consumer/describe.js";
 import type { GroupCoordinatorShard } from "../group-shard.js";
-import { NO_LONGER_HERE, NOT_HERE, refuse, type Charged, type Refusal } from "../member.js";
+import { NO_LONGER_HERE, NOT_HERE, reject, type Charged, type Rejection } from "../member.js";
 import type { StateWritten } from "./share-groups.js";
 import {
   listedTopics,
@@ -49,7 +49,7 @@ export interface StartOffset extends Place {
 }
 
 /** Either a group-level error, or an error or null for each item in request order. */
-export type Outcomes = Refusal | { readonly ok: true; readonly each: readonly (Refusal | null)[] };
+export type Outcomes = Rejection | { readonly ok: true; readonly each: readonly (Rejection | null)[] };
 
 export class StateLifecycle {
   readonly #lanes = new Map<string, { readonly turns: Semaphore; users: number }>();
@@ -90,7 +90,7 @@ export class StateLifecycle {
     this.#initializing.delete(groupId);
   }
 
-  async #initialize(context: Context, groupId: string, charged: Charged): Promise<Refusal | null> {
+  async #initialize(context: Context, groupId: string, charged: Charged): Promise<Rejection | null> {
     const topics = context.shard.share.uninitialized(groupId);
     if (topics.length === 0) return null;
     const { initialized } = context.shard.share.statePartitions(groupId);
@@ -150,7 +150,7 @@ export class StateLifecycle {
     items: readonly Item[],
     intent: { readonly stateEpoch: number },
     call: (item: Item, stateEpoch: number) => Promise<Persisted>,
-  ): Promise<Refusal | { readonly ok: true; readonly results: readonly Persisted[] }> {
+  ): Promise<Rejection | { readonly ok: true; readonly results: readonly Persisted[] }> {
     const results = await Promise.all(items.map((item) => call(item, intent.stateEpoch)));
     if (!results.some(isFenced)) return { ok: true, results };
     const above = await this.#epochAbove(context, groupId, items);
@@ -181,7 +181,7 @@ export class StateLifecycle {
       const asked = new Set(topicIds);
       const deleted = await this.#deleteState(context, groupId, new Map([...listed].filter(([id]) => asked.has(id))));
       if (!deleted.ok) return deleted;
-      const none = refuse("UNKNOWN_TOPIC_OR_PARTITION", "The group has no offsets for this topic.");
+      const none = reject("UNKNOWN_TOPIC_OR_PARTITION", "The group has no offsets for this topic.");
       return { ok: true, each: topicIds.map((id) => (listed.has(id) ? (deleted.failures.get(id) ?? null) : none)) };
     });
   }
@@ -199,7 +199,7 @@ export class StateLifecycle {
   }
 
   async #deleteState(context: Context, groupId: string, topics: ReadonlyMap<Uuid, string>) {
-    const failures = new Map<Uuid, Refusal>();
+    const failures = new Map<Uuid, Rejection>();
     if (topics.size === 0) return { ok: true, failures } as const;
     const intent = await this.#write(context, groupId, (state) => withDeleting(state, topics));
     if (!intent.ok) return intent;
@@ -223,26 +223,26 @@ export class StateLifecycle {
     groupId: string,
     options: { readonly creates: boolean },
     work: (context: Context) => Promise<Result>,
-  ): Promise<Result | Refusal> {
+  ): Promise<Result | Rejection> {
     return await this.#inLane(groupId, async (context) => {
-      let result: Result | Refusal | null = context.shard.share.checkEmpty(groupId, options);
+      let result: Result | Rejection | null = context.shard.share.checkEmpty(groupId, options);
       if (result === null) {
         this.#administered.add(groupId);
         result = await work(context).finally(() => this.#administered.delete(groupId));
       }
       const error = await this.runtime.confirm(context); // Even an error may be based on uncommitted state.
-      return error === null ? result : refuse(error, NO_LONGER_HERE);
+      return error === null ? result : reject(error, NO_LONGER_HERE);
     });
   }
 
-  async #inLane<Result>(groupId: string, work: (context: Context) => Promise<Result>): Promise<Result | Refusal> {
+  async #inLane<Result>(groupId: string, work: (context: Context) => Promise<Result>): Promise<Result | Rejection> {
     const lane = this.#lanes.get(groupId) ?? { turns: new Semaphore(1), users: 0 };
     this.#lanes.set(groupId, lane);
     lane.users++;
     try {
       return await lane.turns.run(async () => {
         const found = this.runtime.find(groupId);
-        return found.ok ? await work(found.context) : refuse(found.error, NOT_HERE);
+        return found.ok ? await work(found.context) : reject(found.error, NOT_HERE);
       });
     } finally {
       if (--lane.users === 0) this.#lanes.delete(groupId);
@@ -255,7 +255,7 @@ export class StateLifecycle {
     update: (state: StatePartitions) => StatePartitions,
     charged: Charged | null = null,
   ): Promise<StateWritten> {
-    if (!context.leading) return refuse("NOT_COORDINATOR", NO_LONGER_HERE);
+    if (!context.leading) return reject("NOT_COORDINATOR", NO_LONGER_HERE);
     return await new Promise((resolve) => context.shard.share.writeState(groupId, update, resolve, charged));
   }
 }
@@ -268,7 +268,7 @@ function isFenced(result: Persisted): boolean {
   return !result.ok && result.error === "FENCED_STATE_EPOCH";
 }
 
-function firstFailure(results: readonly Persisted[]): Refusal | null {
+function firstFailure(results: readonly Persisted[]): Rejection | null {
   return results.find((one) => !one.ok) ?? null;
 }
 

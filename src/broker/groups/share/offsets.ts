@@ -6,7 +6,7 @@ import type { Uuid } from "../../../platform/base/ids.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import type { GivenUp } from "../../../protocol/wire/internal/given-up.js";
 import type { Persisted, Persister, StateSummary } from "../../share/persister.js";
-import type { Refusal } from "../member.js";
+import type { Rejection } from "../member.js";
 import type { TopicPartitions } from "../read-offsets.js";
 import { listedTopics, type StatePartitions } from "./state-partitions.js";
 
@@ -31,7 +31,7 @@ export interface ShareOffset {
   /** Records from the start offset on that are neither acknowledged nor archived; -1 if unknown. */
   readonly lag: number;
   readonly givenUp?: GivenUp | undefined;
-  readonly failure: Refusal | null;
+  readonly failure: Rejection | null;
 }
 
 export interface OffsetSources {

@@ -11,9 +11,9 @@ import {
   NO_MEMORY,
   NO_MEMORY_DELAY_MS,
   NOT_HERE,
-  refuse,
+  reject,
   type Charged,
-  type Refusal,
+  type Rejection,
 } from "../member.js";
 import type { TopicPartitions } from "../read-offsets.js";
 import type { ShareGroupDescription } from "./describe.js";
@@ -44,12 +44,12 @@ export class ShareGroupService {
   /** Handles ShareGroupHeartbeat. */
   async heartbeat(groupId: string, request: ShareHeartbeat): Promise<ShareHeartbeatResponse> {
     const found = this.#runtime.find(groupId);
-    if (!found.ok) return refuse(found.error, NOT_HERE);
+    if (!found.ok) return reject(found.error, NOT_HERE);
     if (request.epoch === JOINS) {
       const missing = this.#features.missing();
-      if (missing !== null) return refuse("COORDINATOR_NOT_AVAILABLE", missing);
+      if (missing !== null) return reject("COORDINATOR_NOT_AVAILABLE", missing);
       if (this.#lifecycle.isAdministered(groupId))
-        return refuse("COORDINATOR_LOAD_IN_PROGRESS", "The offsets of the group are being altered or deleted.");
+        return reject("COORDINATOR_LOAD_IN_PROGRESS", "The offsets of the group are being altered or deleted.");
     }
     const { context } = found;
     const response = await new Promise<ShareHeartbeatResponse>((resolve) =>
@@ -59,21 +59,21 @@ export class ShareGroupService {
     if (response === NO_MEMORY) await this.#runtime.world.clock.sleep(NO_MEMORY_DELAY_MS);
     // An error needs full confirmation, because it may be based on an uncommitted record.
     const error = await (response.ok ? this.#runtime.confirmLeadership(context) : this.#runtime.confirm(context));
-    return error === null ? response : refuse(error, NO_LONGER_HERE);
+    return error === null ? response : reject(error, NO_LONGER_HERE);
   }
 
-  async describe(groupId: string): Promise<Refusal | ({ readonly ok: true } & ShareGroupDescription)> {
+  async describe(groupId: string): Promise<Rejection | ({ readonly ok: true } & ShareGroupDescription)> {
     const read = await this.#runtime.read(groupId, ({ share }) => share.describe(groupId));
-    return read.ok ? read.value : refuse(read.error, NOT_HERE);
+    return read.ok ? read.value : reject(read.error, NOT_HERE);
   }
 
   /** Returns no offsets for an unknown group. @param topics null for all of the group's topics */
   async describeOffsets(
     groupId: string,
     topics: readonly TopicPartitions[] | null,
-  ): Promise<Refusal | { readonly ok: true; readonly topics: readonly ShareTopicOffsets[] }> {
+  ): Promise<Rejection | { readonly ok: true; readonly topics: readonly ShareTopicOffsets[] }> {
     const read = await this.#runtime.read(groupId, ({ share }) => share.statePartitions(groupId));
-    if (!read.ok) return refuse(read.error, NOT_HERE);
+    if (!read.ok) return reject(read.error, NOT_HERE);
     const { coordination, persister, endOffsets } = this.#parts;
     const sources = { image: coordination.image, persister, endOffsets };
     return { ok: true, topics: await readShareOffsets({ groupId, state: read.value }, topics, sources) };
@@ -82,7 +82,7 @@ export class ShareGroupService {
   /** Sets the start offsets of an empty or new group. @param offsets at most one per partition */
   async alterOffsets(groupId: string, offsets: readonly StartOffset[], charged: Charged = {}): Promise<Outcomes> {
     const missing = offsets.length === 0 ? null : this.#features.missing();
-    if (missing !== null) return refuse("COORDINATOR_NOT_AVAILABLE", missing);
+    if (missing !== null) return reject("COORDINATOR_NOT_AVAILABLE", missing);
     return await this.#lifecycle.alter(groupId, offsets, charged);
   }
 

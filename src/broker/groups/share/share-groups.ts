@@ -5,7 +5,7 @@
 import { shareGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
 import type { NamedPartitions } from "../consumer/describe.js";
 import type { GroupEntry } from "../group-store.js";
-import { NO_MEMORY, NOT_WRITTEN, refuse, type Charged, type Refusal } from "../member.js";
+import { NO_MEMORY, NOT_WRITTEN, reject, type Charged, type Rejection } from "../member.js";
 import { Changes } from "../modern/changes.js";
 import type { DriverParts, ModernDriver } from "../modern/driver.js";
 import type { Postponement } from "../postpone.js";
@@ -27,13 +27,13 @@ import type { Turn } from "./change.js";
 const RETRY_MS = 1_000;
 const STATE_EPOCH_MAX = 0x7fffffff;
 
-type FoundGroup = Refusal | { readonly ok: true; readonly entry: GroupEntry | null; readonly group: ShareGroup };
+type FoundGroup = Rejection | { readonly ok: true; readonly entry: GroupEntry | null; readonly group: ShareGroup };
 
 /**
  * The state epoch is derived from the record's offset. Kafka uses the group epoch, but that restarts when a group is
  * deleted and recreated, so a leader would mistake its cached state of the old group for current state.
  */
-export type StateWritten = Refusal | { readonly ok: true; readonly stateEpoch: number };
+export type StateWritten = Rejection | { readonly ok: true; readonly stateEpoch: number };
 
 export class ShareGroups implements ModernDriver {
   constructor(readonly parts: DriverParts) {}
@@ -53,25 +53,25 @@ export class ShareGroups implements ModernDriver {
     if (!response.ok) return reply(response);
     const entry = found.entry ?? this.parts.store.create(groupId);
     const isAdmitted = request.epoch === LEAVES || this.parts.writer.admit(entry, turn.changes, request);
-    const refusal = this.parts.writer.write(entry, turn.changes);
+    const writeError = this.parts.writer.write(entry, turn.changes);
     if (group.members.has(request.memberId)) this.#extend(group, request.memberId, turn.settings.sessionTimeoutMs);
     else if (request.epoch === LEAVES) group.sessions.delete(request.memberId);
     if (!isAdmitted) return reply(NO_MEMORY);
-    if (refusal !== null) return reply(refuse(refusal, NOT_WRITTEN));
-    this.parts.writer.whenCommitted(entry, (error) => reply(error === null ? response : refuse(error, NOT_WRITTEN)));
+    if (writeError !== null) return reply(reject(writeError, NOT_WRITTEN));
+    this.parts.writer.whenCommitted(entry, (error) => reply(error === null ? response : reject(error, NOT_WRITTEN)));
   }
 
-  describe(groupId: string): Refusal | ({ readonly ok: true } & ShareGroupDescription) {
+  describe(groupId: string): Rejection | ({ readonly ok: true } & ShareGroupDescription) {
     const found = this.#find(groupId, { creates: false });
     return found.ok ? { ok: true, ...describeShareGroup(found.group, this.parts.image()) } : found;
   }
 
   /** Returns an error unless the group is empty, which is required for altering or deleting its offsets. */
-  checkEmpty(groupId: string, options: { readonly creates: boolean }): Refusal | null {
+  checkEmpty(groupId: string, options: { readonly creates: boolean }): Rejection | null {
     const found = this.#find(groupId, options);
     if (!found.ok) return found;
     const { size } = found.group.members;
-    return size === 0 ? null : refuse("NON_EMPTY_GROUP", `The group is not empty: stop its consumers first (${size}).`);
+    return size === 0 ? null : reject("NON_EMPTY_GROUP", `The group is not empty: stop its consumers first (${size}).`);
   }
 
   // ---- the state of partitions
@@ -106,11 +106,11 @@ export class ShareGroups implements ModernDriver {
     const state = update(found.group.statePartitions ?? NO_STATE);
     changes.make({ of: "state-partitions", value: without(state, this.#deletedTopics(state)) });
     if (charged !== null && !this.parts.writer.admit(entry, changes, charged)) return reply(NO_MEMORY);
-    const refusal = this.parts.writer.write(entry, changes);
-    if (refusal !== null) return reply(refuse(refusal, NOT_WRITTEN));
+    const writeError = this.parts.writer.write(entry, changes);
+    if (writeError !== null) return reply(reject(writeError, NOT_WRITTEN));
     const stateEpoch = ((entry.end - 1) % STATE_EPOCH_MAX) + 1;
     this.parts.writer.whenCommitted(entry, (error) =>
-      reply(error === null ? { ok: true, stateEpoch } : refuse(error, NOT_WRITTEN)),
+      reply(error === null ? { ok: true, stateEpoch } : reject(error, NOT_WRITTEN)),
     );
   }
 
@@ -192,9 +192,9 @@ export class ShareGroups implements ModernDriver {
     const entry = this.parts.store.flushed(groupId);
     if (entry?.group.kind === "share") return { ok: true, entry, group: entry.group };
     if (entry !== null)
-      return refuse("GROUP_ID_NOT_FOUND", `Group ${groupId} is not a share group, but a ${entry.group.kind} group.`);
+      return reject("GROUP_ID_NOT_FOUND", `Group ${groupId} is not a share group, but a ${entry.group.kind} group.`);
     if (creates) return { ok: true, entry, group: newShareGroup(groupId) };
-    return refuse("GROUP_ID_NOT_FOUND", `Group ${groupId} not found.`);
+    return reject("GROUP_ID_NOT_FOUND", `Group ${groupId} not found.`);
   }
 
   #turn(group: ShareGroup): Turn {

@@ -2,7 +2,7 @@
  * Handles StreamsGroupHeartbeat, which members use to join, keep their session alive, and leave. The cost of a
  * heartbeat that changes nothing is independent of the group size.
  */
-import { refuse, type Charged, type Client, type Found, type Refusal } from "../member.js";
+import { reject, type Charged, type Client, type Found, type Rejection } from "../member.js";
 import { assignIfDue, bumpEpoch, bumpEpochIf, type Running } from "./assign.js";
 import { removalOfMember, type Turn } from "./change.js";
 import { configure, isCurrent } from "./configure.js";
@@ -57,7 +57,7 @@ export interface Accepted {
   readonly missingTopics: readonly InternalTopic[];
 }
 
-export function onHeartbeat(group: StreamsGroup, request: Heartbeat, turn: Turn): Accepted | Refusal {
+export function onHeartbeat(group: StreamsGroup, request: Heartbeat, turn: Turn): Accepted | Rejection {
   if (request.epoch < 0) return leave(group, request, turn);
   const found = request.epoch === 0 ? enter(group, request, turn) : find(group, request);
   if (!found.ok) return found;
@@ -113,7 +113,7 @@ export function isLate(group: StreamsGroup, { memberId, connection }: Heartbeat)
   return connection < (group.sessions.get(memberId)?.connection ?? -1);
 }
 
-function leave(group: StreamsGroup, request: Heartbeat, turn: Turn): Accepted | Refusal {
+function leave(group: StreamsGroup, request: Heartbeat, turn: Turn): Accepted | Rejection {
   if (request.shutdown) group.shutdownBy ??= request.memberId; // Honored even if the member was already removed.
   if (!group.members.has(request.memberId)) return unknown(request.memberId);
   if (!isLate(group, request)) removeMember(group, request.memberId, turn);
@@ -124,7 +124,7 @@ function leave(group: StreamsGroup, request: Heartbeat, turn: Turn): Accepted | 
 function enter(group: StreamsGroup, { memberId: id }: Heartbeat, { rules }: Turn): Found<Member> {
   const known = group.members.get(id);
   if (known === undefined && group.members.size >= rules.membersMax)
-    return refuse("GROUP_MAX_SIZE_REACHED", `The group has reached its maximum of ${rules.membersMax} members.`);
+    return reject("GROUP_MAX_SIZE_REACHED", `The group has reached its maximum of ${rules.membersMax} members.`);
   return { ok: true, member: known ?? { id, profile: NO_PROFILE, current: NO_ASSIGNMENT } };
 }
 
@@ -135,22 +135,22 @@ function find(group: StreamsGroup, { memberId, epoch, owned }: Heartbeat): Found
   const hasMissedResponse = epoch === current.previousEpoch && owned !== null && includes(current.assigned, owned);
   if (epoch === current.epoch || hasMissedResponse) return { ok: true, member };
   const message = `The member is at epoch ${current.epoch}, not ${epoch}: release all tasks and rejoin.`;
-  return refuse("FENCED_MEMBER_EPOCH", message);
+  return reject("FENCED_MEMBER_EPOCH", message);
 }
 
-function unknown(memberId: string): Refusal {
-  return refuse("UNKNOWN_MEMBER_ID", `The group has no member ${memberId}.`);
+function unknown(memberId: string): Rejection {
+  return reject("UNKNOWN_MEMBER_ID", `The group has no member ${memberId}.`);
 }
 
 /**
  * The first member's topology becomes the group's. As in Kafka 4.3 it cannot be replaced, not even in an empty group.
  */
-function runningOf(group: StreamsGroup, sent: Topology | null, turn: Turn): Running | Refusal {
+function runningOf(group: StreamsGroup, sent: Topology | null, turn: Turn): Running | Rejection {
   if (group.topology === null && sent !== null) turn.changes.make({ of: "topology", value: sent });
   const { topology } = group;
-  if (topology === null) return refuse("FENCED_MEMBER_EPOCH", "The group has no topology: rejoin.");
+  if (topology === null) return reject("FENCED_MEMBER_EPOCH", "The group has no topology: rejoin.");
   if (sent !== null && sent.epoch >= topology.epoch && !sameTopology(sent, topology))
-    return refuse(
+    return reject(
       "INVALID_REQUEST",
       `Group ${group.id} has a different topology, and topology updates are not supported. To keep the offsets, stop all instances and run one instance ` +
         "once with group.protocol=classic. Otherwise use a new application.id.",
@@ -160,15 +160,15 @@ function runningOf(group: StreamsGroup, sent: Topology | null, turn: Turn): Runn
   return { topology, configured: group.configured };
 }
 
-function checkOwned({ current }: Member, owned: Tasks | null, { configured }: Running): Refusal | null {
+function checkOwned({ current }: Member, owned: Tasks | null, { configured }: Running): Rejection | null {
   if (current.state === "unknown" && (owned === null || !includes(NO_TASKS, owned)))
-    return refuse("FENCED_MEMBER_EPOCH", "Unknown member assignment: release all tasks and rejoin.");
+    return reject("FENCED_MEMBER_EPOCH", "Unknown member assignment: release all tasks and rejoin.");
   if (owned === null || configured.problem !== null) return null;
   // Assigned tasks are not checked, because they may no longer exist if a topic was recreated with fewer partitions.
   const wrong = ROLES.flatMap((role) =>
     eachTask(owned[role]).filter((task) => !has(current.assigned[role], task) && !has(current.revoking[role], task)),
   ).find(({ subtopology, partition }) => partition < 0 || partition >= (configured.taskCounts.get(subtopology) ?? 0));
-  return wrong === undefined ? null : refuse("INVALID_REQUEST", `The topology has no task ${keyOf(wrong)}.`);
+  return wrong === undefined ? null : reject("INVALID_REQUEST", `The topology has no task ${keyOf(wrong)}.`);
 }
 
 /** @returns the same object if nothing has changed */

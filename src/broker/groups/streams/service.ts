@@ -4,7 +4,7 @@ import { NeededFeatures } from "../../../controller/coordination/needed-features
 import type { CoordinatorRuntime, Outcome } from "../../shards/runtime.js";
 import type { World } from "../../../platform/world/world.js";
 import type { GroupCoordinatorShard } from "../group-shard.js";
-import { NO_LONGER_HERE, NO_MEMORY, NO_MEMORY_DELAY_MS, NOT_HERE, refuse } from "../member.js";
+import { NO_LONGER_HERE, NO_MEMORY, NO_MEMORY_DELAY_MS, NOT_HERE, reject } from "../member.js";
 import type { StreamsGroupDescription } from "./describe.js";
 import type { Heartbeat } from "./heartbeat.js";
 import { InternalTopics } from "./internal-topics.js";
@@ -23,14 +23,14 @@ export class StreamsGroupService {
 
   async heartbeat(groupId: string, request: Heartbeat): Promise<HeartbeatResponse> {
     const found = this.#runtime.find(groupId);
-    if (!found.ok) return refuse(found.error, NOT_HERE);
+    if (!found.ok) return reject(found.error, NOT_HERE);
     const missing = request.epoch === 0 ? this.#features.missing() : null; // Only a join can create a group.
-    if (missing !== null) return refuse("COORDINATOR_NOT_AVAILABLE", missing);
+    if (missing !== null) return reject("COORDINATOR_NOT_AVAILABLE", missing);
     const { streams } = found.context.shard;
     const response = await new Promise<HeartbeatResponse>((resolve) => streams.heartbeat(groupId, request, resolve));
     if (response === NO_MEMORY) await this.#runtime.world.clock.sleep(NO_MEMORY_DELAY_MS);
     const error = await this.#runtime.confirmLeadership(found.context);
-    return error === null ? response : refuse(error, NO_LONGER_HERE);
+    return error === null ? response : reject(error, NO_LONGER_HERE);
   }
 
   /** Null for a group that does not exist, or is of another kind. */

@@ -5,7 +5,7 @@
 import { streamsGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
 import type { GroupEntry } from "../group-store.js";
 import { isEmpty } from "../kinds.js";
-import { NO_MEMORY, NOT_WRITTEN, refuse, type Refusal } from "../member.js";
+import { NO_MEMORY, NOT_WRITTEN, reject, type Rejection } from "../member.js";
 import { Changes } from "../modern/changes.js";
 import type { DriverParts, ModernDriver } from "../modern/driver.js";
 import type { Postponement } from "../postpone.js";
@@ -19,7 +19,7 @@ import type { Turn } from "./change.js";
 /** The retry delay after the log rejected the removal of an expired member. */
 const RETRY_MS = 1_000;
 
-export type HeartbeatResponse = Refusal | (Accepted & { readonly endpoints: Endpoints });
+export type HeartbeatResponse = Rejection | (Accepted & { readonly endpoints: Endpoints });
 
 export class StreamsGroups implements ModernDriver {
   constructor(readonly parts: DriverParts) {}
@@ -43,13 +43,13 @@ export class StreamsGroups implements ModernDriver {
     }
     const entry = known ?? store.create(groupId);
     const isAdmitted = request.epoch < 0 || writer.admit(entry, turn.changes, request);
-    const refusal = writer.write(entry, turn.changes);
+    const writeError = writer.write(entry, turn.changes);
     if (!isLate(group, request)) this.#renew(group, request.memberId, turn, { before, connection: request.connection });
     if (!isAdmitted) return reply(NO_MEMORY);
-    if (refusal !== null) return reply(refuse(refusal, NOT_WRITTEN));
+    if (writeError !== null) return reply(reject(writeError, NOT_WRITTEN));
     const endpoints = (group.endpoints ??= endpointsOf(group, turn.topics));
     writer.whenCommitted(entry, (error) =>
-      reply(error === null ? { ...outcome, endpoints } : refuse(error, NOT_WRITTEN)),
+      reply(error === null ? { ...outcome, endpoints } : reject(error, NOT_WRITTEN)),
     );
   }
 
@@ -142,12 +142,12 @@ export class StreamsGroups implements ModernDriver {
 /**
  * Looks up the streams group. A joining member creates it, or converts an empty classic group and keeps its offsets.
  */
-function groupFor(groupId: string, entry: GroupEntry | null, { epoch }: Heartbeat): StreamsGroup | Refusal {
+function groupFor(groupId: string, entry: GroupEntry | null, { epoch }: Heartbeat): StreamsGroup | Rejection {
   const group = entry?.group;
   if (group?.kind === "streams") return group;
   if (epoch === 0 && (group === undefined || (group.kind === "classic" && isEmpty(group))))
     return newStreamsGroup(groupId);
-  if (group === undefined) return refuse("GROUP_ID_NOT_FOUND", `Streams group ${groupId} not found.`);
+  if (group === undefined) return reject("GROUP_ID_NOT_FOUND", `Streams group ${groupId} not found.`);
   const advice = group.kind === "classic" && epoch === 0 ? " It can be converted after all its members have left." : "";
-  return refuse("GROUP_ID_NOT_FOUND", `Group ${groupId} is a ${group.kind} group, not a streams group.${advice}`);
+  return reject("GROUP_ID_NOT_FOUND", `Group ${groupId} is a ${group.kind} group, not a streams group.${advice}`);
 }

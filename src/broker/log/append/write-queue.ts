@@ -50,14 +50,14 @@ export class WriteQueue {
   #done = 0;
   #bytes = 0;
   /** A write or roll that was put back. It is retried before all queued items. */
-  #refused: NextWrite | QueuedRoll | null = null;
+  #requeued: NextWrite | QueuedRoll | null = null;
 
   get bytes(): number {
     return this.#bytes;
   }
 
   get isEmpty(): boolean {
-    return this.#head === this.#items.length && this.#refused === null;
+    return this.#head === this.#items.length && this.#requeued === null;
   }
 
   push(item: QueuedBatch | QueuedRoll): void {
@@ -67,15 +67,15 @@ export class WriteQueue {
 
   /** The roll at the head of the queue, or null. */
   get roll(): QueuedRoll | null {
-    const item = this.#refused ?? this.#items[this.#head];
+    const item = this.#requeued ?? this.#items[this.#head];
     return item?.kind === "roll" ? item : null;
   }
 
   takeRoll(): QueuedRoll {
     const roll = this.roll;
     assert(roll !== null, "a roll comes next");
-    if (this.#refused === null) this.#advance();
-    this.#refused = null;
+    if (this.#requeued === null) this.#advance();
+    this.#requeued = null;
     return roll;
   }
 
@@ -84,15 +84,15 @@ export class WriteQueue {
    * reuses its buffer.
    */
   putBack(taken: NextWrite | QueuedRoll): void {
-    this.#refused = taken.kind === "roll" ? taken : { ...taken, parts: [Buffer.concat(taken.parts)] };
+    this.#requeued = taken.kind === "roll" ? taken : { ...taken, parts: [Buffer.concat(taken.parts)] };
     if (taken.kind === "write") this.#bytes += taken.bytes;
   }
 
   /** Dequeues the next write, of at most `room` bytes. Returns null if the queue is empty or a roll is next. */
   takeWrite(room: number): NextWrite | null {
-    const first = this.#refused ?? this.#items[this.#head];
+    const first = this.#requeued ?? this.#items[this.#head];
     if (first?.kind === "write") {
-      this.#refused = null;
+      this.#requeued = null;
       this.#bytes -= first.bytes;
       return first;
     }
@@ -136,7 +136,7 @@ export class WriteQueue {
     this.#head = 0;
     this.#done = 0;
     this.#bytes = 0;
-    this.#refused = null;
+    this.#requeued = null;
   }
 
   #advance(): void {

@@ -10,7 +10,7 @@ import { ifRoom, untilRoom } from "../../../platform/world/full-disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { decodeCheckpoint } from "./checkpoint-file.js";
 import { readCheckpoints, type FoundCheckpoints } from "./checkpoints.js";
-import { LogDirectoryRefused } from "./folder-owner.js";
+import { UnusableLogDirectory } from "./folder-owner.js";
 import { readMetaProperties, writeMetaProperties, type MetaProperties } from "./meta-properties.js";
 import { CLEAN_SHUTDOWN, SYNC_FAILED, UNSYNCED, parseFolderName, parseSegmentName } from "../files/file-names.js";
 import { markFolder } from "../files/small-files.js";
@@ -45,7 +45,7 @@ export async function startDirectory(world: World, options: DirectoryOwner): Pro
   const { path } = options;
   if (!(await disk.exists(path))) await patiently(world, () => makeDirectoryDurably(disk, path));
   const lock = await patiently(world, () => disk.lock(`${path}/${LOCK}`));
-  if (lock === null) throw new LogDirectoryRefused(`${path} is in use by another process`);
+  if (lock === null) throw new UnusableLogDirectory(`${path} is in use by another process`);
   try {
     const room = new RoomWatch(world, path, options.reserve ?? (() => DEFAULT_RESERVE));
     return { lock, room, ...(await readDirectory(override(world, { disk: room.disk }), options, room)) };
@@ -97,11 +97,11 @@ async function settleMeta(world: World, options: DirectoryOwner): Promise<MetaPr
     return meta;
   }
   if (found.nodeId !== nodeId)
-    throw new LogDirectoryRefused(
+    throw new UnusableLogDirectory(
       `${path} belongs to node ${found.nodeId}, but this is node ${nodeId}: use a different directory, or correct node.id`,
     );
   if (clusterId !== null && found.clusterId !== null && found.clusterId !== clusterId) {
-    throw new LogDirectoryRefused(
+    throw new UnusableLogDirectory(
       `${path} belongs to cluster ${found.clusterId}, but this node is in cluster ${clusterId}: use a different directory`,
     );
   }

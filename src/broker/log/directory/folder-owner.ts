@@ -5,7 +5,7 @@
 import type { NodeId } from "../../../platform/base/ids.js";
 import { metaValues } from "./meta-properties.js";
 
-export class LogDirectoryRefused extends Error {
+export class UnusableLogDirectory extends Error {
   override readonly name = "LogDirectoryRefused";
 }
 

@@ -23,7 +23,7 @@ import { FilePool } from "../files/file-pool.js";
 import { DelayedRemovals } from "./delayed-removals.js";
 import { confirmTopicId, createPartitionFolder, FolderNames } from "./partition-folder.js";
 import { hasRecords, listStrays, readTopicId } from "./partition-folder.js";
-import { LogDirectoryRefused } from "./folder-owner.js";
+import { UnusableLogDirectory } from "./folder-owner.js";
 import { Journal } from "../journal/journal.js";
 import { Pacer } from "../pace/pacer.js";
 import { Reclaimer } from "../pace/reclaimer.js";
@@ -52,7 +52,7 @@ const READ_BUFFERS_MAX_BYTES = 32 * 1024 * 1024;
 
 /**
  * Opens a log directory. If it is new and the disk is full, this waits for space.
- * @throws LogDirectoryRefused if another process uses it, or if it belongs to another cluster or node
+ * @throws UnusableLogDirectory if another process uses it, or if it belongs to another cluster or node
  */
 export async function openLogDirectory(world: World, options: LogDirectoryOptions): Promise<LogDirectory> {
   return new LogDirectory(world, options, await startDirectory(world, options));
@@ -142,7 +142,7 @@ export class LogDirectory {
   async adoptCluster(clusterId: string): Promise<void> {
     if (this.#meta.clusterId === clusterId) return;
     if (this.#meta.clusterId !== null)
-      throw new LogDirectoryRefused(
+      throw new UnusableLogDirectory(
         `${this.path} belongs to cluster ${this.#meta.clusterId}, but the configured controllers belong to cluster ${clusterId}: set log.dirs to an empty directory, or correct controller.quorum.voters`,
       );
     this.#meta = { ...this.#meta, clusterId };
@@ -419,7 +419,6 @@ export class LogDirectory {
     await this.services.diskSpace.stop();
     await this.#lock.release();
   }
-
 
   /**
    * A failed fdatasync is never retried, because the kernel may have dropped the pages and marked them clean.

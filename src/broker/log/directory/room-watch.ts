@@ -67,7 +67,7 @@ export class RoomWatch implements Room {
     this.disk = withBallast(world.disk, world.clock, {
       ballast,
       isBulk,
-      onFull: () => this.#refused(),
+      onFull: () => this.#onDiskFull(),
       onFailure: () => markUnsynced(world.disk, path),
     });
   }
@@ -113,7 +113,7 @@ export class RoomWatch implements Room {
     return this.#lastMeasuring;
   }
 
-  #refused(): void {
+  #onDiskFull(): void {
     this.isFull = true;
     this.freeBytes = 0;
     this.#decide();

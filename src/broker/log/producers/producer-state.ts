@@ -142,7 +142,7 @@ export class Producers {
     if (known === undefined) return APPEND;
     const { producerId, producerEpoch, coordinatorEpoch } = end;
     if (coordinatorEpoch < known.coordinatorEpoch)
-      return refusal(
+      return rejection(
         "TRANSACTION_COORDINATOR_FENCED",
         `transaction marker has coordinator epoch ${coordinatorEpoch}, but the current coordinator epoch is ${known.coordinatorEpoch}`,
       );
@@ -150,7 +150,7 @@ export class Producers {
     // epoch is a late marker of the previous transaction.
     const least = end.epochRises && known.openSince !== null ? known.epoch + 1 : known.epoch;
     if (producerEpoch >= least) return APPEND;
-    return refusal(
+    return rejection(
       "INVALID_PRODUCER_EPOCH",
       `transaction marker has epoch ${producerEpoch}, but the current epoch of producer ${producerId} is ${known.epoch}`,
     );
@@ -306,6 +306,6 @@ export function firstSequence(batch: CachedBatch): number {
     : SEQUENCE_MAX - (batch.offsetDelta - batch.lastSequence) + 1;
 }
 
-function refusal(error: AppendError, message: string): Verdict {
+function rejection(error: AppendError, message: string): Verdict {
   return { kind: "refused", error, message };
 }

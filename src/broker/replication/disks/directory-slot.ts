@@ -1,7 +1,7 @@
 /** The state of each entry in `log.dirs`, and the choice of a log directory for a new replica. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { World } from "../../../platform/world/world.js";
-import { LogDirectoryRefused } from "../../log/directory/folder-owner.js";
+import { UnusableLogDirectory } from "../../log/directory/folder-owner.js";
 import { openLogDirectory, type LogDirectory } from "../../log/directory/log-directory.js";
 import { markUnsynced } from "../../log/directory/mark-unsynced.js";
 import type { Reserve, RoomLevel } from "../../log/directory/room.js";
@@ -58,7 +58,7 @@ export class DirectorySlot {
     return this.failure === null ? this.directory : null;
   }
 
-  /** @throws LogDirectoryRefused */
+  /** @throws UnusableLogDirectory */
   async open(): Promise<void> {
     const directory = await openLogDirectory(this.world, { ...this.options, path: this.path });
     this.highWatermarks = await directory.readHighWatermarks();
@@ -66,8 +66,8 @@ export class DirectorySlot {
   }
 
   /** Marks the directory as offline before it is opened. */
-  refuse(why: string): void {
-    this.#guard?.fail(new LogDirectoryRefused(why));
+  markOffline(why: string): void {
+    this.#guard?.fail(new UnusableLogDirectory(why));
   }
 
   /**

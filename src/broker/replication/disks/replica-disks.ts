@@ -1,7 +1,7 @@
 /** Updates this broker's replicas when a disk becomes slow, fills up, regains free space, fails or is replaced. */
 import { someNames } from "../../../platform/format/lists.js";
 import type { Uuid } from "../../../platform/base/ids.js";
-import type { Refusal } from "../../../controller/coordination/admin.js";
+import type { Rejection } from "../../../controller/coordination/admin.js";
 import type { TopicIdPartition } from "../../../controller/coordination/coordination.js";
 import type { MetadataImage, PartitionImage } from "../../../controller/metadata/image.js";
 import {
@@ -158,7 +158,7 @@ export class ReplicaDisks {
     this.fetchers.follow(replica, replica.role.leader);
   }
 
-  async replace(path: string): Promise<Replaced | Refusal> {
+  async replace(path: string): Promise<Replaced | Rejection> {
     const { directories, coordination } = this.parts;
     const last = this.#lastCopies(directories.byPath(path) === null ? directories.pathOf(path) : null);
     if (last.length > 0) {

@@ -46,30 +46,30 @@ export async function appendCopied(
   waiting: Purgatory,
 ): Promise<CopyOutcome> {
   const before = replicas.findLeader(ref);
-  if (!before.ok) return copyRefused(before.error);
+  if (!before.ok) return copyError(before.error);
   if (isInternalTopic(before.replica.topic))
-    return copyRefused("INVALID_TOPIC_EXCEPTION", "only coordinators can write to an internal topic");
+    return copyError("INVALID_TOPIC_EXCEPTION", "only coordinators can write to an internal topic");
   const slice = waiting.world.slices.task("appending copied batches");
   if (records !== null && slice.isOver(BATCH_STEPS)) await slice.next();
   const invalid = records && (await validateCopied(waiting.world, records, before.replica.rules.log.maxMessageBytes));
-  if (invalid !== null) return copyRefused(invalid.error, invalid.message);
+  if (invalid !== null) return copyError(invalid.error, invalid.message);
 
   const found = replicas.findLeader(ref); // another broker may lead by now
-  if (!found.ok) return copyRefused(found.error);
+  if (!found.ok) return copyError(found.error);
   const { replica } = found;
   const { role, log } = replica;
-  if (role.name !== "leader") return copyRefused("NOT_LEADER_OR_FOLLOWER");
+  if (role.name !== "leader") return copyError("NOT_LEADER_OR_FOLLOWER");
   const { epoch, isr, minIsr } = role.view;
   if (isr.length < minIsr)
-    return copyRefused("NOT_ENOUGH_REPLICAS", `${isr.length} replicas are in sync, min.insync.replicas is ${minIsr}`);
+    return copyError("NOT_ENOUGH_REPLICAS", `${isr.length} replicas are in sync, min.insync.replicas is ${minIsr}`);
   if (records !== null) {
     const steps = append(replica, records, { epoch: epoch as Epoch, nowMs: waiting.world.clock.wallMs() }, slice);
     let step = steps.next();
     for (; step.done !== true; step = steps.next()) {
       await slice.next();
       const current = replicas.findLeader(ref);
-      if (!current.ok) return copyRefused(current.error);
-      if (current.replica.role !== role || current.replica.log !== log) return copyRefused("NOT_LEADER_OR_FOLLOWER");
+      if (!current.ok) return copyError(current.error);
+      if (current.replica.role !== role || current.replica.log !== log) return copyError("NOT_LEADER_OR_FOLLOWER");
     }
     if (step.value !== null) return step.value;
   }
@@ -78,9 +78,9 @@ export async function appendCopied(
   const look = (): CopyOutcome | null => {
     const verdict = acknowledgement({ replica, epoch, end }, -1);
     if (verdict === "waits") return null;
-    return verdict === "NONE" ? { error: verdict, message: null, start: log.start, end } : copyRefused(verdict);
+    return verdict === "NONE" ? { error: verdict, message: null, start: log.start, end } : copyError(verdict);
   };
-  const expired = () => copyRefused("REQUEST_TIMED_OUT");
+  const expired = () => copyError("REQUEST_TIMED_OUT");
   return (
     look() ??
     (await waiting.until({ tryComplete: look, onExpiration: expired, awaited: [{ replica, end }], timeoutMs }))
@@ -100,16 +100,16 @@ function* append(
 ): Generator<void, CopyOutcome | null, void> {
   const { log, rules, traffic } = replica;
   const notAtEnd = (base: number) =>
-    copyRefused("OFFSET_OUT_OF_RANGE", `the log end offset is ${log.end}, but the batch starts at offset ${base}`);
+    copyError("OFFSET_OUT_OF_RANGE", `the log end offset is ${log.end}, but the batch starts at offset ${base}`);
   const publish = () => {
     if (rules.durable) log.requestSync();
     replica.notifyMoved();
   };
   if (baseOffsetAt(records) !== log.end) return notAtEnd(baseOffsetAt(records));
-  if (log.isWriteQueueFull) return copyRefused("REQUEST_TIMED_OUT", "the disk write queue is full");
+  if (log.isWriteQueueFull) return copyError("REQUEST_TIMED_OUT", "the disk write queue is full");
   const { spans } = splitBatches(records);
   if (spans.some(({ bytes }) => bytes > rules.log.segmentBytes))
-    return copyRefused("RECORD_LIST_TOO_LARGE", `a batch is larger than segment.bytes (${rules.log.segmentBytes})`);
+    return copyError("RECORD_LIST_TOO_LARGE", `a batch is larger than segment.bytes (${rules.log.segmentBytes})`);
   const isNewSegment = segmentStarts(rules.log.segmentMs);
   let segments = 0;
   for (const { position, bytes } of spans) {
@@ -119,7 +119,7 @@ function* append(
       publish();
       yield;
       if (base !== log.end) return notAtEnd(base);
-      if (replica.rules !== rules) return copyRefused("REQUEST_TIMED_OUT", "the topic's settings have changed");
+      if (replica.rules !== rules) return copyError("REQUEST_TIMED_OUT", "the topic's settings have changed");
     }
     const result = log.appendAsLeader(records.subarray(position, position + bytes), { ...at, origin: "client" });
     assert(result.ok && result.base === base, "a copied batch keeps its offsets");
@@ -142,6 +142,6 @@ function segmentStarts(segmentMs: number): (header: BatchHeader) => boolean {
   };
 }
 
-function copyRefused(error: ErrorName, message: string | null = null): CopyOutcome {
+function copyError(error: ErrorName, message: string | null = null): CopyOutcome {
   return { error, message, start: -1, end: -1 };
 }

@@ -28,7 +28,7 @@ import { Isolation } from "./isolation.js";
 import { CONFIRM_MS } from "./read.js";
 import { failed, type Pending, rejected } from "./produce-outcome.js";
 import { ProducerAdmission } from "./producer-admission.js";
-import { idempotentHeader, RefusedSequences } from "./refused-sequences.js";
+import { idempotentHeader, RejectedSequences } from "./rejected-sequences.js";
 import { NEEDS_NO_GUARD, type Admission, type TransactionGate } from "./transaction-gate.js";
 
 export { failed };
@@ -73,7 +73,7 @@ const LEADER_CHANGED: Admission = {
 };
 
 export class Appender {
-  readonly #rejectedSequences: RefusedSequences;
+  readonly #rejectedSequences: RejectedSequences;
   readonly #producers: ProducerAdmission;
   /** Confirms this broker's lease with the controller. Concurrent callers share a request. */
   readonly #confirmed: Coalesced<boolean>;
@@ -89,7 +89,7 @@ export class Appender {
     readonly signal: ReplicaSignal,
     readonly parts: Pick<ReplicaManagerParts, "directories" | "coordination" | "schemas">,
   ) {
-    this.#rejectedSequences = new RefusedSequences(world.clock);
+    this.#rejectedSequences = new RejectedSequences(world.clock);
     this.#producers = new ProducerAdmission(world, replicas, parts.coordination);
     this.#confirmed = new Coalesced(() => parts.coordination.confirmLease(CONFIRM_MS));
     this.#isolation = new Isolation(world, parts.coordination, waiting);

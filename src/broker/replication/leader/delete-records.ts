@@ -28,12 +28,12 @@ export async function deleteRecords(
   waiting: Purgatory,
   coordination: Pick<Coordination, "image">,
 ): Promise<DeleteOutcome> {
-  if (!found.ok) return refuse(found.error);
+  if (!found.ok) return errorOutcome(found.error);
   const { replica } = found;
   const { epoch, log, rules, topic, partition } = replica;
-  if (rules.log.cleanupCompact && !rules.log.cleanupDelete) return refuse("POLICY_VIOLATION");
+  if (rules.log.cleanupCompact && !rules.log.cleanupDelete) return errorOutcome("POLICY_VIOLATION");
   const to = options.before === -1n ? BigInt(replica.highWatermark) : options.before;
-  if (to < 0n || to > BigInt(replica.highWatermark)) return refuse("OFFSET_OUT_OF_RANGE");
+  if (to < 0n || to > BigInt(replica.highWatermark)) return errorOutcome("OFFSET_OUT_OF_RANGE");
   const from = log.start;
   if (to > BigInt(from)) {
     await log.raiseStart(toOffset(Number(to)));
@@ -47,11 +47,11 @@ export async function deleteRecords(
   }
   replica.notifyMoved();
   const look = (): DeleteOutcome | null => {
-    if (replica.role.name !== "leader" || replica.epoch !== epoch) return refuse("NOT_LEADER_OR_FOLLOWER");
+    if (replica.role.name !== "leader" || replica.epoch !== epoch) return errorOutcome("NOT_LEADER_OR_FOLLOWER");
     const low = BigInt(lowWatermark(replica, coordination.image));
     return low < to ? null : { error: "NONE", lowWatermark: low };
   };
-  const expired = () => refuse("REQUEST_TIMED_OUT");
+  const expired = () => errorOutcome("REQUEST_TIMED_OUT");
   return (
     look() ??
     (await waiting.until({
@@ -63,7 +63,7 @@ export async function deleteRecords(
   );
 }
 
-function refuse(error: ErrorName): DeleteOutcome {
+function errorOutcome(error: ErrorName): DeleteOutcome {
   return { error, lowWatermark: -1n };
 }
 

@@ -17,7 +17,7 @@ import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";
 import {
   lagDeadlineMs,
-  onProposalRefused,
+  onProposalRejected,
   propose,
   proposeSuccessor,
   settleIsr,
@@ -33,7 +33,7 @@ const BATCH_MAX = 1_000;
 /** The maximum number of calls in flight. The controller client enforces each call's timeout. */
 const CALLS_MAX = 4;
 const RETRY_MS = 100;
-const REFUSED_PAUSE_MS = 500;
+const REJECTED_PAUSE_MS = 500;
 /**
  * The lower bound for replica.lag.time.max.ms. A follower lags briefly after every append, so a smaller value would
  * make it leave and rejoin the ISR constantly.
@@ -260,10 +260,10 @@ export class IsrProposals {
     if (this.#closed) return;
     const verdicts = proposals.map((one, i) => this.#settle(one, outcomes[i] ?? NO_RESPONSE));
     const unknown = proposals.filter((_, i) => verdicts[i] === "unknown");
-    const refused = proposals.filter((_, i) => verdicts[i] === "refused");
+    const rejected = proposals.filter((_, i) => verdicts[i] === "refused");
     if (unknown.length > 0) this.world.clock.after(RETRY_MS, () => this.#retry(unknown));
-    if (refused.length > 0)
-      this.world.clock.after(REFUSED_PAUSE_MS, () => refused.forEach(({ replica }) => this.#reconsider(replica)));
+    if (rejected.length > 0)
+      this.world.clock.after(REJECTED_PAUSE_MS, () => rejected.forEach(({ replica }) => this.#reconsider(replica)));
     this.#plan();
   }
 
@@ -321,11 +321,11 @@ export class IsrProposals {
       this.#reconsider(replica); // additions wait until a removal is decided
       return "settled";
     }
-    const next = onProposalRefused(view, proposal.partitionEpoch, outcome.error);
+    const next = onProposalRejected(view, proposal.partitionEpoch, outcome.error);
     if (next === "retry") return "unknown";
     if (next !== "over")
       this.world.logger.info({ ...fields, error: outcome.error, isr: proposal.isr }, "isr change rejected");
-    view.proposeAfterMs = this.world.clock.nowMs() + REFUSED_PAUSE_MS;
+    view.proposeAfterMs = this.world.clock.nowMs() + REJECTED_PAUSE_MS;
     if (next === "dropped") replica.progressed();
     return "refused";
   }

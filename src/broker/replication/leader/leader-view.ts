@@ -385,10 +385,10 @@ export function settleIsr(
  * succeeded.
  * @returns the caller's next action
  */
-export function onProposalRefused(
+export function onProposalRejected(
   view: LeaderView,
   partitionEpoch: number,
-  error: IsrRefusal,
+  error: IsrRejection,
 ): "retry" | "dropped" | "await-metadata" | "over" {
   // The metadata feed has already delivered the outcome.
   if (view.partitionEpoch !== partitionEpoch || view.proposed === null) return "over";
@@ -411,7 +411,7 @@ export function onProposalRefused(
   }
 }
 
-type IsrRefusal = Extract<IsrOutcome, { readonly ok: false }>["error"];
+type IsrRejection = Extract<IsrOutcome, { readonly ok: false }>["error"];
 
 /** Asserts the invariants that hold between any two events. */
 export function checkLeader(

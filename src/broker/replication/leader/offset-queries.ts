@@ -33,14 +33,14 @@ export async function listOffset(
   found: FoundLeader,
   options: ListOffsetOptions,
 ): Promise<ListOffsetOutcome> {
-  if (!found.ok) return refuse(found.error);
+  if (!found.ok) return errorOutcome(found.error);
   const { replica } = found;
-  if (replica.role.name !== "leader") return refuse("NOT_LEADER_OR_FOLLOWER");
+  if (replica.role.name !== "leader") return errorOutcome("NOT_LEADER_OR_FOLLOWER");
   const { view } = replica.role;
   if (options.currentEpoch >= 0 && options.currentEpoch !== view.epoch)
-    return refuse(options.currentEpoch < view.epoch ? "FENCED_LEADER_EPOCH" : "UNKNOWN_LEADER_EPOCH");
+    return errorOutcome(options.currentEpoch < view.epoch ? "FENCED_LEADER_EPOCH" : "UNKNOWN_LEADER_EPOCH");
   const { timestamp } = options;
-  if (timestamp < EARLIEST_PENDING_UPLOAD) return refuse("UNSUPPORTED_VERSION");
+  if (timestamp < EARLIEST_PENDING_UPLOAD) return errorOutcome("UNSUPPORTED_VERSION");
 
   const { log } = replica;
   const epoch = view.epoch;
@@ -55,7 +55,9 @@ export async function listOffset(
   // have seen (KIP-207).
   const isBehind = !asReplica && view.highWatermark < view.epochStart;
   if (timestamp === LATEST)
-    return isBehind ? refuse("OFFSET_NOT_AVAILABLE") : { error: "NONE", timestamp: -1n, offset: BigInt(end), epoch };
+    return isBehind
+      ? errorOutcome("OFFSET_NOT_AVAILABLE")
+      : { error: "NONE", timestamp: -1n, offset: BigInt(end), epoch };
   if (timestamp === EARLIEST || timestamp === EARLIEST_LOCAL)
     return {
       error: "NONE",
@@ -71,12 +73,12 @@ export async function listOffset(
     if (!isCorruption(error)) throw error;
     return replica.epoch === epoch ? onCorruption(world, replica, error, log.start) : "NOT_LEADER_OR_FOLLOWER";
   });
-  if (typeof hit === "string") return refuse(hit);
-  if (hit === null) return isBehind ? refuse("OFFSET_NOT_AVAILABLE") : nothing;
+  if (typeof hit === "string") return errorOutcome(hit);
+  if (hit === null) return isBehind ? errorOutcome("OFFSET_NOT_AVAILABLE") : nothing;
   return { error: "NONE", timestamp: BigInt(hit.timestampMs), offset: BigInt(hit.offset), epoch: hit.epoch };
 }
 
-function refuse(error: ErrorName): ListOffsetOutcome {
+function errorOutcome(error: ErrorName): ListOffsetOutcome {
   return { error: error === "NONE" ? "UNKNOWN_SERVER_ERROR" : error };
 }
 

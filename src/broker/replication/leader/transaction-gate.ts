@@ -8,7 +8,7 @@ import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { Replica } from "../replica.js";
 import type { Outcome, ProduceOptions } from "../replicas.js";
 import type { TransactionalProducer, TransactionVerifier } from "../transaction-verifier.js";
-import { idempotentHeader } from "./refused-sequences.js";
+import { idempotentHeader } from "./rejected-sequences.js";
 
 /** The maximum verification attempts while markers keep invalidating the guard. A single client needs no more. */
 const ATTEMPTS_MAX = 3;

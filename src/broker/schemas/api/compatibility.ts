@@ -4,7 +4,7 @@ import type { Incompatibility } from "../../../protocol/schemas/format.js";
 import { configInForce } from "../state/settings.js";
 import type { Version } from "../state/state.js";
 import { checkValid, findText, type Posted, readPosted } from "./posted.js";
-import { type ApiRequest, demand, flag, ok, refuseVersion, versionNumber } from "./request.js";
+import { type ApiRequest, demand, flag, ok, throwVersionNotFound, versionNumber } from "./request.js";
 
 /** Without a version number, performs the same check as a registration. */
 export async function checkCompatibility(
@@ -63,7 +63,7 @@ function versionsToCheck({ state }: ApiRequest, subject: string, text: string | 
   const number = versionNumber(text);
   if (number === "latest") return state.liveVersions(subject).slice(-1);
   const version = state.version(subject, number);
-  return version === undefined || version.deleted ? refuseVersion(number) : [version];
+  return version === undefined || version.deleted ? throwVersionNotFound(number) : [version];
 }
 
 function worded(

@@ -1,5 +1,5 @@
 /** Deletes subjects and versions. A permanent deletion must follow a soft deletion, which keeps the id resolvable. */
-import { refuse } from "../refusal.js";
+import { rejectCall } from "../errors.js";
 import type { RegistryRecord } from "../state/records.js";
 import { checkWritable } from "../state/settings.js";
 import type { RegistryState, Version } from "../state/state.js";
@@ -10,8 +10,8 @@ import {
   demand,
   flag,
   ok,
-  refuseSubject,
-  refuseVersion,
+  throwSubjectNotFound,
+  throwVersionNotFound,
   versionNumber,
 } from "./request.js";
 
@@ -34,19 +34,19 @@ function decideVersionDeletion(
   number: number | "latest",
   how: Deletion,
 ): Decision {
-  const last = state.versions(subject).at(-1) ?? refuseSubject(subject);
+  const last = state.versions(subject).at(-1) ?? throwSubjectNotFound(subject);
   const latest = how === "soft" ? state.latest(subject) : last;
   const found =
     number === "latest"
-      ? (latest ?? refuseSubject(subject))
-      : (state.version(subject, number) ?? refuseVersion(number));
+      ? (latest ?? throwSubjectNotFound(subject))
+      : (state.version(subject, number) ?? throwVersionNotFound(number));
   const { version } = found;
   checkWritable(state, subject);
   const name = `Subject '${subject}' Version ${version}`;
   if (how === "soft" && found.deleted)
-    refuse("versionSoftDeleted", `${name} was soft deleted. Set permanent=true to delete permanently`);
+    rejectCall("versionSoftDeleted", `${name} was soft deleted. Set permanent=true to delete permanently`);
   if (how === "permanent" && !found.deleted)
-    refuse("versionNotSoftDeleted", `${name} was not deleted first before being permanently deleted`);
+    rejectCall("versionNotSoftDeleted", `${name} was not deleted first before being permanently deleted`);
   checkUnreferenced(state, [found], how);
 
   if (how === "soft")
@@ -60,12 +60,12 @@ function decideVersionDeletion(
 
 function decideSubjectDeletion(state: RegistryState, subject: string, how: Deletion): Decision {
   const [all, live] = [state.versions(subject), state.liveVersions(subject)];
-  const last = all.at(-1) ?? refuseSubject(subject);
+  const last = all.at(-1) ?? throwSubjectNotFound(subject);
   checkWritable(state, subject);
   if (how === "soft" && live.length === 0)
-    refuse("subjectSoftDeleted", `Subject '${subject}' was soft deleted. Set permanent=true to delete permanently`);
+    rejectCall("subjectSoftDeleted", `Subject '${subject}' was soft deleted. Set permanent=true to delete permanently`);
   if (how === "permanent" && live.length > 0)
-    refuse("subjectNotSoftDeleted", `Subject '${subject}' was not deleted first before being permanently deleted`);
+    rejectCall("subjectNotSoftDeleted", `Subject '${subject}' was not deleted first before being permanently deleted`);
   const versions = how === "soft" ? live : all;
   checkUnreferenced(state, versions, how);
 
@@ -92,7 +92,7 @@ function checkUnreferenced(state: RegistryState, versions: readonly Version[], h
     const [first] = referrers;
     if (first === undefined) continue;
     const by = first.deleted ? `the soft-deleted schema with id ${first.id}` : `the schema with id ${first.id}`;
-    refuse(
+    rejectCall(
       "referenced",
       `One or more references exist to version ${version.version} of subject '${version.subject}', such as from ${by}`,
     );

@@ -3,7 +3,7 @@ import { SCHEMA_LIMITS } from "../../../protocol/schemas/format.js";
 import { REGISTRY_LIMITS } from "../limits.js";
 import type { Fingerprints } from "../parsing/job.js";
 import type { Candidate, PostedSchema } from "../parsing/parser.js";
-import { refuse } from "../refusal.js";
+import { rejectCall } from "../errors.js";
 import {
   canonical,
   isInt32,
@@ -15,7 +15,7 @@ import {
   type Reference,
   sortedReferences,
 } from "../state/content.js";
-import { importsOf, refuseReference } from "../state/imports.js";
+import { importsOf, rejectReference } from "../state/imports.js";
 import { configInForce } from "../state/settings.js";
 import type { Version } from "../state/state.js";
 import { versionProperty, withVersionProperty } from "../state/version-property.js";
@@ -42,9 +42,9 @@ export function readPosted(request: ApiRequest, subject: string, sent = bodyOf(r
     base === undefined ? sent : { ...sent, schema: base.text, schemaType: base.type, references: base.references };
   const { schema: text } = body;
   const type = body["schemaType"] === "" ? "AVRO" : (body["schemaType"] ?? "AVRO");
-  if (!isSchemaType(type)) refuse("invalidSchema", "Invalid schema type: it must be AVRO, PROTOBUF or JSON");
+  if (!isSchemaType(type)) rejectCall("invalidSchema", "Invalid schema type: it must be AVRO, PROTOBUF or JSON");
   if (typeof text !== "string" || text === "")
-    refuse("invalidSchema", 'Empty schema: the field "schema" must be a string');
+    rejectCall("invalidSchema", 'Empty schema: the field "schema" must be a string');
   checkSchemaSize(text);
 
   const normalize = flag(request, "normalize") || configInForce(request.state, subject).normalize === true;
@@ -84,22 +84,22 @@ export async function checkValid(request: ApiRequest, posted: Posted): Promise<v
     latest?.type === type && importsOf(state, latest.references).some(({ version }) => version.subject === subject);
   const foreign = posted.imports.find(({ version }) => version.content.type !== type && !isKept(version));
   if (foreign !== undefined)
-    refuse(
+    rejectCall(
       "invalidSchema",
       `Invalid schema: its type is ${type}, but its reference ${foreign.name} is ${foreign.version.content.type}`,
     );
   if (flaw === null) return;
-  if (type !== "AVRO") refuse("invalidSchema", `Invalid schema: ${flaw}`);
+  if (type !== "AVRO") rejectCall("invalidSchema", `Invalid schema: ${flaw}`);
   const added = latest?.type === type ? await parser.newFlaw(request, posted, latest) : flaw;
   if (added === null) return;
   const advice = `To accept the schema, send {"validateNewSchemas":false} to PUT /config/${encodeURIComponent(posted.subject)}`;
-  refuse("invalidSchema", `Invalid schema: ${added}. ${advice}`);
+  rejectCall("invalidSchema", `Invalid schema: ${added}. ${advice}`);
 }
 
 export function checkSchemaSize(text: string): void {
   const bytes = Buffer.byteLength(text);
   if (bytes > SCHEMA_LIMITS.textBytes)
-    refuse("tooLarge", `The schema has ${bytes} bytes. The limit is ${SCHEMA_LIMITS.textBytes}.`);
+    rejectCall("tooLarge", `The schema has ${bytes} bytes. The limit is ${SCHEMA_LIMITS.textBytes}.`);
 }
 
 /** Finds the newest version that matches the schema. Metadata and rules are compared only if the request has them. */
@@ -176,14 +176,14 @@ export async function movesMessageIndexes(request: ApiRequest, posted: Posted, f
 function referencesOf(request: ApiRequest, body: JsonObject): readonly Reference[] {
   const references = readReferences(body["references"]);
   if (references === null)
-    refuse("invalidSchema", "Invalid schema: each reference requires a name, a subject and a version");
+    rejectCall("invalidSchema", "Invalid schema: each reference requires a name, a subject and a version");
   if (references.length > SCHEMA_LIMITS.imports)
-    refuse("invalidSchema", `Invalid schema: it has more than ${SCHEMA_LIMITS.imports} references`);
+    rejectCall("invalidSchema", `Invalid schema: it has more than ${SCHEMA_LIMITS.imports} references`);
   return references.map((given) => {
     const subject = plainSubject(given.subject);
     demand(request, "read", subject);
     const found = given.version === -1 ? request.state.latest(subject) : request.state.version(subject, given.version);
-    return { name: given.name, subject, version: (found ?? refuseReference(given)).version };
+    return { name: given.name, subject, version: (found ?? rejectReference(given)).version };
   });
 }
 
@@ -191,15 +191,15 @@ function objectOf(body: JsonObject, name: string): JsonObject | undefined {
   const value = body[name] ?? undefined;
   if (value === undefined) return undefined;
   if (!isObject(value) || !isShallow(value))
-    refuse("invalidSchema", `Invalid schema: "${name}" is not an object, or is nested too deeply`);
+    rejectCall("invalidSchema", `Invalid schema: "${name}" is not an object, or is nested too deeply`);
   if (Buffer.byteLength(JSON.stringify(value)) > REGISTRY_LIMITS.metadataBytes)
-    refuse("tooLarge", `The field "${name}" has more than ${REGISTRY_LIMITS.metadataBytes} bytes.`);
+    rejectCall("tooLarge", `The field "${name}" has more than ${REGISTRY_LIMITS.metadataBytes} bytes.`);
   return value;
 }
 
 /** Clients send 0 or -1 for an unset field. */
 function numberOf(body: JsonObject, name: string): number | null {
   const value = body[name] ?? 0;
-  if (!isInt32(value)) refuse("badRequest", `The field "${name}" is not a whole number below 2^31`);
+  if (!isInt32(value)) rejectCall("badRequest", `The field "${name}" is not a whole number below 2^31`);
   return value > 0 ? value : null;
 }

@@ -1,7 +1,7 @@
 /** The routes that read subjects, versions and schemas. */
 import type { RegistryResponse } from "../../../protocol/schemas/call.js";
 import { fieldsOf } from "../../../protocol/schemas/unsupported.js";
-import { refuse } from "../refusal.js";
+import { rejectCall } from "../errors.js";
 import type { JsonObject } from "../state/content.js";
 import { importsOf } from "../state/imports.js";
 import type { Version } from "../state/state.js";
@@ -15,8 +15,8 @@ import {
   ok,
   page,
   plainSubject,
-  refuseSubject,
-  refuseVersion,
+  throwSubjectNotFound,
+  throwVersionNotFound,
   versionNumber,
   wantsDeletedOnly,
 } from "./request.js";
@@ -36,7 +36,7 @@ async function subjectList(request: ApiRequest): Promise<RegistryResponse> {
 export function listVersions(request: ApiRequest, subject: string): Answer {
   demand(request, "read", subject);
   const versions = request.state.versions(subject).filter(deletionFilter(request));
-  if (versions.length === 0) refuseSubject(subject);
+  if (versions.length === 0) throwSubjectNotFound(subject);
   return ok(page(request, versions).map(({ version }) => version));
 }
 
@@ -69,14 +69,14 @@ export function getByMetadata(request: ApiRequest, subject: string): Answer {
   demand(request, "read", subject);
   const { state, query } = request;
   const [keys, values] = [query.getAll("key"), query.getAll("value")];
-  if (keys.length !== values.length) refuse("badRequest", 'Each "key" parameter requires a "value" parameter');
+  if (keys.length !== values.length) rejectCall("badRequest", 'Each "key" parameter requires a "value" parameter');
   const versions = state.versions(subject).filter(deletionFilter(request));
-  if (versions.length === 0) refuseSubject(subject);
+  if (versions.length === 0) throwSubjectNotFound(subject);
   const found = versions.findLast(
     ({ content: { metadata } }) =>
       metadata !== undefined && keys.every((key, i) => fieldsOf(metadata["properties"])[key] === values[i]),
   );
-  return versionResponse(request, forProducer(state, found ?? refuse("noSchema", "Schema not found")));
+  return versionResponse(request, forProducer(state, found ?? rejectCall("noSchema", "Schema not found")));
 }
 
 export function versionResponse(request: ApiRequest, version: Version, defaultFormat = ""): Answer {
@@ -151,7 +151,7 @@ function withText(
 ): Answer {
   const format = request.query.get("format")?.toLowerCase() || defaultFormat;
   if (content.type === "PROTOBUF" && format === "ignore_extensions")
-    refuse("notPermitted", `This registry does not implement format=${format}.`);
+    rejectCall("notPermitted", `This registry does not implement format=${format}.`);
   if (content.type === "PROTOBUF" && format === "serialized")
     return request.parser.formatted(request, content, format).then(respond);
   if (content.type !== "AVRO" || format !== "resolved" || content.references.length === 0) return respond(content.text);
@@ -183,16 +183,16 @@ function findVersion(
   const { state } = request;
   const number = versionNumber(text);
   const latest = state.latest(subject) ?? (withDeleted ? state.versions(subject).at(-1) : undefined);
-  if (latest === undefined) refuseSubject(subject);
+  if (latest === undefined) throwSubjectNotFound(subject);
   const version = number === "latest" ? latest : state.version(subject, number);
-  return version !== undefined && (withDeleted || !version.deleted) ? version : refuseVersion(number);
+  return version !== undefined && (withDeleted || !version.deleted) ? version : throwVersionNotFound(number);
 }
 
 function withId({ state, query }: ApiRequest, text: string): readonly Version[] {
-  const id = /^-?\d+$/.test(text) ? Number(text) : refuse("noRoute", "HTTP 404 Not Found");
+  const id = /^-?\d+$/.test(text) ? Number(text) : rejectCall("noRoute", "HTTP 404 Not Found");
   const [versions, subject] = [state.withId(id), plainSubject(query.get("subject") ?? "")];
   if (state.isContextId(id, subject) && !versions.some((version) => version.subject === subject))
-    refuse(
+    rejectCall(
       "noSchema",
       `Schema ${id} of subject '${subject}' is in a context. This registry does not support contexts.`,
     );
@@ -203,9 +203,9 @@ function withId({ state, query }: ApiRequest, text: string): readonly Version[] 
  * Read permission on any subject of a schema suffices. Soft-deleted subjects count, since their records still exist.
  */
 function firstReadable({ may }: ApiRequest, versions: readonly Version[], name: string): Version {
-  if (versions.length === 0) refuse("noSchema", `Schema ${name} not found`);
+  if (versions.length === 0) rejectCall("noSchema", `Schema ${name} not found`);
   const version = versions.find(({ subject }) => may("read", subject));
-  return version ?? refuse("denied", `User is denied operation read on every subject of schema ${name}`);
+  return version ?? rejectCall("denied", `User is denied operation read on every subject of schema ${name}`);
 }
 
 function usesOfId(request: ApiRequest, id: string): readonly Version[] {

@@ -4,9 +4,9 @@
  */
 import type { RegistryResponse } from "../../../protocol/schemas/call.js";
 import { HIGHEST_NUMBER } from "../limits.js";
-import { refuse } from "../refusal.js";
+import { rejectCall } from "../errors.js";
 import { canonical, guidOf, isSameContent } from "../state/content.js";
-import { refuseReference } from "../state/imports.js";
+import { rejectReference } from "../state/imports.js";
 import { checkWritable, modeInForce } from "../state/settings.js";
 import type { RegistryState, Version } from "../state/state.js";
 import { withVersionProperty } from "../state/version-property.js";
@@ -30,7 +30,7 @@ import {
   demand,
   flag,
   ok,
-  refuseSubject,
+  throwSubjectNotFound,
 } from "./request.js";
 import { checkNewVersion, forProducer } from "./unsupported.js";
 
@@ -38,12 +38,12 @@ export async function lookUp(request: ApiRequest, subject: string): Promise<Regi
   demand(request, "read", subject);
   const live = request.state.liveVersions(subject);
   const deleted = flag(request, "deleted") ? request.state.versions(subject).filter((version) => version.deleted) : [];
-  if (live.length + deleted.length === 0) refuseSubject(subject);
+  if (live.length + deleted.length === 0) throwSubjectNotFound(subject);
   const body = bodyOf(request);
-  if (lacksText(body)) refuse("noSchema", "Schema not found");
+  if (lacksText(body)) rejectCall("noSchema", "Schema not found");
   const posted = readPosted(request, subject, body);
   const found = (await findPosted(request, posted, live)) ?? (await findPosted(request, posted, deleted));
-  const version = forProducer(request.state, found ?? refuse("noSchema", "Schema not found"));
+  const version = forProducer(request.state, found ?? rejectCall("noSchema", "Schema not found"));
   return versionResponse(request, version, isDescriptor(posted) ? "serialized" : "");
 }
 
@@ -73,7 +73,7 @@ export async function register(request: ApiRequest, subject: string): Promise<Re
     const reasons = await incompatibilities(request, posted, state.liveVersions(subject));
     if (reasons.length > 0) {
       const details = `details: [${reasons.join(", ")}]`;
-      refuse(
+      rejectCall(
         "incompatible",
         `Schema being registered is incompatible with an earlier schema for subject "${subject}", ${details}`,
       );
@@ -96,19 +96,19 @@ async function findKnown(request: ApiRequest, posted: Posted): Promise<Version |
 function checkMode(state: RegistryState, { subject, id }: Posted): void {
   checkWritable(state, subject);
   const isImporting = modeInForce(state, subject) === "IMPORT";
-  if (id !== null && !isImporting) refuse("notPermitted", `Subject ${subject} is not in import mode`);
+  if (id !== null && !isImporting) rejectCall("notPermitted", `Subject ${subject} is not in import mode`);
   if (id === null && isImporting)
-    refuse("notPermitted", `Subject ${subject} is in import mode, which requires a schema id`);
+    rejectCall("notPermitted", `Subject ${subject} is in import mode, which requires a schema id`);
 }
 
 /** Assigns the version and id. The schema must be valid, compatible and new to its subject. */
 function decideRegistration({ state, idFloor }: ApiRequest, posted: Posted, text: string): Decision {
   const { subject } = posted;
   for (const reference of posted.content.references)
-    if (state.version(reference.subject, reference.version)?.deleted !== false) refuseReference(reference);
+    if (state.version(reference.subject, reference.version)?.deleted !== false) rejectReference(reference);
   const version = nextVersion(state, subject);
   if (version !== (posted.version ?? version))
-    refuse("invalidSchema", `Version is not one more than previous version: the next is ${version}`);
+    rejectCall("invalidSchema", `Version is not one more than previous version: the next is ${version}`);
 
   // Inherit the rules, such as field encryption, so that a client without rule support does not drop them.
   const latest = state.latest(subject)?.content;
@@ -124,7 +124,7 @@ function decideRegistration({ state, idFloor }: ApiRequest, posted: Posted, text
   const twin = state.withGuid(guid).find((other) => isSameContent(other.content, content));
   const id = twin?.id ?? Math.max(state.highestId, idFloor) + 1;
   if (id > HIGHEST_NUMBER)
-    refuse("notPermitted", "Schema ids are exhausted: the maximum id has already been assigned or imported");
+    rejectCall("notPermitted", "Schema ids are exhausted: the maximum id has already been assigned or imported");
   return added(posted, { subject, version, id, content, guid, unknown: undefined }, twin);
 }
 
@@ -137,11 +137,11 @@ function decideImport(state: RegistryState, posted: Posted, id: number, printed:
 
   const [twin] = state.withId(id);
   if (twin !== undefined && ![posted.content, asPrinted].some((content) => isSameContent(twin.content, content)))
-    refuse("notPermitted", `Overwrite new schema with id ${id} is not permitted.`);
+    rejectCall("notPermitted", `Overwrite new schema with id ${id} is not permitted.`);
   const version = posted.version ?? nextVersion(state, subject);
   const taken = state.version(subject, version);
   if (taken !== undefined && taken.id !== id)
-    refuse(
+    rejectCall(
       "idDiffers",
       `Version ${version} of subject '${subject}' has id ${taken.id} instead of input id ${id}. Delete it permanently first.`,
     );
@@ -153,7 +153,7 @@ function nextVersion(state: RegistryState, subject: string): number {
   const version = (state.versions(subject).at(-1)?.version ?? 0) + 1;
   return version <= HIGHEST_NUMBER
     ? version
-    : refuse("notPermitted", `Subject '${subject}' has reached the maximum version number`);
+    : rejectCall("notPermitted", `Subject '${subject}' has reached the maximum version number`);
 }
 
 /** @param twin an existing version with the same id */

@@ -5,7 +5,7 @@ import { isInContext } from "../../../protocol/schemas/unsupported.js";
 import { HIGHEST_NUMBER, REGISTRY_LIMITS } from "../limits.js";
 import type { SchemaParser } from "../parsing/parser.js";
 import type { PendingCall } from "../queue.js";
-import { refuse } from "../refusal.js";
+import { rejectCall } from "../errors.js";
 import type { RegistryAction, Rights } from "../registry.js";
 import { type JsonObject, parseObject } from "../state/content.js";
 import type { RegistryRecord } from "../state/records.js";
@@ -43,12 +43,15 @@ export function ok(value: unknown): RegistryResponse {
 export function checkResponseSize(bytes: number): void {
   const { responseBytes } = REGISTRY_LIMITS;
   if (bytes > responseBytes)
-    refuse("tooLarge", `The response exceeds ${responseBytes} bytes. Paginate with the offset and limit parameters.`);
+    rejectCall(
+      "tooLarge",
+      `The response exceeds ${responseBytes} bytes. Paginate with the offset and limit parameters.`,
+    );
 }
 
 export function demand({ may }: ApiRequest, action: RegistryAction, subject: string | null): void {
   if (may(action, subject)) return;
-  refuse(
+  rejectCall(
     "denied",
     `User is denied operation ${action} on ${subject === null ? "the registry" : `subject '${subject}'`}`,
   );
@@ -61,8 +64,8 @@ export function flag({ query }: ApiRequest, name: string): boolean {
 export function bodyOf({ body }: ApiRequest): JsonObject {
   const { bodyValues } = REGISTRY_LIMITS;
   if (body.length > bodyValues && hasMoreValues(body, bodyValues))
-    refuse("bodyTooLarge", `The request has more than ${bodyValues} JSON values.`);
-  return parseObject(body) ?? refuse("badRequest", "The request's body is not a JSON object");
+    rejectCall("bodyTooLarge", `The request has more than ${bodyValues} JSON values.`);
+  return parseObject(body) ?? rejectCall("badRequest", "The request's body is not a JSON object");
 }
 
 /**
@@ -90,7 +93,9 @@ export function page<Item>({ query }: ApiRequest, items: readonly Item[]): reado
   const [offset = 0, limit = -1] = ["offset", "limit"].map((name) => {
     const text = query.get(name) ?? "";
     if (text === "") return undefined;
-    return /^-?\d+$/.test(text) ? Number(text) : refuse("badRequest", `The parameter ${name} is not a whole number`);
+    return /^-?\d+$/.test(text)
+      ? Number(text)
+      : rejectCall("badRequest", `The parameter ${name} is not a whole number`);
   });
   const start = Math.max(0, offset);
   return items.slice(start, limit <= 0 ? undefined : start + limit);
@@ -110,7 +115,10 @@ export function deletionFilter(request: ApiRequest): (version: Version) => boole
 export function plainSubject(subject: string): string {
   const plain = subject.replace(/^:[.*]:|^:\.$/, "");
   if (isInContext(plain))
-    refuse("invalidSubject", `The subject '${plain}' specifies a context. This registry does not support contexts.`);
+    rejectCall(
+      "invalidSubject",
+      `The subject '${plain}' specifies a context. This registry does not support contexts.`,
+    );
   return plain;
 }
 
@@ -118,24 +126,24 @@ export function plainSubject(subject: string): string {
 export function checkSubjectName(subject: string): void {
   const { subjectChars } = REGISTRY_LIMITS;
   if (subject === "" || subject.length > subjectChars || /\p{Cc}/u.test(subject))
-    refuse("invalidSubject", `A subject name must have 1 to ${subjectChars} characters and no control characters.`);
+    rejectCall("invalidSubject", `A subject name must have 1 to ${subjectChars} characters and no control characters.`);
   if (subject === "__GLOBAL" || subject === "__EMPTY")
-    refuse("invalidSubject", `The subject '${subject}' is reserved.`);
+    rejectCall("invalidSubject", `The subject '${subject}' is reserved.`);
 }
 
 export function versionNumber(text: string): number | "latest" {
   if (text.toLowerCase() === "latest" || text === "-1") return "latest";
   if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= HIGHEST_NUMBER) return Number(text);
-  refuse(
+  rejectCall(
     "invalidVersion",
     `The specified version '${text}' is not a valid version id. Allowed values are between [1, 2^31-1] and the string "latest"`,
   );
 }
 
-export function refuseSubject(subject: string): never {
-  refuse("noSubject", `Subject '${subject}' not found.`);
+export function throwSubjectNotFound(subject: string): never {
+  rejectCall("noSubject", `Subject '${subject}' not found.`);
 }
 
-export function refuseVersion(version: number | "latest"): never {
-  refuse("noVersion", `Version ${version} not found.`);
+export function throwVersionNotFound(version: number | "latest"): never {
+  rejectCall("noVersion", `Version ${version} not found.`);
 }

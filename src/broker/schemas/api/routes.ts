@@ -1,6 +1,6 @@
 /** The routing table of Confluent's REST API. */
 import { SCHEMA_TYPES } from "../../../protocol/schemas/format.js";
-import { refuse } from "../refusal.js";
+import { rejectCall } from "../errors.js";
 import { checkCompatibility } from "./compatibility.js";
 import { deleteSubject, deleteVersion } from "./delete.js";
 import * as reads from "./reads.js";
@@ -54,10 +54,10 @@ export function route(request: ApiRequest, method: string, path: string): Answer
       parts.every((part, i) => (part.startsWith(":") ? given[i] !== "" : part === given[i])),
   );
   // Confluent's clients probe optional routes, and continue only if the error has this format.
-  if (found === undefined) refuse("noRoute", "HTTP 404 Not Found");
+  if (found === undefined) rejectCall("noRoute", "HTTP 404 Not Found");
   const name = method === "HEAD" ? "GET" : method;
   const handler = Object.hasOwn(found.methods, name) ? found.methods[name] : undefined;
-  if (handler === undefined) refuse("wrongMethod", "HTTP 405 Method Not Allowed");
+  if (handler === undefined) rejectCall("wrongMethod", "HTTP 405 Method Not Allowed");
   checkParameters(request.query);
   const parameters = found.parts.flatMap((part, i) => {
     if (!part.startsWith(":")) return [];
@@ -71,6 +71,6 @@ function decoded(part: string): string {
   try {
     return decodeURIComponent(part);
   } catch {
-    return refuse("badRequest", "The path is not valid percent-encoded UTF-8");
+    return rejectCall("badRequest", "The path is not valid percent-encoded UTF-8");
   }
 }

@@ -1,10 +1,19 @@
 /** The /config and /mode routes. A null subject means the global setting. */
-import { refuse } from "../refusal.js";
+import { rejectCall } from "../errors.js";
 import { LEVELS } from "../../../protocol/schemas/levels.js";
 import { isOff, UNSUPPORTED_SETTINGS } from "../../../protocol/schemas/unsupported.js";
 import type { JsonObject } from "../state/content.js";
 import { checkWritable, configInForce, modeInForce, MODES, unsupportedInForce } from "../state/settings.js";
-import { type Answer, type ApiRequest, bodyOf, checkSubjectName, demand, flag, ok, refuseSubject } from "./request.js";
+import {
+  type Answer,
+  type ApiRequest,
+  bodyOf,
+  checkSubjectName,
+  demand,
+  flag,
+  ok,
+  throwSubjectNotFound,
+} from "./request.js";
 
 const FLAGS = ["normalize", "validateNewSchemas"] as const;
 const CONFIG_FIELDS: readonly string[] = ["subject", "compatibility", "compatibilityLevel", ...FLAGS];
@@ -12,7 +21,7 @@ const CONFIG_FIELDS: readonly string[] = ["subject", "compatibility", "compatibi
 export function getConfig(request: ApiRequest, subject: string | null = null): Answer {
   demand(request, "read", subject);
   if (!hasSetting(request, "CONFIG", subject) && !flag(request, "defaultToGlobal"))
-    refuse("noLevel", `Subject '${subject}' does not have subject-level compatibility configured`);
+    rejectCall("noLevel", `Subject '${subject}' does not have subject-level compatibility configured`);
   return ok({ ...configInForce(request.state, subject), ...unsupportedInForce(request.state, subject) });
 }
 
@@ -30,7 +39,7 @@ export function putConfig(request: ApiRequest, subject: string | null = null): A
   // GET calls the level "compatibilityLevel". Clients may send that back, but it sets nothing.
   const isEcho = hasOthers && body["compatibilityLevel"] === current;
   if (level === undefined && (body["compatibility"] != null || (body["compatibilityLevel"] != null && !isEcho)))
-    refuse("invalidLevel", `Invalid compatibility level. Valid values of "compatibility" are ${LEVELS.join(", ")}`);
+    rejectCall("invalidLevel", `Invalid compatibility level. Valid values of "compatibility" are ${LEVELS.join(", ")}`);
   const response = ok({ compatibility: level, ...others });
 
   if (isProducer) {
@@ -59,14 +68,14 @@ function otherChanges(body: JsonObject, unsupported: JsonObject): JsonObject {
     const advice = /(RuleSet|Metadata)$/.test(unknown)
       ? ' Register each schema with its "ruleSet" and "metadata".'
       : "";
-    refuse(
+    rejectCall(
       "notPermitted",
       `This registry does not implement the setting ${unknown.slice(0, 100)}. Nothing was changed.${advice}`,
     );
   }
   const changes: { [name: string]: unknown } = {};
   for (const name of FLAGS.filter((one) => body[one] != null)) {
-    if (typeof body[name] !== "boolean") refuse("badRequest", `The field "${name}" must be true or false`);
+    if (typeof body[name] !== "boolean") rejectCall("badRequest", `The field "${name}" must be true or false`);
     changes[name] = body[name];
   }
   for (const name of Object.keys(unsupported)) if (body[name] != null) changes[name] = UNSUPPORTED_SETTINGS[name];
@@ -76,7 +85,7 @@ function otherChanges(body: JsonObject, unsupported: JsonObject): JsonObject {
 export function deleteConfig(request: ApiRequest, subject: string | null = null): Answer {
   demand(request, "configure", subject);
   return request.write(() => {
-    if (subject !== null && !hasSetting(request, "CONFIG", subject)) refuseSubject(subject);
+    if (subject !== null && !hasSetting(request, "CONFIG", subject)) throwSubjectNotFound(subject);
     checkWritable(request.state, subject);
     return { records: [{ type: "CONFIG", subject, value: null }], response: ok(configInForce(request.state, subject)) };
   });
@@ -85,7 +94,7 @@ export function deleteConfig(request: ApiRequest, subject: string | null = null)
 export function getMode(request: ApiRequest, subject: string | null = null): Answer {
   demand(request, "read", subject);
   if (!hasSetting(request, "MODE", subject) && !flag(request, "defaultToGlobal"))
-    refuse("noMode", `Subject '${subject}' does not have subject-level mode configured`);
+    rejectCall("noMode", `Subject '${subject}' does not have subject-level mode configured`);
   return ok({ mode: modeInForce(request.state, subject) });
 }
 
@@ -95,14 +104,14 @@ export function putMode(request: ApiRequest, subject: string | null = null): Ans
   const { state } = request;
   const mode =
     oneOf(MODES, bodyOf(request)["mode"]) ??
-    refuse("invalidMode", `Invalid mode. Valid values are ${MODES.join(", ")}`);
+    rejectCall("invalidMode", `Invalid mode. Valid values are ${MODES.join(", ")}`);
   // Ids are global: an import could reuse a deleted schema's id, or exhaust the ids by using the maximum.
   if (mode === "IMPORT") demand(request, "configure", null);
   return request.write(() => {
     if (mode === "IMPORT" && modeInForce(state, subject) !== mode && !flag(request, "force")) {
       const subjects = subject === null ? state.subjects() : [subject];
       if (subjects.some((name) => state.latest(name) !== undefined))
-        refuse("notPermitted", "Cannot import since found existing subjects. Set force=true to import anyway.");
+        rejectCall("notPermitted", "Cannot import since found existing subjects. Set force=true to import anyway.");
     }
     return {
       records: [{ type: "MODE", subject, value: { ...state.setting("MODE", subject), mode } }],
@@ -114,7 +123,7 @@ export function putMode(request: ApiRequest, subject: string | null = null): Ans
 export function deleteMode(request: ApiRequest, subject: string | null = null): Answer {
   demand(request, "configure", subject);
   return request.write(() => {
-    if (subject !== null && !hasSetting(request, "MODE", subject)) refuseSubject(subject);
+    if (subject !== null && !hasSetting(request, "MODE", subject)) throwSubjectNotFound(subject);
     return {
       records: [{ type: "MODE", subject, value: null }],
       response: ok({ mode: modeInForce(request.state, subject) }),

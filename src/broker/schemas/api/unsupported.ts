@@ -8,7 +8,7 @@ import {
   UNSUPPORTED_SETTINGS,
   unsupportedSettings,
 } from "../../../protocol/schemas/unsupported.js";
-import { refuse } from "../refusal.js";
+import { rejectCall } from "../errors.js";
 import { canonical, type Content, type JsonObject } from "../state/content.js";
 import { importsOf } from "../state/imports.js";
 import { unsupportedInForce } from "../state/settings.js";
@@ -30,28 +30,31 @@ const SCHEMA_FIELDS = ["schemaTagsToAdd", "schemaTagsToRemove", "propagateSchema
 
 export function checkParameters(query: URLSearchParams): void {
   const name = PARAMETERS.find((one) => query.getAll(one).some((value) => !/^(false)?$/i.test(value)));
-  if (name !== undefined) refuse("notPermitted", `This registry does not implement the parameter ${name}.`);
+  if (name !== undefined) rejectCall("notPermitted", `This registry does not implement the parameter ${name}.`);
 }
 
 /** Tags select the fields that rules encrypt. */
 export function checkSchemaFields(body: JsonObject): void {
   const name = SCHEMA_FIELDS.find((one) => !isOff(body[one]));
   if (name !== undefined)
-    refuse("notPermitted", `This registry does not implement "${name}". Put the tags in the schema or its metadata.`);
+    rejectCall(
+      "notPermitted",
+      `This registry does not implement "${name}". Put the tags in the schema or its metadata.`,
+    );
 }
 
 /** Accepts a new version only if no stored but unsupported setting would modify or validate it. */
 export function checkNewVersion(state: RegistryState, subject: string, content: Content): void {
   const config = unsupportedInForce(state, subject);
   const name = unsupportedSettings(config).find((one) => !satisfies(content, one, config[one]));
-  if (name !== undefined) refuseSetting(subject, name, "Nothing was registered");
+  if (name !== undefined) rejectSetting(subject, name, "Nothing was registered");
 }
 
 /** Checks a version that a producer is about to write with. Reads by id or number do not depend on settings. */
 export function forProducer(state: RegistryState, found: Version): Version {
   const { subject, version, content } = found;
   const config = unsupportedInForce(state, subject);
-  if (config["alias"] !== undefined) refuseSetting(subject, "alias", `Version ${version} is not the aliased schema`);
+  if (config["alias"] !== undefined) rejectSetting(subject, "alias", `Version ${version} is not the aliased schema`);
   for (const name of ["overrideRuleSet", "defaultRuleSet"]) {
     // A schema's rule replaces the default rule of the same name.
     const isCovered = (rule: JsonObject) =>
@@ -63,7 +66,7 @@ export function forProducer(state: RegistryState, found: Version): Version {
     );
     if (missing === undefined) continue;
     const lack = `Version ${version} lacks its encryption rule ${JSON.stringify(missing["name"])}`;
-    refuseSetting(subject, name, `${lack}, so producers would write unencrypted data`);
+    rejectSetting(subject, name, `${lack}, so producers would write unencrypted data`);
   }
   return found;
 }
@@ -95,11 +98,11 @@ function satisfies({ metadata, ruleSet }: Content, name: string, value: unknown)
   );
 }
 
-function refuseSetting(subject: string, name: string, consequence: string): never {
+function rejectSetting(subject: string, name: string, consequence: string): never {
   const path = `/config/${encodeURIComponent(subject)}`;
   const field = name.endsWith("RuleSet") ? "ruleSet" : name.endsWith("Metadata") ? "metadata" : null;
   const keep = field === null ? "" : ` To keep it, register the schema with that value as "${field}".`;
-  refuse(
+  rejectCall(
     "notPermitted",
     `Subject '${subject}' has the setting ${name}, which this registry does not implement. ${consequence}. ` +
       `GET ${path}?defaultToGlobal=true shows the setting.${keep} ` +

@@ -1,7 +1,7 @@
 /** The interface to the parser thread. It caches fingerprints, so that known schemas are not parsed again. */
 import type { SchemaType } from "../../../protocol/schemas/format.js";
 import type { PendingCall } from "../queue.js";
-import { refuse, RegistryRefusal } from "../refusal.js";
+import { rejectCall, RegistryRejection } from "../errors.js";
 import { type Content, isSchemaType } from "../state/content.js";
 import { type Import, importsOf, sourceOf } from "../state/imports.js";
 import type { RegistryState } from "../state/state.js";
@@ -72,7 +72,7 @@ export class SchemaParser {
       return fingerprints;
     } catch (error) {
       // A version that exceeds a limit or has missing references must not block its subject.
-      if (error instanceof RegistryRefusal && error.kind === "invalidSchema") return null;
+      if (error instanceof RegistryRejection && error.kind === "invalidSchema") return null;
       throw error;
     }
   }
@@ -133,5 +133,5 @@ function digestOf(type: string, imports: readonly Import[], textHash: string): s
 }
 
 function valueOf<Value>(answer: JobAnswer<Value>): Value {
-  return "value" in answer ? answer.value : refuse("invalidSchema", `Invalid schema: ${answer.invalid}`);
+  return "value" in answer ? answer.value : rejectCall("invalidSchema", `Invalid schema: ${answer.invalid}`);
 }

@@ -5,7 +5,7 @@ import type { Timer } from "../../../platform/world/clock.js";
 import type { OwnWorker, World } from "../../../platform/world/world.js";
 import { memoryLimits, REGISTRY_LIMITS } from "../limits.js";
 import { CallQueue, type PendingCall } from "../queue.js";
-import { RegistryRefusal } from "../refusal.js";
+import { RegistryRejection } from "../errors.js";
 import {
   type Compared,
   type CompareQuestion,
@@ -28,7 +28,7 @@ export class ParserThread {
     this.#queue = new CallQueue("be parsed", memoryLimits(world.memoryBudget).waitingBytes);
   }
 
-  /** @throws RegistryRefusal "invalidSchema" if the job fails or reaches a limit, or "store" if no thread starts */
+  /** @throws RegistryRejection "invalidSchema" if the job fails or reaches a limit, or "store" if no thread starts */
   ask(call: PendingCall, question: PrintQuestion): Promise<JobAnswer<Printed>>;
   ask(call: PendingCall, question: CompareQuestion): Promise<JobAnswer<Compared>>;
   async ask(call: PendingCall, question: PrintQuestion | CompareQuestion): Promise<unknown> {
@@ -56,7 +56,7 @@ export class ParserThread {
         if (this.#worker !== worker) return;
         this.end();
         logger.warn({ type: question.type, reason }, "schema rejected: parsing or compatibility check failed");
-        reject(new RegistryRefusal("invalidSchema", `Invalid schema: ${work} ${reason}`));
+        reject(new RegistryRejection("invalidSchema", `Invalid schema: ${work} ${reason}`));
       };
       const done = (output: Uint8Array): void => {
         if (this.#worker !== worker) return;
@@ -69,7 +69,7 @@ export class ParserThread {
         if (errorCode(error) === WORKER_ENDED && this.#worker === worker) {
           this.end();
           return reject(
-            new RegistryRefusal("store", `The schema parser is unavailable: ${errorMessage(error)}. Try again.`),
+            new RegistryRejection("store", `The schema parser is unavailable: ${errorMessage(error)}. Try again.`),
           );
         }
         const isMemory = errorCode(error) === "ERR_WORKER_OUT_OF_MEMORY";

@@ -1,6 +1,6 @@
 import type { CoordinatorRecord } from "../../shards/shard.js";
 import { BYTES_MAX_SETTING, REGISTRY_LIMITS } from "../limits.js";
-import { refuse } from "../refusal.js";
+import { rejectCall } from "../errors.js";
 import { keyOf, type RegistryRecord, valueOf } from "./records.js";
 import { settingBytes, versionBytes } from "./sizes.js";
 import type { RegistryState } from "./state.js";
@@ -22,7 +22,7 @@ export function addedBytes(state: RegistryState, records: readonly RegistryRecor
 export function checkRoom(state: RegistryState, records: readonly RegistryRecord[], bytesMax: number): void {
   const addsVersion = records.some((record) => record.type === "SCHEMA" && record.value?.deleted === false);
   if (!addsVersion || state.bytes < bytesMax) return;
-  refuse(
+  rejectCall(
     "tooLarge",
     `The registry is full: its schema versions use ${state.bytes} bytes, and ${BYTES_MAX_SETTING} is ${bytesMax}. ` +
       `Delete versions permanently, or run "kontiki brokers alter --config ${BYTES_MAX_SETTING}=${2 * state.bytes}".`,
@@ -45,7 +45,10 @@ export function batchOf(state: RegistryState, records: readonly RegistryRecord[]
       return [...state.otherSpellings(key), key].map((each) => ({ key: Buffer.from(each), value: null }));
     const value = Buffer.from(text);
     if (value.length > REGISTRY_LIMITS.bodyBytes)
-      refuse("tooLarge", `The schema's record has ${value.length} bytes. The limit is ${REGISTRY_LIMITS.bodyBytes}.`);
+      rejectCall(
+        "tooLarge",
+        `The schema's record has ${value.length} bytes. The limit is ${REGISTRY_LIMITS.bodyBytes}.`,
+      );
     return [{ key: Buffer.from(key), value }];
   });
 }

@@ -1,7 +1,7 @@
 /** Resolves schema references to the texts that the parser needs. */
 import { SCHEMA_LIMITS, type SchemaSource } from "../../../protocol/schemas/format.js";
 import { REGISTRY_LIMITS } from "../limits.js";
-import { refuse } from "../refusal.js";
+import { rejectCall } from "../errors.js";
 import type { Content, Reference } from "./content.js";
 import type { RegistryState, Version } from "./state.js";
 
@@ -27,11 +27,11 @@ export function importsOf(
     if (seen.has(name)) return;
     seen.add(name);
     onSubject?.(subject);
-    const version = state.version(subject, reference.version) ?? refuseReference(reference);
+    const version = state.version(subject, reference.version) ?? rejectReference(reference);
     size += version.content.text.length;
     if (seen.size > SCHEMA_LIMITS.imports || size > REGISTRY_LIMITS.importsBytes) {
       const limits = `${SCHEMA_LIMITS.imports} schemas or ${REGISTRY_LIMITS.importsBytes} bytes`;
-      refuse("invalidSchema", `Invalid schema: its direct and indirect references exceed ${limits}`);
+      rejectCall("invalidSchema", `Invalid schema: its direct and indirect references exceed ${limits}`);
     }
     version.content.references.forEach(follow);
     imports.push({ name, version });
@@ -40,8 +40,11 @@ export function importsOf(
   return imports;
 }
 
-export function refuseReference({ subject, version }: Reference): never {
-  refuse("invalidSchema", `Invalid schema: No schema reference found for subject "${subject}" and version ${version}`);
+export function rejectReference({ subject, version }: Reference): never {
+  rejectCall(
+    "invalidSchema",
+    `Invalid schema: No schema reference found for subject "${subject}" and version ${version}`,
+  );
 }
 
 export function sourceOf({ text }: Content, imports: readonly Import[]): SchemaSource {

@@ -1,7 +1,7 @@
 /** Resolves compatibility levels and modes: the subject's setting, then the global setting, then the default. */
 import { LEVELS, type Level } from "../../../protocol/schemas/levels.js";
 import { GLOBAL_CONTEXT, isOff, UNSUPPORTED_SETTINGS } from "../../../protocol/schemas/unsupported.js";
-import { refuse } from "../refusal.js";
+import { rejectCall } from "../errors.js";
 import type { JsonObject } from "./content.js";
 import type { RegistryState } from "./state.js";
 
@@ -47,5 +47,8 @@ export function modeInForce(state: RegistryState, subject: string | null): strin
 export function checkWritable(state: RegistryState, subject: string | null): void {
   const mode = modeInForce(state, subject);
   if (mode === "READWRITE" || mode === "IMPORT") return;
-  refuse("notPermitted", `${subject === null ? "The registry" : `Subject ${subject}`} is in read-only mode (${mode})`);
+  rejectCall(
+    "notPermitted",
+    `${subject === null ? "The registry" : `Subject ${subject}`} is in read-only mode (${mode})`,
+  );
 }

@@ -23,7 +23,7 @@ import type { FetchRequest } from "../../../protocol/wire/messages/01-fetch.js";
 import { FROM_FOLLOWERS } from "../../replication/rack-reads.js";
 import type { ConsumerRack, FetchedPartition, FetchOptions } from "../../replication/replicas.js";
 import { followerFetch } from "../fetch/follower-fetch.js";
-import { fetchBody, hasChanges, rememberSent, refuseFetch, type FetchResult, type Found } from "../fetch/response.js";
+import { fetchBody, hasChanges, rememberSent, rejectFetch, type FetchResult, type Found } from "../fetch/response.js";
 import type { SessionPartition } from "../fetch/sessions.js";
 import { handler } from "../handler.js";
 import { provesReplica } from "../peers/node-proof.js";
@@ -42,19 +42,19 @@ export function handleFetch(
 ): Eventually<FetchResult> {
   const { version, connection } = context;
   const replica = replicaOf(services, request, context);
-  if (replica === "unproven") return refuseFetch("CLUSTER_AUTHORIZATION_FAILED");
+  if (replica === "unproven") return rejectFetch("CLUSTER_AUTHORIZATION_FAILED");
   if (replica !== null && connection.isFollower !== true) {
     connection.isFollower = true;
     connection.onNode?.();
   }
   // The same error as in Kafka 4.3.
-  if (request.isolationLevel !== 0 && request.isolationLevel !== 1) return refuseFetch("UNKNOWN_SERVER_ERROR");
+  if (request.isolationLevel !== 0 && request.isolationLevel !== 1) return rejectFetch("UNKNOWN_SERVER_ERROR");
   const round = services.fetchSessions.resolve(request, {
     version,
     nowMs: services.world.clock.nowMs(),
     replica: replica?.id ?? null,
   });
-  if (round.error !== "NONE") return refuseFetch(round.error);
+  if (round.error !== "NONE") return rejectFetch(round.error);
   const { session, incremental } = round;
   if (replica !== null && session !== null)
     return followerFetch(services, request, context, round, { session, replica });

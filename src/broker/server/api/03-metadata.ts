@@ -89,26 +89,26 @@ function namedTopic(
   missing: string[],
 ): Topic {
   const { image } = services.coordination;
-  const refuse = (error: ErrorName): Topic => ({ name, topicId, errorCode: errorCode(error) });
+  const reject = (error: ErrorName): Topic => ({ name, topicId, errorCode: errorCode(error) });
   if (topicId !== NO_UUID) {
     const topic = image.topicById(topicId);
-    if (topic === null) return { ...refuse("UNKNOWN_TOPIC_ID"), name: null };
+    if (topic === null) return { ...reject("UNKNOWN_TOPIC_ID"), name: null };
     if (context.may("describe", "topic", topic.name)) return describe(image, topic, request, context);
-    return { ...refuse("TOPIC_AUTHORIZATION_FAILED"), name: null };
+    return { ...reject("TOPIC_AUTHORIZATION_FAILED"), name: null };
   }
-  if (name === null) return { ...refuse("INVALID_REQUEST"), name: context.version >= 12 ? null : "" };
-  if (!context.may("describe", "topic", name)) return refuse("TOPIC_AUTHORIZATION_FAILED");
+  if (name === null) return { ...reject("INVALID_REQUEST"), name: context.version >= 12 ? null : "" };
+  if (!context.may("describe", "topic", name)) return reject("TOPIC_AUTHORIZATION_FAILED");
   const topic = image.topic(name);
   if (topic !== null) return describe(image, topic, request, context);
 
   const isCreated = request.allowAutoTopicCreation && services.autoCreation.isEnabled;
   if (isCreated && !context.could("create", "cluster") && !context.may("create", "topic", name))
-    return refuse("TOPIC_AUTHORIZATION_FAILED");
+    return reject("TOPIC_AUTHORIZATION_FAILED");
   const isWanted = isCreated && isAutoCreated(name);
   if (isWanted) missing.push(name);
   const absent = isTopicName(name) ? "UNKNOWN_TOPIC_OR_PARTITION" : "INVALID_TOPIC_EXCEPTION";
   return {
-    ...refuse(isWanted && services.autoCreation.isExpected(name) ? "LEADER_NOT_AVAILABLE" : absent),
+    ...reject(isWanted && services.autoCreation.isExpected(name) ? "LEADER_NOT_AVAILABLE" : absent),
     topicAuthorizedOperations: operationsOn(name, request, context),
   };
 }

@@ -62,13 +62,13 @@ async function fetchGroup(
     topics,
     errorCode: errorCode(error),
   });
-  const refuse = (error: ErrorName) =>
+  const reject = (error: ErrorName) =>
     response(error, context.version >= 2 ? [] : (requested ?? []).map((topic) => withoutOffsets(topic, error)));
-  if (!context.may("describe", "group", groupId)) return refuse("GROUP_AUTHORIZATION_FAILED");
+  if (!context.may("describe", "group", groupId)) return reject("GROUP_AUTHORIZATION_FAILED");
 
   if (requested === null) {
     const all = await services.groups.fetchOffsets(groupId, null, options);
-    if (!all.ok) return refuse(toClientError(all.error));
+    if (!all.ok) return reject(toClientError(all.error));
     const seen = all.value.filter(
       ({ topic, topicId }) =>
         (context.version < 10 || topicId !== null) && // version 10 names topics by id only
@@ -89,7 +89,7 @@ async function fetchGroup(
     allowed.map(({ name, topic }) => ({ topic: name, partitions: topic.partitionIndexes })),
     options,
   );
-  if (!fetched.ok) return refuse(toClientError(fetched.error));
+  if (!fetched.ok) return reject(toClientError(fetched.error));
   const found = fetched.value.values(); // one per entry of `allowed`, in order
   return response(
     "NONE",

@@ -15,7 +15,7 @@ import { asDialled } from "../dialled-address.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
-import type { Refusal } from "./transactional.js";
+import type { AllowedError } from "./transactional.js";
 
 const GROUP = 0;
 const TRANSACTION = 1;
@@ -55,7 +55,7 @@ function transactionPlaceOf(
   { transactions }: BrokerServices,
   context: RequestContext,
   key: string,
-): CoordinatorLocation<Refusal<"findCoordinator">> {
+): CoordinatorLocation<AllowedError<"findCoordinator">> {
   if (!context.may("describe", "transactional-id", key))
     return coordinatorUnknown(DENIED["transactional-id"].error, DENIED["transactional-id"].message);
   return transactions.find(key, context.connection.listener);

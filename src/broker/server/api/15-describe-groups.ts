@@ -26,10 +26,10 @@ export const describeGroups = handler("DescribeGroups", async (services, request
 }));
 
 async function describe(services: BrokerServices, context: RequestContext, groupId: string) {
-  const refuse = (error: ErrorName) => ({ groupId, errorCode: errorCode(error) });
-  if (!context.may("describe", "group", groupId)) return refuse("GROUP_AUTHORIZATION_FAILED");
+  const reject = (error: ErrorName) => ({ groupId, errorCode: errorCode(error) });
+  if (!context.may("describe", "group", groupId)) return reject("GROUP_AUTHORIZATION_FAILED");
   const described = await services.groups.describe(groupId);
-  if (!described.ok) return refuse(described.error);
+  if (!described.ok) return reject(described.error);
   const group = described.value;
   if (group === null) {
     const none = { groupId, groupState: "Dead" };

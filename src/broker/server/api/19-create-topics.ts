@@ -20,7 +20,7 @@ export const createTopics = handler("CreateTopics", async (services, request, co
   const { validateOnly } = request;
   const defaultPartitions = services.settings.number("num.partitions");
   const mayCreateAll = context.could("create", "cluster");
-  const { results, refused, sharedConfigs } = await alterTopics(services, context, request, {
+  const { results, rejected, sharedConfigs } = await alterTopics(services, context, request, {
     isAllowed: (name) => mayCreateAll || context.may("create", "topic", name),
     strictSince: 6,
     partitions: ({ numPartitions, assignments }) =>
@@ -47,7 +47,7 @@ export const createTopics = handler("CreateTopics", async (services, request, co
     ...errorFields(result),
     ...(context.could("describe-configs", "topic", result.name) ? shapeOf(result, sharedConfigs) : HIDDEN),
   }));
-  return { body: { topics: [...decided, ...refused] } };
+  return { body: { topics: [...decided, ...rejected] } };
 });
 
 /** Omits the partition count and replication factor, which default to -1. */

@@ -22,8 +22,8 @@ const NOT_NAMED: Outcome = { error: "INVALID_REQUEST", message: "specify either 
 
 export const deleteTopics = handler("DeleteTopics", async (services, request, context) => {
   const asked = context.version >= 6 ? request.topics : request.topicNames.map((name) => ({ name, topicId: NO_UUID }));
-  const refuse = (topics: readonly Named[], why: Outcome) => topics.map((one) => ({ ...one, ...errorFields(why) }));
-  if (!services.settings.flag("delete.topic.enable")) return { body: { responses: refuse(asked, DISABLED) } };
+  const reject = (topics: readonly Named[], why: Outcome) => topics.map((one) => ({ ...one, ...errorFields(why) }));
+  if (!services.settings.flag("delete.topic.enable")) return { body: { responses: reject(asked, DISABLED) } };
   const isValid = (one: Named) => (one.name === null) !== (one.topicId === NO_UUID);
   const { unique, duplicates } = splitDuplicates(asked.filter(isValid), (one) => one.name ?? one.topicId);
   const { image } = services.coordination;
@@ -49,11 +49,11 @@ export const deleteTopics = handler("DeleteTopics", async (services, request, co
       topicId: result.topicId ?? one.topicId,
       ...errorFields(result),
     })),
-    ...refuse(paid.beyond, QUOTA_EXCEEDED),
+    ...reject(paid.beyond, QUOTA_EXCEEDED),
     ...[...denials].flatMap(([{ topicId }, why]) =>
       why === null ? [] : { name: why.name, topicId, ...errorFields(why) },
     ),
-    ...refuse(
+    ...reject(
       asked.filter((one) => !isValid(one)),
       NOT_NAMED,
     ),

@@ -16,7 +16,7 @@ import type { ProducerOutcome } from "../../transactions/requests.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
-import { codeOf, type Refusal } from "./transactional.js";
+import { codeOf, type AllowedError } from "./transactional.js";
 
 export const initProducerId = handler("InitProducerId", async (services, request, context) => {
   const outcome = await begin(services, request, context);
@@ -29,7 +29,7 @@ async function begin(
   services: BrokerServices,
   { transactionalId, transactionTimeoutMs, producerId, producerEpoch }: InitProducerIdRequest,
   context: RequestContext,
-): Promise<ProducerOutcome<Refusal<"initProducerId">>> {
+): Promise<ProducerOutcome<AllowedError<"initProducerId">>> {
   if (transactionalId !== null && !context.may("write", "transactional-id", transactionalId))
     return { ok: false, error: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED" };
   if (transactionalId === null && !context.mayWithAny("write", "topic") && !context.may("idempotent-write", "cluster"))

@@ -14,11 +14,11 @@ import type { TopicPartition } from "../../transactions/transaction.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
-import { codeOf, type Refusal } from "./transactional.js";
+import { codeOf, type AllowedError } from "./transactional.js";
 
 const BATCHED_SINCE = 4;
 
-type PartitionError = "NONE" | Refusal<"addPartitionsToTxn">;
+type PartitionError = "NONE" | AllowedError<"addPartitionsToTxn">;
 
 type Transaction = AddPartitionsToTxnRequest["transactions"][number];
 
@@ -60,13 +60,13 @@ async function added(
   mayWrite: (topic: string) => boolean = () => true,
 ) {
   const denied = new Set(transaction.topics.filter(({ name }) => !mayWrite(name)).map(({ name }) => name));
-  const refusalOf = ({ topic, partition }: TopicPartition): PartitionError | null => {
+  const rejectionOf = ({ topic, partition }: TopicPartition): PartitionError | null => {
     if (denied.has(topic)) return "TOPIC_AUTHORIZATION_FAILED";
     return exists(services.coordination.image, topic, partition) ? null : "UNKNOWN_TOPIC_OR_PARTITION";
   };
   const partitions = partitionsOf(transaction.topics);
-  if (partitions.some((one) => refusalOf(one) !== null))
-    return results(transaction.topics, (one) => refusalOf(one) ?? "OPERATION_NOT_ATTEMPTED", context);
+  if (partitions.some((one) => rejectionOf(one) !== null))
+    return results(transaction.topics, (one) => rejectionOf(one) ?? "OPERATION_NOT_ATTEMPTED", context);
   if (transaction.verifyOnly) return await verified(services, transaction, context);
   const error = await services.transactions.addPartitions(transaction, partitions);
   return results(transaction.topics, () => error, context);

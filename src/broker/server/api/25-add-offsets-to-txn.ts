@@ -12,7 +12,7 @@ import { OFFSETS_TOPIC } from "../../groups/offsets-topic.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
-import { codeOf, type Refusal } from "./transactional.js";
+import { codeOf, type AllowedError } from "./transactional.js";
 
 export const addOffsetsToTxn = handler("AddOffsetsToTxn", async (services, request, context) => {
   const error = await addOffsets(services, request, context);
@@ -23,7 +23,7 @@ async function addOffsets(
   { groups, transactions, coordination }: BrokerServices,
   { transactionalId, producerId, producerEpoch, groupId }: AddOffsetsToTxnRequest,
   context: RequestContext,
-): Promise<"NONE" | Refusal<"addOffsetsToTxn">> {
+): Promise<"NONE" | AllowedError<"addOffsetsToTxn">> {
   if (!context.may("write", "transactional-id", transactionalId)) return "TRANSACTIONAL_ID_AUTHORIZATION_FAILED";
   if (!context.may("read", "group", groupId)) return "GROUP_AUTHORIZATION_FAILED";
   const offsets = coordination.image.topic(OFFSETS_TOPIC);

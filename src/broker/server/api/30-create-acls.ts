@@ -13,9 +13,11 @@ import { handler } from "../handler.js";
 import { readRule } from "./access-rules.js";
 
 export const createAcls = handler("CreateAcls", async (services, request, context) => {
-  const refuseAll = (refusal: typeof NO_AUTHORIZER) => ({ body: { results: request.creations.map(() => refusal) } });
-  if (!context.may("alter", "cluster")) return refuseAll(CLUSTER_DENIED);
-  if (services.authorizer.rules === undefined) return refuseAll(NO_AUTHORIZER);
+  const rejectAll = (rejection: typeof NO_AUTHORIZER) => ({
+    body: { results: request.creations.map(() => rejection) },
+  });
+  if (!context.may("alter", "cluster")) return rejectAll(CLUSTER_DENIED);
+  if (services.authorizer.rules === undefined) return rejectAll(NO_AUTHORIZER);
 
   const rules = request.creations.map(readRule);
   const valid = rules.flatMap((rule) => ("error" in rule ? [] : rule));

@@ -18,13 +18,13 @@ import { entryFields, readFilter, resourceFields } from "./access-rules.js";
 const UP_TO_DATE_MS = 10_000;
 
 export const deleteAcls = handler("DeleteAcls", async (services, request, context) => {
-  const refuseAll = (refusal: typeof NO_AUTHORIZER) => ({
-    body: { filterResults: request.filters.map(() => refusal) },
+  const rejectAll = (rejection: typeof NO_AUTHORIZER) => ({
+    body: { filterResults: request.filters.map(() => rejection) },
   });
-  if (!context.may("alter", "cluster")) return refuseAll(CLUSTER_DENIED);
+  if (!context.may("alter", "cluster")) return rejectAll(CLUSTER_DENIED);
   const { rules } = services.authorizer;
-  if (rules === undefined) return refuseAll(NO_AUTHORIZER);
-  if (!(await services.coordination.confirmLease(UP_TO_DATE_MS))) return refuseAll(NO_CONTROLLER);
+  if (rules === undefined) return rejectAll(NO_AUTHORIZER);
+  if (!(await services.coordination.confirmLease(UP_TO_DATE_MS))) return rejectAll(NO_CONTROLLER);
 
   const found = request.filters.map((requested) => {
     const filter = readFilter(requested);

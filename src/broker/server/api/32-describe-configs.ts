@@ -46,17 +46,17 @@ function describe(
   context: RequestContext,
 ): Result {
   const { image } = coordination;
-  const refuse = (error: ErrorName, message: string) => errorFields({ error, message });
+  const reject = (error: ErrorName, message: string) => errorFields({ error, message });
   const isWanted = (setting: string) => keys === null || keys.length === 0 || keys.includes(setting);
   const type = configTypeOf(resourceType);
-  if (type === null) return refuse("INVALID_REQUEST", `resource type ${resourceType} has no settings`);
+  if (type === null) return reject("INVALID_REQUEST", `resource type ${resourceType} has no settings`);
   const denial = configDenial(context, "describe-configs", type, name);
   if (denial !== null) return errorFields(denial);
   switch (type) {
     case "topic": {
-      if (!isTopicName(name)) return refuse("INVALID_TOPIC_EXCEPTION", `${name} is not a valid topic name`);
+      if (!isTopicName(name)) return reject("INVALID_TOPIC_EXCEPTION", `${name} is not a valid topic name`);
       if ((image.topic(name)?.id ?? NO_UUID) === NO_UUID)
-        return refuse("UNKNOWN_TOPIC_OR_PARTITION", `topic ${name} does not exist`);
+        return reject("UNKNOWN_TOPIC_OR_PARTITION", `topic ${name} does not exist`);
       const shown = TOPIC_SETTINGS.filter((setting) => setting.internal !== true && isWanted(setting.name));
       return {
         configs: shown.map((setting) =>
@@ -67,7 +67,7 @@ function describe(
     case "broker": {
       const isCluster = name === "";
       if (!isCluster && name !== String(nodeId))
-        return refuse(
+        return reject(
           "INVALID_REQUEST",
           `${THIS_IS_BROKER} ${nodeId}: send the request to broker ${name}, or leave the name empty for the cluster-wide defaults`,
         );
@@ -83,7 +83,7 @@ function describe(
       return { configs };
     }
     case "group": {
-      if (name === "") return refuse("INVALID_REQUEST", "Group name must not be empty");
+      if (name === "") return reject("INVALID_REQUEST", "Group name must not be empty");
       const shown = GROUP_SETTINGS.filter((setting) => isWanted(setting.name));
       return {
         configs: shown.map((setting) =>
@@ -92,7 +92,7 @@ function describe(
       };
     }
     case "client-metrics": {
-      if (name === "") return refuse("INVALID_REQUEST", "Client metrics subscription name must not be empty");
+      if (name === "") return reject("INVALID_REQUEST", "Client metrics subscription name must not be empty");
       const shown = CLIENT_METRICS_SETTINGS.filter((setting) => isWanted(setting.name));
       return {
         configs: shown.map((setting) => toConfig(setting, clientMetricsValues(image, name, setting), synonyms)),

@@ -12,7 +12,7 @@ import { alterTopics } from "./altered-topics.js";
 export const createPartitions = handler("CreatePartitions", async (services, request, context) => {
   const { validateOnly } = request;
   const { image } = services.coordination;
-  const { results, refused } = await alterTopics(services, context, request, {
+  const { results, rejected } = await alterTopics(services, context, request, {
     isAllowed: (name) => context.may("alter", "topic", name),
     strictSince: 3,
     partitions: ({ name, count }) =>
@@ -28,5 +28,5 @@ export const createPartitions = handler("CreatePartitions", async (services, req
       })),
     }),
   });
-  return { body: { results: [...results.map((one) => ({ name: one.name, ...errorFields(one) })), ...refused] } };
+  return { body: { results: [...results.map((one) => ({ name: one.name, ...errorFields(one) })), ...rejected] } };
 });

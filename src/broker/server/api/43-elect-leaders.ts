@@ -27,12 +27,12 @@ export const electLeaders = handler("ElectLeaders", async (services, request, co
           { kind: "elect-leaders", type, partitions },
           adminDeadline(request.timeoutMs),
         );
-  const refused = (partitions ?? []).map(({ topic, partition }, i) => ({
+  const rejected = (partitions ?? []).map(({ topic, partition }, i) => ({
     ...resultAt(reply, i),
     name: topic,
     partition,
   }));
-  const byTopic = groupBy(reply.error === null ? reply.results : refused, ({ name }) => name);
+  const byTopic = groupBy(reply.error === null ? reply.results : rejected, ({ name }) => name);
   const replicaElectionResults = Array.from(byTopic, ([topic, results]) => ({
     topic,
     partitionResult: results.map((one) => ({ partitionId: one.partition ?? 0, ...errorFields(one) })),

@@ -8,15 +8,15 @@ import { handler } from "../handler.js";
 
 export const offsetDelete = handler("OffsetDelete", async (services, request, context) => {
   const { groupId } = request;
-  const refuse = (error: ErrorName) => ({ body: { errorCode: errorCode(error), topics: [] } });
-  if (!context.may("delete", "group", groupId)) return refuse("GROUP_AUTHORIZATION_FAILED");
+  const reject = (error: ErrorName) => ({ body: { errorCode: errorCode(error), topics: [] } });
+  if (!context.may("delete", "group", groupId)) return reject("GROUP_AUTHORIZATION_FAILED");
 
   const topics = request.topics.map((topic) => ({ ...topic, allowed: context.may("read", "topic", topic.name) }));
   const partitions = topics
     .filter(({ allowed }) => allowed)
     .flatMap((topic) => topic.partitions.map((one) => ({ topic: topic.name, partition: one.partitionIndex })));
   const { error, each } = await services.groups.deleteOffsets(groupId, partitions);
-  if (error !== "NONE") return refuse(error);
+  if (error !== "NONE") return reject(error);
 
   const errors = each.values(); // one per entry of `partitions`, in order
   const errorOf = (allowed: boolean) => (allowed ? (errors.next().value ?? "NONE") : "TOPIC_AUTHORIZATION_FAILED");

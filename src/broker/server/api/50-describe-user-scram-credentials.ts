@@ -26,9 +26,12 @@ export const describeUserScramCredentials = handler("DescribeUserScramCredential
   }
   const names = users.map((one) => one.name);
   const results = [...new Set(names)].map((user) => {
-    if (names.indexOf(user) !== names.lastIndexOf(user)) return refused(user, "DUPLICATE_RESOURCE", DUPLICATE(user));
+    if (names.indexOf(user) !== names.lastIndexOf(user))
+      return errorResult(user, "DUPLICATE_RESOURCE", DUPLICATE(user));
     const credentialInfos = infosOf(user);
-    return credentialInfos.length > 0 ? { user, credentialInfos } : refused(user, "RESOURCE_NOT_FOUND", UNKNOWN(user));
+    return credentialInfos.length > 0
+      ? { user, credentialInfos }
+      : errorResult(user, "RESOURCE_NOT_FOUND", UNKNOWN(user));
   });
   return { body: { results } };
 });
@@ -38,6 +41,6 @@ const DUPLICATE = (user: string) =>
   `Cannot describe SCRAM credentials for the same user twice in a single request: ${user}`;
 const UNKNOWN = (user: string) => `Attempt to describe a user credential that does not exist: ${user}`;
 
-function refused(user: string, error: "DUPLICATE_RESOURCE" | "RESOURCE_NOT_FOUND", errorMessage: string) {
+function errorResult(user: string, error: "DUPLICATE_RESOURCE" | "RESOURCE_NOT_FOUND", errorMessage: string) {
   return { user, errorCode: errorCode(error), errorMessage, credentialInfos: [] };
 }

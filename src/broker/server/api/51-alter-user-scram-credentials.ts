@@ -42,11 +42,11 @@ export const alterUserScramCredentials = handler("AlterUserScramCredentials", as
   const results = new Map<string, Outcome>();
   if (!context.may("alter", "cluster")) for (const user of changes.keys()) results.set(user, DENIED.cluster);
   const wanted = [...changes].flatMap(([name, requested]): SecurityAlteration[] => {
-    const refusal = requested.find(isRefusal);
-    if (refusal !== undefined && !results.has(name)) results.set(name, refusal);
+    const rejection = requested.find(isRejection);
+    if (rejection !== undefined && !results.has(name)) results.set(name, rejection);
     return results.has(name)
       ? []
-      : [{ type: "user", name, changes: requested.filter((one): one is Change => !isRefusal(one)), strict: true }];
+      : [{ type: "user", name, changes: requested.filter((one): one is Change => !isRejection(one)), strict: true }];
   });
   if (wanted.length > 0) {
     const isFirst = !coordination.image.config("user", "").has(SALT_SECRET);
@@ -69,10 +69,10 @@ function changesByUser(request: AlterUserScramCredentialsRequest): ReadonlyMap<s
     else if (name.length > NAME_MAX_LENGTH) of.push(unacceptable("Username is too long"));
     else if (mechanism === undefined)
       of.push({ error: "UNSUPPORTED_SASL_MECHANISM", message: "Unknown SCRAM mechanism" });
-    else if (of.some((one) => !isRefusal(one) && one.name === mechanism)) of.push(DUPLICATE);
+    else if (of.some((one) => !isRejection(one) && one.name === mechanism)) of.push(DUPLICATE);
     else {
       const wanted = value(mechanism);
-      of.push(isRefusal(wanted) ? wanted : { name: mechanism, value: wanted });
+      of.push(isRejection(wanted) ? wanted : { name: mechanism, value: wanted });
     }
   };
   for (const { name, mechanism } of request.deletions) add(name, mechanism, () => null);
@@ -88,7 +88,7 @@ function changesByUser(request: AlterUserScramCredentialsRequest): ReadonlyMap<s
   return changes;
 }
 
-function isRefusal(one: Change | Outcome | string | null): one is Outcome {
+function isRejection(one: Change | Outcome | string | null): one is Outcome {
   return one !== null && typeof one !== "string" && "error" in one;
 }
 

@@ -12,7 +12,7 @@ const LISTED_MAX = 10_000;
 const INCOMPLETE = `the response has reached the limit of ${LISTED_MAX} producers: producers without an open transaction may be omitted`;
 
 export const describeProducers = handler("DescribeProducers", ({ replicas }, { topics }, context) => {
-  const refused = (partitionIndex: number, error: ErrorName) => ({
+  const errorResult = (partitionIndex: number, error: ErrorName) => ({
     partitionIndex,
     errorCode: errorCode(error),
     activeProducers: [],
@@ -21,9 +21,9 @@ export const describeProducers = handler("DescribeProducers", ({ replicas }, { t
   const described = topics.map(({ name, partitionIndexes }) => {
     const allowed = context.may("read", "topic", name);
     const partitions = [...new Set(partitionIndexes)].map((partitionIndex) => {
-      if (!allowed) return refused(partitionIndex, "TOPIC_AUTHORIZATION_FAILED");
+      if (!allowed) return errorResult(partitionIndex, "TOPIC_AUTHORIZATION_FAILED");
       const found = replicas.describeProducers({ topic: name, partition: partitionIndex }, remaining);
-      if (!found.ok) return refused(partitionIndex, found.error);
+      if (!found.ok) return errorResult(partitionIndex, found.error);
       const activeProducers = found.value.map((one) => ({
         producerId: one.producerId,
         producerEpoch: one.producerEpoch,

@@ -5,7 +5,7 @@
 import { groupBy } from "../../../platform/base/group-by.js";
 import { handler } from "../handler.js";
 import type { BrokerServices } from "../services.js";
-import { codeOf, type Refusal } from "./transactional.js";
+import { codeOf, type AllowedError } from "./transactional.js";
 
 export const describeTransactions = handler("DescribeTransactions", async (services, request, context) => {
   const { transactions, peers } = services;
@@ -24,14 +24,14 @@ async function describe(
   transactionalId: string,
   may: (type: "transactional-id" | "topic", name: string) => boolean,
 ) {
-  const refuse = (error: Refusal<"describeTransactions">) => ({
+  const reject = (error: AllowedError<"describeTransactions">) => ({
     errorCode: codeOf("describeTransactions", error, 0),
     transactionalId,
   });
-  if (!may("transactional-id", transactionalId)) return refuse("TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
+  if (!may("transactional-id", transactionalId)) return reject("TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
   const found = await transactions.describe(transactionalId);
-  if (!found.ok) return refuse(found.error);
-  if (found.value === null) return refuse("TRANSACTIONAL_ID_NOT_FOUND");
+  if (!found.ok) return reject(found.error);
+  if (found.value === null) return reject("TRANSACTIONAL_ID_NOT_FOUND");
   const { state, timeoutMs, startedMs, producerId, producerEpoch, partitions } = found.value;
   const topics = groupBy(
     partitions.filter(({ topic }) => may("topic", topic)),

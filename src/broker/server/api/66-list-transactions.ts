@@ -12,7 +12,7 @@ import { Matcher } from "../../groups/consumer/patterns/matcher.js";
 import { PatternError } from "../../groups/consumer/patterns/parse.js";
 import { STATUS_NAMES } from "../../transactions/transaction.js";
 import { handler } from "../handler.js";
-import { codeOf, type Refusal } from "./transactional.js";
+import { codeOf, type AllowedError } from "./transactional.js";
 
 const KNOWN: ReadonlySet<string> = new Set(STATUS_NAMES);
 
@@ -20,16 +20,16 @@ export const listTransactions = handler("ListTransactions", async (services, req
   const { transactions, peers } = services;
   const { stateFilters, producerIdFilters, durationFilter } = request;
   const unknownStateFilters = stateFilters.filter((state) => !KNOWN.has(state));
-  const refuse = (error: Refusal<"listTransactions">) => ({
+  const reject = (error: AllowedError<"listTransactions">) => ({
     body: { errorCode: codeOf("listTransactions", error, context.version), unknownStateFilters },
   });
   const pattern = request.transactionalIdPattern ?? "";
   const matcher = pattern === "" ? null : matcherOf(pattern);
-  if (matcher === "invalid") return refuse("INVALID_REGULAR_EXPRESSION");
+  if (matcher === "invalid") return reject("INVALID_REGULAR_EXPRESSION");
   const sender = peers.linkState(context.connection);
   // The request may be meant for a previous broker at this address, so the sender would wrongly conclude that missing
   // ids were lost.
-  if (sender === "late") return refuse("COORDINATOR_NOT_AVAILABLE");
+  if (sender === "late") return reject("COORDINATOR_NOT_AVAILABLE");
   const filter = { states: stateFilters, producerIds: producerIdFilters, longerThanMs: Number(durationFilter) };
   const found = await transactions.collect(
     filter,
@@ -44,7 +44,7 @@ export const listTransactions = handler("ListTransactions", async (services, req
       writer.uvarint(0); // no tagged fields
     },
   );
-  if (!found.ok) return refuse(found.error);
+  if (!found.ok) return reject(found.error);
   return { body: { unknownStateFilters, transactionStates: EncodedList.join(found.value) } };
 });
 

@@ -9,7 +9,7 @@
  * topics that it may describe.
  */
 import { listed, partitionsOf } from "../../groups/consumer/partitions.js";
-import { refuse, type Refusal } from "../../groups/member.js";
+import { reject, type Rejection } from "../../groups/member.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
 import type { ConsumerGroupHeartbeatRequest } from "../../../protocol/wire/messages/68-consumer-group-heartbeat.js";
 import { DENIED } from "../access.js";
@@ -22,7 +22,7 @@ export const CONSUMER_GROUPS_LEVEL = 2;
 const LEAVES_TEMPORARILY = -2;
 
 export const consumerGroupHeartbeat = handler("ConsumerGroupHeartbeat", async (services, request, context) => {
-  const outcome = refusal(services, request, context) ?? (await heartbeat(services, request, context));
+  const outcome = checkRequest(services, request, context) ?? (await heartbeat(services, request, context));
   if (!outcome.ok) return { body: { errorCode: errorCode(outcome.error), errorMessage: outcome.message } };
   const { memberId, epoch, heartbeatIntervalMs, assignment } = outcome;
   return {
@@ -56,19 +56,19 @@ async function heartbeat(services: BrokerServices, request: ConsumerGroupHeartbe
   );
 }
 
-function refusal(
+function checkRequest(
   services: BrokerServices,
   request: ConsumerGroupHeartbeatRequest,
   context: RequestContext,
-): Refusal | null {
+): Rejection | null {
   if (services.coordination.image.featureLevel < CONSUMER_GROUPS_LEVEL)
-    return refuse("UNSUPPORTED_VERSION", "Not all nodes of the cluster support the consumer protocol yet.");
+    return reject("UNSUPPORTED_VERSION", "Not all nodes of the cluster support the consumer protocol yet.");
   const { groupId, subscribedTopicNames } = request;
-  if (!context.may("read", "group", groupId)) return refuse(DENIED.group.error, DENIED.group.message);
+  if (!context.may("read", "group", groupId)) return reject(DENIED.group.error, DENIED.group.message);
   if (subscribedTopicNames?.some((name) => !context.may("describe", "topic", name)) === true)
-    return refuse(DENIED.topic.error, DENIED.topic.message);
+    return reject(DENIED.topic.error, DENIED.topic.message);
   const wrong = whatIsWrong(request, context.version);
-  return wrong === null ? null : refuse("INVALID_REQUEST", wrong);
+  return wrong === null ? null : reject("INVALID_REQUEST", wrong);
 }
 
 /** Performs Kafka's request validation. Returns the error message, or null if the request is valid. */

@@ -30,20 +30,20 @@ export const consumerGroupDescribe = handler("ConsumerGroupDescribe", async (ser
 }));
 
 async function describe(services: BrokerServices, context: RequestContext, groupId: string) {
-  const refuse = (error: ErrorName, errorMessage: string | null) => ({
+  const reject = (error: ErrorName, errorMessage: string | null) => ({
     groupId,
     errorCode: errorCode(error),
     errorMessage,
   });
-  if (services.coordination.image.featureLevel < CONSUMER_GROUPS_LEVEL) return refuse("UNSUPPORTED_VERSION", null);
-  if (!context.may("describe", "group", groupId)) return refuse(DENIED.group.error, DENIED.group.message);
+  if (services.coordination.image.featureLevel < CONSUMER_GROUPS_LEVEL) return reject("UNSUPPORTED_VERSION", null);
+  if (!context.may("describe", "group", groupId)) return reject(DENIED.group.error, DENIED.group.message);
   const described = await services.groups.describeConsumer(groupId);
-  if (!described.ok) return refuse(described.error, null);
+  if (!described.ok) return reject(described.error, null);
   const group = described.value;
-  if (group === null) return refuse("GROUP_ID_NOT_FOUND", `Group ${groupId} not found.`);
+  if (group === null) return reject("GROUP_ID_NOT_FOUND", `Group ${groupId} not found.`);
   const isHidden = topicsOf(group).some((topic) => !context.may("describe", "topic", topic));
   if (isHidden)
-    return refuse(DENIED.topic.error, "The group subscribes to topics that the client is not authorized to describe.");
+    return reject(DENIED.topic.error, "The group subscribes to topics that the client is not authorized to describe.");
   return {
     groupId,
     groupState: group.state,

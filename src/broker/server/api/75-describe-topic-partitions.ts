@@ -19,10 +19,10 @@ export const describeTopicPartitions = handler("DescribeTopicPartitions", (servi
   const { cursor } = request;
   const asked = new Set(request.topics.map(({ name }) => name));
   const all = asked.size === 0;
-  const refused = (name: string, error: ErrorName) => ({ name, errorCode: errorCode(error) });
+  const errorResult = (name: string, error: ErrorName) => ({ name, errorCode: errorCode(error) });
   // The cursor does not belong to this request.
   if (cursor !== null && (cursor.partitionIndex < 0 || (!all && !asked.has(cursor.topicName))))
-    return { body: { topics: request.topics.map(({ name }) => refused(name, "INVALID_REQUEST")) } };
+    return { body: { topics: request.topics.map(({ name }) => errorResult(name, "INVALID_REQUEST")) } };
   const names = all ? Array.from(image.topics(), (topic) => topic.name) : [...asked].sort();
   const wanted = cursor === null ? names : names.filter((name) => name >= cursor.topicName);
 
@@ -34,14 +34,14 @@ export const describeTopicPartitions = handler("DescribeTopicPartitions", (servi
   for (const name of wanted) {
     if (all && !context.could("describe", "topic", name)) continue;
     if (!all && !context.may("describe", "topic", name)) {
-      topics.push(refused(name, "TOPIC_AUTHORIZATION_FAILED"));
+      topics.push(errorResult(name, "TOPIC_AUTHORIZATION_FAILED"));
       continue;
     }
     const topicAuthorizedOperations = authorizedOperations(context, "topic", name); // always included
     const topic = image.topic(name);
     if (topic === null) {
       const error = isTopicName(name) ? "UNKNOWN_TOPIC_OR_PARTITION" : "INVALID_TOPIC_EXCEPTION";
-      topics.push({ ...refused(name, error), topicAuthorizedOperations });
+      topics.push({ ...errorResult(name, error), topicAuthorizedOperations });
       continue;
     }
     const first = cursor?.topicName === name ? cursor.partitionIndex : 0;

@@ -5,7 +5,7 @@
  * Needs READ on the group, and DESCRIBE on the topics that it names.
  */
 import { listed } from "../../groups/consumer/partitions.js";
-import { refuse, type Refusal } from "../../groups/member.js";
+import { reject, type Rejection } from "../../groups/member.js";
 import { JOINS, LEAVES } from "../../groups/share/heartbeat.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import type { ShareGroupHeartbeatRequest } from "../../../protocol/wire/messages/76-share-group-heartbeat.js";
@@ -19,7 +19,7 @@ const MEMBER_ID_MAX_LENGTH = 36;
 export const shareGroupHeartbeat = handler("ShareGroupHeartbeat", async (services, request, context) => {
   const { groupId, memberId } = request;
   const outcome =
-    refusal(request, context) ??
+    checkRequest(request, context) ??
     (await services.groups.share.heartbeat(groupId, {
       memberId,
       epoch: request.memberEpoch,
@@ -41,12 +41,12 @@ export const shareGroupHeartbeat = handler("ShareGroupHeartbeat", async (service
   };
 });
 
-function refusal(request: ShareGroupHeartbeatRequest, context: RequestContext): Refusal | null {
-  if (!context.may("read", "group", request.groupId)) return refuse(DENIED.group.error, DENIED.group.message);
+function checkRequest(request: ShareGroupHeartbeatRequest, context: RequestContext): Rejection | null {
+  if (!context.may("read", "group", request.groupId)) return reject(DENIED.group.error, DENIED.group.message);
   if (request.subscribedTopicNames?.some((name) => !context.may("describe", "topic", name)) === true)
-    return refuse(DENIED.topic.error, DENIED.topic.message);
+    return reject(DENIED.topic.error, DENIED.topic.message);
   const wrong = whatIsWrong(request);
-  return wrong === null ? null : refuse("INVALID_REQUEST", wrong);
+  return wrong === null ? null : reject("INVALID_REQUEST", wrong);
 }
 
 /** Performs Kafka's request validation. Returns the error message, or null if the request is valid. */

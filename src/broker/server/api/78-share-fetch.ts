@@ -11,7 +11,7 @@
 import { errorCode, errorFields } from "../../../protocol/wire/errors.js";
 import type { ShareFetchRequest } from "../../../protocol/wire/messages/78-share-fetch.js";
 import { keyOf } from "../../replication/replica.js";
-import { refusal, type Refusal } from "../../share/refusal.js";
+import { rejection, type Rejection } from "../../share/rejection.js";
 import { FINAL_EPOCH, INITIAL_EPOCH, SESSION_PARTITIONS_MAX, updateSession } from "../../share/sessions.js";
 import type { ShareSession, TopicPartition } from "../../share/sessions.js";
 import type { Fetched } from "../../share/share-fetch.js";
@@ -24,7 +24,7 @@ import { listPartitions, memberOf, NO_ERROR, partitionCheck } from "../share/req
 
 interface Row extends TopicPartition {
   readonly fetched: Fetched | null;
-  readonly acknowledged: Refusal | null;
+  readonly acknowledged: Rejection | null;
 }
 
 export const shareFetch = handler("ShareFetch", async (services, request, context) => {
@@ -51,15 +51,15 @@ function sessionOf(
   services: BrokerServices,
   request: ShareFetchRequest,
   context: RequestContext,
-): ShareSession | Refusal {
+): ShareSession | Rejection {
   const { sessions } = services.share;
   const { shareSessionEpoch: epoch } = request;
   const member = memberOf(services, request, context);
   if ("error" in member) return member;
   const wrong = whatIsWrong(request);
-  if (wrong !== null) return refusal("INVALID_REQUEST", wrong);
+  if (wrong !== null) return rejection("INVALID_REQUEST", wrong);
   if (epoch === INITIAL_EPOCH && context.connection.isFinished === true)
-    return refusal("SHARE_SESSION_NOT_FOUND", "The connection is closing."); // the session could leak
+    return rejection("SHARE_SESSION_NOT_FOUND", "The connection is closing."); // the session could leak
   const session = epoch === INITIAL_EPOCH ? sessions.open(member, context.connection) : sessions.resume(member, epoch);
   if ("error" in session || epoch === FINAL_EPOCH) return session;
   const added = request.topics.flatMap(({ topicId, partitions }) =>
@@ -71,7 +71,7 @@ function sessionOf(
   const before = session.partitions.size;
   if (!updateSession(session, added, epoch === INITIAL_EPOCH ? [] : forgotten)) {
     sessions.close(session);
-    return refusal("INVALID_REQUEST", `A share session can have at most ${SESSION_PARTITIONS_MAX} partitions.`);
+    return rejection("INVALID_REQUEST", `A share session can have at most ${SESSION_PARTITIONS_MAX} partitions.`);
   }
   return (
     (session.partitions.size > before ? sessions.closeIfExcessive(session) : null) ??
@@ -93,21 +93,21 @@ function whatIsWrong(request: ShareFetchRequest): string | null {
 function rowsOf(partitions: readonly Fetched[], acknowledged: readonly AcknowledgedPartition[]): readonly Row[] {
   const rows = new Map<string, Row>();
   for (const fetched of partitions) {
-    const { of, refusal, acquired } = fetched;
+    const { of, rejection, acquired } = fetched;
     const { topicId, partition } = of;
-    if (refusal !== null || acquired.length > 0 || of.reported !== "NONE")
+    if (rejection !== null || acquired.length > 0 || of.reported !== "NONE")
       rows.set(keyOf(topicId, partition), { topicId, partition, fetched, acknowledged: null });
-    of.reported = refusal?.error ?? "NONE";
+    of.reported = rejection?.error ?? "NONE";
   }
-  for (const { topicId, partition, refusal } of acknowledged) {
+  for (const { topicId, partition, rejection } of acknowledged) {
     const key = keyOf(topicId, partition);
-    rows.set(key, { topicId, partition, fetched: rows.get(key)?.fetched ?? null, acknowledged: refusal });
+    rows.set(key, { topicId, partition, fetched: rows.get(key)?.fetched ?? null, acknowledged: rejection });
   }
   return [...rows.values()];
 }
 
 function describe({ fetched, acknowledged }: Row) {
-  const failure = fetched?.refusal ?? null;
+  const failure = fetched?.rejection ?? null;
   const fields = {
     ...errorFields(failure ?? NO_ERROR),
     acknowledgeErrorCode: errorCode(acknowledged?.error ?? "NONE"),
@@ -119,5 +119,5 @@ function describe({ fetched, acknowledged }: Row) {
       deliveryCount,
     })),
   };
-  return { fields, refusals: [failure, acknowledged] };
+  return { fields, rejections: [failure, acknowledged] };
 }

@@ -21,9 +21,9 @@ export const shareAcknowledge = handler("ShareAcknowledge", async (services, req
   const acknowledging = acknowledgeAll(services, session, request, partitionCheck(coordination.image, context));
   if (request.shareSessionEpoch === FINAL_EPOCH) share.sessions.close(session);
   context.admit(); // the acknowledgements are applied, so pipelined requests can start and share the write
-  const listed = listPartitions(services, context, await acknowledging, ({ refusal }) => ({
-    fields: errorFields(refusal ?? NO_ERROR),
-    refusals: [refusal],
+  const listed = listPartitions(services, context, await acknowledging, ({ rejection }) => ({
+    fields: errorFields(rejection ?? NO_ERROR),
+    rejections: [rejection],
   }));
   return { body: { acquisitionLockTimeoutMs: share.rules(session.groupId).recordLockDurationMs, ...listed } };
 });

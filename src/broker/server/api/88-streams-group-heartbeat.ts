@@ -8,7 +8,7 @@
  * Rejected, as in Kafka 4.3: static members, regular expressions for source topics, warm-up tasks, task offsets, and a
  * changed topology.
  */
-import { refuse, type Refusal } from "../../groups/member.js";
+import { reject, type Rejection } from "../../groups/member.js";
 import { WAITING_INTERVAL_MS, type Heartbeat } from "../../groups/streams/heartbeat.js";
 import { listed, STATUS_CODES } from "../../groups/streams/status.js";
 import { fromLists, toLists } from "../../groups/streams/tasks.js";
@@ -41,7 +41,7 @@ const cut = (text: string) => text.slice(0, TEXT_MAX_LENGTH);
 
 export const streamsGroupHeartbeat = handler("StreamsGroupHeartbeat", async (services, request, context) => {
   const outcome =
-    refusal(request, context) ??
+    checkRequest(request, context) ??
     (await services.groups.streams.heartbeat(request.groupId, asHeartbeat(request, context)));
   if (!outcome.ok)
     return { body: { errorCode: errorCode(outcome.error), errorMessage: cut(outcome.message), status: [] } };
@@ -107,29 +107,29 @@ function asHeartbeat(request: StreamsGroupHeartbeatRequest, context: RequestCont
 }
 
 /** Validates the request, in the same order as Kafka. */
-function refusal(request: StreamsGroupHeartbeatRequest, context: RequestContext): Refusal | null {
+function checkRequest(request: StreamsGroupHeartbeatRequest, context: RequestContext): Rejection | null {
   const { topology } = request;
-  if (!context.may("read", "group", request.groupId)) return refuse(DENIED.group.error, DENIED.group.message);
+  if (!context.may("read", "group", request.groupId)) return reject(DENIED.group.error, DENIED.group.message);
   const ofTopics = topology && checkTopics(topology, context);
   if (ofTopics !== null) return ofTopics;
   const wrong = whatIsUnsupported(request) ?? whatIsWrong(request);
-  if (wrong !== null) return refuse("INVALID_REQUEST", wrong);
+  if (wrong !== null) return reject("INVALID_REQUEST", wrong);
   const invalid = topology && whyInvalid(topology);
-  return invalid === null ? null : refuse("STREAMS_INVALID_TOPOLOGY", invalid);
+  return invalid === null ? null : reject("STREAMS_INVALID_TOPOLOGY", invalid);
 }
 
-function checkTopics(topology: Topology, context: RequestContext): Refusal | null {
+function checkTopics(topology: Topology, context: RequestContext): Rejection | null {
   const names = [...new Set(topicsOf(topology))];
   const reserved = names.filter((name) => isInternalTopic(name) || name === CLUSTER_METADATA_TOPIC);
   if (reserved.length > 0)
-    return refuse(
+    return reject(
       "STREAMS_INVALID_TOPOLOGY",
       `A topology cannot use the cluster's internal topics: ${listed(reserved)}.`,
     );
   const invalid = names.filter((name) => !isTopicName(name)).map((name) => JSON.stringify(name));
-  if (invalid.length > 0) return refuse("STREAMS_INVALID_TOPOLOGY", `Invalid topic names: ${listed(invalid)}.`);
+  if (invalid.length > 0) return reject("STREAMS_INVALID_TOPOLOGY", `Invalid topic names: ${listed(invalid)}.`);
   const isHidden = names.some((name) => !context.may("describe", "topic", name));
-  return isHidden ? refuse(DENIED.topic.error, DENIED.topic.message) : null;
+  return isHidden ? reject(DENIED.topic.error, DENIED.topic.message) : null;
 }
 
 function whatIsUnsupported(request: StreamsGroupHeartbeatRequest): string | null {

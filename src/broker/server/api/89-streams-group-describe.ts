@@ -29,20 +29,20 @@ export const streamsGroupDescribe = handler("StreamsGroupDescribe", async (servi
 }));
 
 async function describe(services: BrokerServices, context: RequestContext, groupId: string) {
-  const refuse = (error: ErrorName, errorMessage: string | null) => ({
+  const reject = (error: ErrorName, errorMessage: string | null) => ({
     groupId,
     errorCode: errorCode(error),
     errorMessage,
   });
-  if (!context.may("describe", "group", groupId)) return refuse(DENIED.group.error, DENIED.group.message);
-  if (groupId === "") return refuse("INVALID_GROUP_ID", null);
+  if (!context.may("describe", "group", groupId)) return reject(DENIED.group.error, DENIED.group.message);
+  if (groupId === "") return reject("INVALID_GROUP_ID", null);
   const described = await services.groups.streams.describe(groupId);
-  if (!described.ok) return refuse(described.error, null);
-  if (described.value === null) return refuse("GROUP_ID_NOT_FOUND", `Streams group ${groupId} not found.`);
+  if (!described.ok) return reject(described.error, null);
+  if (described.value === null) return reject("GROUP_ID_NOT_FOUND", `Streams group ${groupId} not found.`);
   const { state, epoch, targetEpoch, topology, members } = described.value;
   const isHidden = topology !== null && topicsOf(topology).some((topic) => !context.may("describe", "topic", topic));
   if (isHidden)
-    return refuse(DENIED.topic.error, "The group uses topics that the client is not authorized to describe.");
+    return reject(DENIED.topic.error, "The group uses topics that the client is not authorized to describe.");
   return {
     groupId,
     groupState: state,

@@ -47,7 +47,7 @@ async function describe(
     .map(({ topicName: topic, partitions }) => ({ topic, partitions }));
   const found = await services.groups.share.describeOffsets(groupId, asked ?? null);
   if (!found.ok) return { groupId, ...errorFields(found) };
-  const refused = [...denied].map(({ topicName, partitions }) => ({
+  const rejected = [...denied].map(({ topicName, partitions }) => ({
     topicName,
     partitions: partitions.map((partitionIndex) => ({
       partitionIndex,
@@ -56,7 +56,7 @@ async function describe(
     })),
   }));
   const shown = found.topics.filter(({ topic }) => topics !== null || context.could("describe", "topic", topic));
-  return { groupId, topics: [...shown.map((one) => topicResponse(one, { asksGivenUp })), ...refused] };
+  return { groupId, topics: [...shown.map((one) => topicResponse(one, { asksGivenUp })), ...rejected] };
 }
 
 function topicResponse(

@@ -6,15 +6,15 @@
  * Needs READ on the group and on each topic.
  */
 import { NO_UUID } from "../../../platform/base/ids.js";
-import { NO_GROUP_ID, refuse, type Refusal } from "../../groups/member.js";
+import { NO_GROUP_ID, reject, type Rejection } from "../../groups/member.js";
 import type { StartOffset } from "../../groups/share/lifecycle.js";
 import type { TopicImage } from "../../../controller/metadata/image.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import { DENIED } from "../access.js";
 import { handler } from "../handler.js";
 
-export const NO_TOPIC = refuse("UNKNOWN_TOPIC_OR_PARTITION", "The topic or partition does not exist.");
-export const TOPIC_DENIED = refuse(DENIED.topic.error, DENIED.topic.message);
+export const NO_TOPIC = reject("UNKNOWN_TOPIC_OR_PARTITION", "The topic or partition does not exist.");
+export const TOPIC_DENIED = reject(DENIED.topic.error, DENIED.topic.message);
 
 export const alterShareGroupOffsets = handler("AlterShareGroupOffsets", async (services, request, context) => {
   const { groupId } = request;
@@ -26,10 +26,10 @@ export const alterShareGroupOffsets = handler("AlterShareGroupOffsets", async (s
     const topic = isAllowed ? services.coordination.image.topic(topicName) : null;
     const items = partitions.map(({ partitionIndex: partition, startOffset }) => {
       const key = `${topicName}/${partition}`;
-      const refusal = isAllowed ? check(topic, partition, startOffset) : TOPIC_DENIED;
-      if (refusal === null && topic !== null)
+      const rejection = isAllowed ? check(topic, partition, startOffset) : TOPIC_DENIED;
+      if (rejection === null && topic !== null)
         offsets.set(key, { topicId: topic.id, topicName, partition, startOffset: Number(startOffset) });
-      return { partition, key, refusal };
+      return { partition, key, rejection };
     });
     return { topicName, topicId: topic?.id ?? NO_UUID, items };
   });
@@ -41,16 +41,16 @@ export const alterShareGroupOffsets = handler("AlterShareGroupOffsets", async (s
   const responses = topics.map(({ topicName, topicId, items }) => ({
     topicName,
     topicId,
-    partitions: items.map(({ partition, key, refusal }) => {
-      const failure = refusal ?? failures.get(key);
+    partitions: items.map(({ partition, key, rejection }) => {
+      const failure = rejection ?? failures.get(key);
       return { partitionIndex: partition, ...(failure && errorFields(failure)) };
     }),
   }));
   return { body: { responses } };
 });
 
-function check(topic: TopicImage | null, partition: number, startOffset: bigint): Refusal | null {
+function check(topic: TopicImage | null, partition: number, startOffset: bigint): Rejection | null {
   if ((topic?.partition(partition) ?? null) === null) return NO_TOPIC;
   if (startOffset >= -1n && startOffset <= Number.MAX_SAFE_INTEGER) return null;
-  return refuse("INVALID_REQUEST", `Invalid start offset ${startOffset}.`);
+  return reject("INVALID_REQUEST", `Invalid start offset ${startOffset}.`);
 }

@@ -16,16 +16,16 @@ export const deleteShareGroupOffsets = handler("DeleteShareGroupOffsets", async 
   if (!context.may("delete", "group", groupId)) return { body: errorFields(DENIED.group) };
   if (groupId === "") return { body: errorFields(NO_GROUP_ID) };
   const topics = request.topics.map(({ topicName }) => {
-    if (!context.may("read", "topic", topicName)) return { topicName, topicId: NO_UUID, refusal: TOPIC_DENIED };
+    if (!context.may("read", "topic", topicName)) return { topicName, topicId: NO_UUID, rejection: TOPIC_DENIED };
     const topic = services.coordination.image.topic(topicName);
-    return { topicName, topicId: topic?.id ?? NO_UUID, refusal: topic === null ? NO_TOPIC : null };
+    return { topicName, topicId: topic?.id ?? NO_UUID, rejection: topic === null ? NO_TOPIC : null };
   });
-  const topicIds = topics.filter(({ refusal }) => refusal === null).map(({ topicId }) => topicId);
+  const topicIds = topics.filter(({ rejection }) => rejection === null).map(({ topicId }) => topicId);
   const deleted = await services.groups.share.deleteOffsets(groupId, topicIds);
   if (!deleted.ok) return { body: errorFields(deleted) };
   const failures = deleted.each.values();
-  const responses = topics.map(({ topicName, topicId, refusal }) => {
-    const failure = refusal ?? failures.next().value;
+  const responses = topics.map(({ topicName, topicId, rejection }) => {
+    const failure = rejection ?? failures.next().value;
     return failure ? { topicName, ...errorFields(failure) } : { topicName, topicId };
   });
   return { body: { responses } };

@@ -30,10 +30,10 @@ export async function alterTopics<Topic extends { readonly name: string }>(
   const reply = await coordination.admin(alteration.command(paid.within), adminDeadline(timeoutMs));
   const results = paid.within.map(({ name }, i) => ({ ...resultAt(reply, i), name }));
   paid.settle(results.map(({ error }) => error));
-  const refused = [
+  const rejected = [
     ...paid.beyond.map(({ name }) => ({ name, ...errorFields(QUOTA_EXCEEDED) })),
     ...Array.from(denied, ({ name }) => ({ name, ...errorFields(DENIED.topic) })),
     ...duplicates.map((name) => ({ name, ...errorFields(TOPIC_NAMED_TWICE) })),
   ];
-  return { results, refused, sharedConfigs: reply.sharedConfigs };
+  return { results, rejected, sharedConfigs: reply.sharedConfigs };
 }

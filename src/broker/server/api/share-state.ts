@@ -1,7 +1,7 @@
 /** Shared by the five share coordinator APIs: authorization, and per-partition results in request order. */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
-import { refusal, type Sender } from "../../share/state/coordinator.js";
+import { rejection, type Sender } from "../../share/state/coordinator.js";
 import type { StateRequest } from "../../share/state/decide.js";
 import type { StateView } from "../../share/state/share-state.js";
 import { DENIED } from "../access.js";
@@ -34,7 +34,7 @@ export async function serveShareState<Partition extends { readonly partition: nu
     const { partition } = one;
     const outcome =
       sender === null
-        ? refusal(DENIED.cluster.error, DENIED.cluster.message)
+        ? rejection(DENIED.cluster.error, DENIED.cluster.message)
         : await services.shareState.serve({ groupId, topicId, partition }, codec.request(one), sender);
     return outcome.ok
       ? { partition, ...NO_ERROR, ...codec.result(outcome.value) }

@@ -15,7 +15,7 @@ const CHANGE = [
   "UNKNOWN_SERVER_ERROR",
 ] as const;
 
-export const REFUSALS = {
+export const ALLOWED_ERRORS = {
   findCoordinator: ["COORDINATOR_NOT_AVAILABLE", "INVALID_REQUEST", "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"],
   initProducerId: [...CHANGE, "CLUSTER_AUTHORIZATION_FAILED", "INVALID_TRANSACTION_TIMEOUT"],
   addPartitionsToTxn: [
@@ -37,8 +37,8 @@ export const REFUSALS = {
   ],
   listTransactions: [...UNAVAILABLE, "INVALID_REGULAR_EXPRESSION"],
 } as const satisfies { readonly [api: string]: readonly ErrorName[] };
-export type TransactionApi = keyof typeof REFUSALS;
-export type Refusal<Api extends TransactionApi> = (typeof REFUSALS)[Api][number];
+export type TransactionApi = keyof typeof ALLOWED_ERRORS;
+export type AllowedError<Api extends TransactionApi> = (typeof ALLOWED_ERRORS)[Api][number];
 
 /** Errors that earlier versions of an API do not have, and what they return instead. */
 const FENCED = { error: "PRODUCER_FENCED", before: "INVALID_PRODUCER_EPOCH" } as const;
@@ -56,7 +56,11 @@ const RENAMED: {
 };
 
 /** The error code in this version. An error that the API may not return does not compile. */
-export function codeOf<Api extends TransactionApi>(api: Api, error: "NONE" | Refusal<Api>, version: number): number {
+export function codeOf<Api extends TransactionApi>(
+  api: Api,
+  error: "NONE" | AllowedError<Api>,
+  version: number,
+): number {
   const renamed = RENAMED[api]?.find((one) => one.error === error && version < one.since);
   return errorCode(renamed?.before ?? error);
 }

@@ -16,8 +16,9 @@ import { LIMIT_MAX, type EventQuery } from "./select.js";
 
 export const describeEvents = handler("DescribeEvents", async ({ events, nodeId, world }, request, context) => {
   const { topic, partition, node, limit, ownOnly } = request;
-  if (limit < 1 || limit > LIMIT_MAX) return refused("INVALID_REQUEST", `the limit must be from 1 to ${LIMIT_MAX}`);
-  if (partition >= 0 && topic === null) return refused("INVALID_REQUEST", "a partition filter requires a topic");
+  if (limit < 1 || limit > LIMIT_MAX)
+    return errorResponse("INVALID_REQUEST", `the limit must be from 1 to ${LIMIT_MAX}`);
+  if (partition >= 0 && topic === null) return errorResponse("INVALID_REQUEST", "a partition filter requires a topic");
   const isPeer = context.connection.principal === NODE;
   const seesNodes = isPeer || context.could("describe", "cluster");
   if (topic !== null && !context.may("describe", "topic", topic)) return { body: errorFields(DENIED.topic) };
@@ -28,7 +29,7 @@ export const describeEvents = handler("DescribeEvents", async ({ events, nodeId,
   const wanted = { ofNodes: request.ofNodes && seesNodes, ofPartitions: seesPartitions };
   const query: EventQuery = { topic, partition, node, sinceMs, limit, ...wanted };
   const reports = await (ownOnly ? events.own(query) : events.gather(query));
-  if (reports === null) return refused("THROTTLING_QUOTA_EXCEEDED", "too many concurrent requests: try again");
+  if (reports === null) return errorResponse("THROTTLING_QUOTA_EXCEEDED", "too many concurrent requests: try again");
 
   const nowMs = world.clock.wallMs();
   const sources = reports.map(({ source }) =>
@@ -53,6 +54,6 @@ function visiblePart(event: ClusterEvent, context: RequestContext, seesNodes: bo
   return topics.length === 0 ? [] : [{ ...event, topics, unlisted: seesNodes ? event.unlisted : 0 }];
 }
 
-function refused(error: "INVALID_REQUEST" | "THROTTLING_QUOTA_EXCEEDED", message: string) {
+function errorResponse(error: "INVALID_REQUEST" | "THROTTLING_QUOTA_EXCEEDED", message: string) {
   return { body: errorFields({ error, message }) };
 }

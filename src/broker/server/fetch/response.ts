@@ -23,7 +23,7 @@ export interface Found {
   readonly found: FetchedPartition;
 }
 
-export function refuseFetch(error: ErrorName): FetchResult {
+export function rejectFetch(error: ErrorName): FetchResult {
   return { body: { errorCode: errorCode(error), sessionId: 0 }, release: () => undefined };
 }
 

@@ -117,7 +117,7 @@ export class FetchSessions {
       return { ...without, sessionId: session.id, session, rotate: rotation(session) };
     }
     const session = this.#sessions.get(request.sessionId);
-    const refuse = (error: ErrorName): Round => ({
+    const reject = (error: ErrorName): Round => ({
       error,
       sessionId: 0,
       incremental: false,
@@ -126,9 +126,9 @@ export class FetchSessions {
       session: null,
       rotate: null,
     });
-    if (session === undefined) return refuse("FETCH_SESSION_ID_NOT_FOUND");
-    if (request.sessionEpoch !== session.epoch) return refuse("INVALID_FETCH_SESSION_EPOCH");
-    if (session.usesIds !== usesIds) return refuse("FETCH_SESSION_TOPIC_ID_ERROR");
+    if (session === undefined) return reject("FETCH_SESSION_ID_NOT_FOUND");
+    if (request.sessionEpoch !== session.epoch) return reject("INVALID_FETCH_SESSION_EPOCH");
+    if (session.usesIds !== usesIds) return reject("FETCH_SESSION_TOPIC_ID_ERROR");
     session.epoch = session.epoch === 0x7fffffff ? 1 : session.epoch + 1;
     session.usedMs = options.nowMs;
     this.#sessions.delete(session.id);
@@ -159,7 +159,7 @@ export class FetchSessions {
       known.lastFetchedEpoch = one.lastFetchedEpoch;
       known.lastLookup = null;
     }
-    if (!this.#grow(session, addedBytes)) return refuse("FETCH_SESSION_ID_NOT_FOUND");
+    if (!this.#grow(session, addedBytes)) return reject("FETCH_SESSION_ID_NOT_FOUND");
     // A follower's partitions are checked only when they change.
     const partitions = session.replica !== null ? [] : [...session.partitions.values()];
     return {

@@ -16,7 +16,7 @@ import type {
   SharePartitionKey,
   StateWrite,
 } from "../../share/persister.js";
-import { refusal, type ShareCoordinator, type StateOutcome } from "../../share/state/coordinator.js";
+import { rejection, type ShareCoordinator, type StateOutcome } from "../../share/state/coordinator.js";
 import type { StateRequest } from "../../share/state/decide.js";
 import { hasPartition, type StateView } from "../../share/state/share-state.js";
 import type { Timer } from "../../../platform/world/clock.js";
@@ -144,7 +144,7 @@ export class PeerPersister implements Persister {
     for (const call of calls) call.attempt = attempt;
     const outcomes = await askCoordinator(links, to, calls, coordinator.commitTimeoutMs + RESPONSE_MARGIN_MS);
     calls.forEach((call, i) => {
-      if (call.attempt === attempt) this.#onOutcome(call, outcomes[i] ?? refusal("UNKNOWN_SERVER_ERROR"));
+      if (call.attempt === attempt) this.#onOutcome(call, outcomes[i] ?? rejection("UNKNOWN_SERVER_ERROR"));
     });
   }
 

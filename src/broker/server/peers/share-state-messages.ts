@@ -5,7 +5,7 @@ import { errorName } from "../../../protocol/wire/errors.js";
 import { givenUpFromWire, givenUpToWire } from "../../../protocol/wire/internal/given-up.js";
 import type { ReadShareGroupStateResponse } from "../../../protocol/wire/messages/84-read-share-group-state.js";
 import type { SharePartitionKey } from "../../share/persister.js";
-import { refusal, type StateOutcome } from "../../share/state/coordinator.js";
+import { rejection, type StateOutcome } from "../../share/state/coordinator.js";
 import type { StateRequest } from "../../share/state/decide.js";
 import { NO_STATE } from "../../share/state/share-state.js";
 import { batchFromWire, batchToWire } from "../../share/state/state-records.js";
@@ -52,7 +52,7 @@ export async function askCoordinator(
     }
   };
   const response: { readonly results: readonly { readonly partitions: readonly Result[] }[] } | null = await ask();
-  if (response === null) return items.map(() => refusal("NETWORK_EXCEPTION", `Broker ${to} has not responded.`));
+  if (response === null) return items.map(() => rejection("NETWORK_EXCEPTION", `Broker ${to} has not responded.`));
   const results = response.results.flatMap(({ partitions }) => partitions);
   const outcomes = items.map((_, i) => outcomeOf(results[i]));
   if (outcomes.some((one) => !one.ok && one.error === "CLUSTER_AUTHORIZATION_FAILED")) links.renew(to, purpose);
@@ -86,8 +86,8 @@ function fieldsOf({ key: { partition }, request }: StateItem) {
 }
 
 function outcomeOf(result: Result | undefined): StateOutcome {
-  if (result === undefined) return refusal("INVALID_REQUEST", "The share coordinator has returned no result.");
-  if (result.errorCode !== 0) return refusal(errorName(result.errorCode), result.errorMessage ?? undefined);
+  if (result === undefined) return rejection("INVALID_REQUEST", "The share coordinator has returned no result.");
+  if (result.errorCode !== 0) return rejection(errorName(result.errorCode), result.errorMessage ?? undefined);
   const { stateEpoch = 0, leaderEpoch = 0, startOffset, deliveryCompleteCount = -1, stateBatches = [] } = result;
   if (startOffset === undefined) return { ok: true, value: NO_STATE };
   return {

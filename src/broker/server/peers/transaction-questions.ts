@@ -105,7 +105,7 @@ export class TransactionQuestions implements TransactionVerifier {
       value,
     };
     const response = await this.parts.links.ask(coordinator, "questions", question, DEADLINE_MS);
-    const refusal = response === null ? "NETWORK_EXCEPTION" : this.#refusalOf(response, coordinator);
+    const rejection = response === null ? "NETWORK_EXCEPTION" : this.#rejectionOf(response, coordinator);
     groups.forEach(({ items }, i) => {
       const errors = new Map<string, ErrorName>();
       for (const { name, resultsByPartition } of response?.resultsByTransaction[i]?.topicResults ?? [])
@@ -113,13 +113,13 @@ export class TransactionQuestions implements TransactionVerifier {
           errors.set(`${name} ${partitionIndex}`, errorName(partitionErrorCode));
       for (const { item, resolve } of items) {
         const error = errors.get(`${item.where.topic} ${item.where.partition}`);
-        resolve(error ?? (refusal === "NONE" ? "COORDINATOR_NOT_AVAILABLE" : refusal));
+        resolve(error ?? (rejection === "NONE" ? "COORDINATOR_NOT_AVAILABLE" : rejection));
       }
     });
   }
 
   /** The coordinator may not know this broker's registration yet. The producer gets a retriable error in that case. */
-  #refusalOf({ errorCode }: AddPartitionsToTxnResponse, coordinator: NodeId): ErrorName {
+  #rejectionOf({ errorCode }: AddPartitionsToTxnResponse, coordinator: NodeId): ErrorName {
     const error = errorName(errorCode);
     if (error !== "CLUSTER_AUTHORIZATION_FAILED") return error;
     this.parts.links.renew(coordinator, "questions");

@@ -67,7 +67,7 @@ export class ConnectionLimits {
   }
 
   /** Checks and counts a new connection. @returns the setting that it exceeds, or null */
-  refusal(listener: string, host: string): string | null {
+  checkNewConnection(listener: string, host: string): string | null {
     return this.beyond(listener, host) ?? this.#tooFast(listener, host);
   }
 

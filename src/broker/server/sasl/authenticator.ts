@@ -90,7 +90,7 @@ export class Authenticator {
       begin: (mechanism) => this.#begin(mechanism, serving),
       settle: (exchange, step) =>
         this.#settle(exchange, step, { serving, address: client.remoteHost, isOpen: on.isOpen }),
-      refused: (mechanism, { user, reason }) => this.#logFailure(client, { mechanism, user, reason }),
+      rejected: (mechanism, { user, reason }) => this.#logFailure(client, { mechanism, user, reason }),
       ...on,
     });
   }
@@ -117,7 +117,7 @@ export class Authenticator {
     );
     if (verdict?.ok === true) return verdict;
     const tried = "token" in credentials ? BEARER : { mechanism: "Basic", user: credentials.user };
-    if (verdict !== null) this.#logFailure(client, { ...tried, reason: verdict.reason }, REQUEST_REFUSED);
+    if (verdict !== null) this.#logFailure(client, { ...tried, reason: verdict.reason }, REQUEST_REJECTED);
     if (dueMs > clock.nowMs()) await clock.sleep(dueMs - clock.nowMs());
     return verdict;
   }
@@ -166,7 +166,7 @@ export class Authenticator {
         next = exchange.judged(verdict ?? { ok: false, reason: "no token signing keys are available" });
       } else if (next.do === "check-password") {
         const { user, password } = next;
-        const reason = await this.#refusal(serving, { address, user, password, isWanted: isOpen });
+        const reason = await this.#checkPlainPassword(serving, { address, user, password, isWanted: isOpen });
         if (reason === "crowded") return null;
         next = exchange.judged(reason === null ? { ok: true, user, untilMs: null } : { ok: false, reason });
       } else return next;
@@ -180,7 +180,7 @@ export class Authenticator {
     const right = { ok: true, user, untilMs: null } as const;
     let reason: string | null = WRONG;
     if (mechanisms.includes("PLAIN")) {
-      reason = await this.#refusal(serving, asked);
+      reason = await this.#checkPlainPassword(serving, asked);
       if (reason !== STORED_ONLY) return reason === "crowded" ? null : reason === null ? right : { ok: false, reason };
     }
     const [scram, kept] = [mechanisms.filter(isScram), this.#known.kept(user)];
@@ -198,7 +198,7 @@ export class Authenticator {
    * @returns null if the password is correct, or else the reason. "crowded" means that it was not checked, and the
    *   connection is closed without a response
    */
-  async #refusal(serving: SaslServerOptions, asked: PasswordLogin): Promise<string | null> {
+  async #checkPlainPassword(serving: SaslServerOptions, asked: PasswordLogin): Promise<string | null> {
     const { plainUsers, administrator } = serving;
     const { address, user, password, isWanted } = asked;
     const own = plainUsers?.get(user);
@@ -232,7 +232,7 @@ export class Authenticator {
 }
 
 const WRONG = "wrong user name or password";
-const REQUEST_REFUSED = "HTTP request rejected: authentication failed";
+const REQUEST_REJECTED = "HTTP request rejected: authentication failed";
 const BEARER = { mechanism: "Bearer", user: null } as const;
 const NO_TOKENS: Verdict = { ok: false, reason: "OAUTHBEARER is not enabled" };
 const CROWDED = "too many pending password checks, or no thread to run them";

@@ -9,7 +9,7 @@
  */
 import type { SecurityProtocol } from "../../../protocol/security/listener-security.js";
 import type { Principal } from "../../../protocol/security/principal.js";
-import type { Exchange, Refused, Step } from "../../../protocol/security/sasl/exchange.js";
+import type { Exchange, Rejected, Step } from "../../../protocol/security/sasl/exchange.js";
 import { NOTHING } from "../../../protocol/security/sasl/exchange.js";
 import { isMechanism, type Mechanism } from "../../../protocol/security/sasl/mechanisms.js";
 import type { SaslServerOptions } from "../../../protocol/security/sasl/server-options.js";
@@ -41,7 +41,7 @@ export interface GateParts {
   settle(exchange: Exchange, step: Step): Promise<Exclude<Step, { readonly do: `check-${string}` }> | null>;
   /** Called when the client has authenticated or re-authenticated. */
   opened(principal: Principal): void;
-  refused(mechanism: string, why: Pick<Refused, "user" | "reason">): void;
+  rejected(mechanism: string, why: Pick<Rejected, "user" | "reason">): void;
   /** Closes the connection without a response. */
   drop(): void;
 }
@@ -71,7 +71,7 @@ interface Attempt {
   /**
    * The authentication has failed, and the client was informed; the protocol requires one more token before the error.
    */
-  lost: Pick<Refused, "user" | "reason"> | null;
+  lost: Pick<Rejected, "user" | "reason"> | null;
 }
 
 interface Session {
@@ -91,7 +91,7 @@ export class Gate {
   constructor(readonly parts: GateParts) {
     this.#limit = parts.clock.after(PROOF_MS, () => {
       parts.counts.failed++;
-      parts.refused(this.#attempt?.mechanism ?? "none", {
+      parts.rejected(this.#attempt?.mechanism ?? "none", {
         user: null,
         reason: `the client did not authenticate within ${PROOF_MS} ms`,
       });
@@ -115,7 +115,7 @@ export class Gate {
   }
 
   /** Checks whether a request is allowed now. @returns null if so, or else the reason for closing the connection */
-  refusal(apiKey: number): string | null {
+  checkRequest(apiKey: number): string | null {
     if (this.#attempt !== null) return apiKey === SASL_AUTHENTICATE ? null : "SaslAuthenticate must be sent first";
     const session = this.#session;
     if (session === null)
@@ -180,13 +180,13 @@ export class Gate {
         attempt.lost = step.lost ?? null;
         return { error: "NONE", message: "", token: step.token, lifetimeMs: 0, isLast: false };
       case "refuse":
-        return await this.#refuse(mechanism, step, requestedMs);
+        return await this.#reject(mechanism, step, requestedMs);
       case "accept": {
         const principal = { type: "User", name: step.user };
         const before = session?.principal ?? principal;
         if (before.name !== principal.name) {
           const clientMessage = `Cannot change principals during re-authentication from User.${before.name}: User.${step.user}`;
-          return await this.#refuse(
+          return await this.#reject(
             mechanism,
             { user: step.user, reason: "re-authentication must use the session's original user", clientMessage },
             requestedMs,
@@ -242,9 +242,9 @@ export class Gate {
     return { error: "NONE", message: "", lifetimeMs: toldMs, isLast: false };
   }
 
-  async #refuse(
+  async #reject(
     mechanism: Mechanism,
-    { user, reason, clientMessage }: Omit<Refused, "do">,
+    { user, reason, clientMessage }: Omit<Rejected, "do">,
     requestedMs: number,
   ): Promise<AuthenticationReply> {
     const again = this.#session === null ? "authentication" : "re-authentication";
@@ -264,12 +264,12 @@ export class Gate {
    * The delay begins with the request, so that the time of the response does not reveal how long the password check
    * took.
    */
-  async #fail(mechanism: string, why: Pick<Refused, "user" | "reason">, requestedMs: number): Promise<void> {
+  async #fail(mechanism: string, why: Pick<Rejected, "user" | "reason">, requestedMs: number): Promise<void> {
     const { clock, counts, serving } = this.parts;
     this.close();
     if (this.#session === null) counts.failed++;
     else counts.failedAnew++;
-    this.parts.refused(mechanism, why);
+    this.parts.rejected(mechanism, why);
     const leftMs = requestedMs + serving.failureDelayMs - clock.nowMs();
     if (leftMs > 0) await clock.sleep(leftMs);
   }

@@ -15,8 +15,8 @@ import { handler } from "../handler.js";
 
 export const callRegistry = handler("CallRegistry", async ({ peers, schemas, settings }, request, context) => {
   const { connection } = context;
-  const refusal = oversized(request.body.length);
-  if (refusal !== null) return responded(refusal);
+  const rejection = oversized(request.body.length);
+  if (rejection !== null) return responded(rejection);
   const call = { method: request.method, target: request.target, body: asBuffer(request.body).toString() };
   const [forwarded] = request.forwarded;
   if (forwarded === undefined) {

@@ -4,7 +4,7 @@ import { DELAY_MAX_MS } from "../../../protocol/wire/messages/78-share-fetch.js"
 import type { ShareAcknowledgeRequest } from "../../../protocol/wire/messages/79-share-acknowledge.js";
 import { keyOf } from "../../replication/replica.js";
 import { ACKNOWLEDGE_TYPES, type Acknowledgement } from "../../share/in-flight/acknowledge.js";
-import { refusal, type Refusal } from "../../share/refusal.js";
+import { rejection, type Rejection } from "../../share/rejection.js";
 import type { Member, TopicPartition } from "../../share/sessions.js";
 import type { BrokerServices } from "../services.js";
 
@@ -20,7 +20,7 @@ const REASON_MAX_CHARACTERS = 1_024;
 const RUNS_MAX = 100_000;
 
 export interface AcknowledgedPartition extends TopicPartition {
-  readonly refusal: Refusal | null;
+  readonly rejection: Rejection | null;
 }
 
 export function hasAcknowledgements({ topics }: Request): boolean {
@@ -35,21 +35,21 @@ export function acknowledgeAll(
   { share }: BrokerServices,
   member: Member,
   request: Request,
-  check: (where: TopicPartition) => Refusal | null,
+  check: (where: TopicPartition) => Rejection | null,
 ): Promise<readonly AcknowledgedPartition[]> {
   const listed = new Map<string, { readonly topicId: Uuid; readonly partition: number; batches: readonly Batch[] }>();
   for (const { topicId, partitions } of request.topics)
     for (const { partitionIndex: partition, acknowledgementBatches: batches } of partitions)
       listed.set(keyOf(topicId, partition), { topicId, partition, batches });
-  const one = async (where: TopicPartition, batches: readonly Batch[]): Promise<Refusal | null> => {
+  const one = async (where: TopicPartition, batches: readonly Batch[]): Promise<Rejection | null> => {
     const unusable = check(where);
     if (unusable?.error === "UNKNOWN_TOPIC_ID") return unusable;
     const runs = toRuns(batches, request.isRenewAck);
-    if (typeof runs === "string") return refusal("INVALID_REQUEST", runs);
+    if (typeof runs === "string") return rejection("INVALID_REQUEST", runs);
     return unusable ?? (runs.length === 0 ? null : await share.acknowledge(member, where, runs));
   };
   return Promise.all(
-    Array.from(listed.values(), async ({ batches, ...where }) => ({ ...where, refusal: await one(where, batches) })),
+    Array.from(listed.values(), async ({ batches, ...where }) => ({ ...where, rejection: await one(where, batches) })),
   );
 }
 

@@ -1,6 +1,6 @@
 /** The fetch part of ShareFetch. Applies the request, broker and quota limits, and cancels the wait when necessary. */
 import type { ShareFetchRequest } from "../../../protocol/wire/messages/78-share-fetch.js";
-import type { Refusal } from "../../share/refusal.js";
+import type { Rejection } from "../../share/rejection.js";
 import type { SessionPartition, ShareSession, TopicPartition } from "../../share/sessions.js";
 import type { Fetched, FetchOutcome } from "../../share/share-fetch.js";
 import type { RequestContext } from "../request-context.js";
@@ -12,17 +12,17 @@ export async function fetchSession(
   { share, quotas, settings }: BrokerServices,
   request: ShareFetchRequest,
   context: RequestContext,
-  { session, check }: { readonly session: ShareSession; readonly check: (of: TopicPartition) => Refusal | null },
+  { session, check }: { readonly session: ShareSession; readonly check: (of: TopicPartition) => Rejection | null },
 ): Promise<FetchOutcome> {
   const usable: SessionPartition[] = [];
-  const refused: Fetched[] = [];
+  const rejected: Fetched[] = [];
   for (const of of session.partitions.values()) {
-    const refusal = check(of);
-    if (refusal === null) usable.push(of);
-    else refused.push({ of, refusal, acquired: [], records: [] });
+    const rejection = check(of);
+    if (rejection === null) usable.push(of);
+    else rejected.push({ of, rejection, acquired: [], records: [] });
   }
   if (usable.length === 0 || request.maxRecords <= 0 || request.maxBytes <= 0)
-    return { partitions: refused, release: () => undefined };
+    return { partitions: rejected, release: () => undefined };
 
   const { connection } = context;
   const maxBytes = Math.min(request.maxBytes, settings.number("fetch.max.bytes"), quotas.fetchMaxBytes(context));
@@ -52,7 +52,7 @@ export async function fetchSession(
     },
   });
   for (const forget of forgets) forget();
-  return { partitions: [...partitions, ...refused], release };
+  return { partitions: [...partitions, ...rejected], release };
 }
 
 /** Waits as long as the fetch would for records. */

@@ -3,7 +3,7 @@ import { groupBy } from "../../../platform/base/group-by.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import { SHARE_GROUPS_LEVEL } from "../../../controller/metadata/records.js";
-import { refusal, type Refusal } from "../../share/refusal.js";
+import { rejection, type Rejection } from "../../share/rejection.js";
 import type { Member, TopicPartition } from "../../share/sessions.js";
 import { DENIED } from "../access.js";
 import { leaderEndpoints } from "../describe.js";
@@ -17,28 +17,31 @@ export function memberOf(
   { coordination }: BrokerServices,
   { groupId, memberId }: { readonly groupId: string | null; readonly memberId: string | null },
   context: RequestContext,
-): Member | Refusal {
-  if (groupId === null) return refusal("INVALID_REQUEST", "A group id is required.");
+): Member | Rejection {
+  if (groupId === null) return rejection("INVALID_REQUEST", "A group id is required.");
   if (!context.may("read", "group", groupId)) return DENIED.group;
   if (coordination.image.featureLevel < SHARE_GROUPS_LEVEL)
-    return refusal(
+    return rejection(
       "UNSUPPORTED_VERSION",
       "Share groups are not enabled in this cluster until the first member joins a share group.",
     );
   if (memberId === null || memberId === "" || memberId.length > MEMBER_ID_MAX_CHARACTERS)
-    return refusal("INVALID_REQUEST", `A member id must have 1 to ${MEMBER_ID_MAX_CHARACTERS} characters.`);
+    return rejection("INVALID_REQUEST", `A member id must have 1 to ${MEMBER_ID_MAX_CHARACTERS} characters.`);
   return { groupId, memberId };
 }
 
 /** Why the client cannot use a partition; null if it can. The permission for each topic is checked once. */
-export function partitionCheck(image: MetadataImage, context: RequestContext): (of: TopicPartition) => Refusal | null {
+export function partitionCheck(
+  image: MetadataImage,
+  context: RequestContext,
+): (of: TopicPartition) => Rejection | null {
   const allowed = new Map<Uuid, boolean>();
   return ({ topicId, partition }) => {
     const topic = image.topicById(topicId);
-    if (topic === null) return refusal("UNKNOWN_TOPIC_ID");
+    if (topic === null) return rejection("UNKNOWN_TOPIC_ID");
     if (!allowed.has(topicId)) allowed.set(topicId, context.may("read", "topic", topic.name));
     if (allowed.get(topicId) !== true) return DENIED.topic;
-    return partition >= 0 && partition < topic.partitionCount ? null : refusal("UNKNOWN_TOPIC_OR_PARTITION");
+    return partition >= 0 && partition < topic.partitionCount ? null : rejection("UNKNOWN_TOPIC_OR_PARTITION");
   };
 }
 
@@ -50,12 +53,12 @@ export function listPartitions<Row extends TopicPartition, Fields>(
   { coordination: { image } }: BrokerServices,
   { connection }: RequestContext,
   rows: readonly Row[],
-  describe: (row: Row) => { readonly fields: Fields; readonly refusals: readonly (Refusal | null)[] },
+  describe: (row: Row) => { readonly fields: Fields; readonly rejections: readonly (Rejection | null)[] },
 ) {
   const leaders: number[] = [];
   const listed = (row: Row) => {
-    const { fields, refusals } = describe(row);
-    if (!refusals.some((one) => one?.error === "NOT_LEADER_OR_FOLLOWER"))
+    const { fields, rejections } = describe(row);
+    if (!rejections.some((one) => one?.error === "NOT_LEADER_OR_FOLLOWER"))
       return { partitionIndex: row.partition, ...fields };
     const partition = image.topicById(row.topicId)?.partition(row.partition);
     const currentLeader = { leaderId: partition?.leader ?? -1, leaderEpoch: partition?.leaderEpoch ?? -1 };
@@ -69,4 +72,4 @@ export function listPartitions<Row extends TopicPartition, Fields>(
   return { responses, nodeEndpoints: leaderEndpoints(image, leaders, connection) };
 }
 
-export const NO_ERROR = refusal("NONE");
+export const NO_ERROR = rejection("NONE");

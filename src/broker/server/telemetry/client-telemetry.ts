@@ -60,7 +60,7 @@ export class ClientTelemetry {
   #sweptMs = -Infinity;
   #warnedMs = -Infinity;
   #dropped = 0;
-  #refused = 0;
+  #rejected = 0;
 
   constructor(
     readonly world: Pick<World, "clock" | "logger" | "meter">,
@@ -91,7 +91,7 @@ export class ClientTelemetry {
     meter.observe(
       "kontiki_telemetry_refused_pushes_total",
       "Client telemetry pushes rejected with an error.",
-      () => this.#refused,
+      () => this.#rejected,
     );
   }
 
@@ -110,7 +110,7 @@ export class ClientTelemetry {
   push(request: PushTelemetryRequest, client: ClientIdentity): ErrorName {
     const instance = this.#instance(request.clientInstanceId, client);
     const error = this.#admit(instance, request) ?? this.#take(instance, request, client);
-    if (error !== "NONE") this.#refused++;
+    if (error !== "NONE") this.#rejected++;
     // After these errors the client requests its subscription again, which must not be throttled.
     if (error === "UNKNOWN_SUBSCRIPTION_ID" || error === "UNSUPPORTED_COMPRESSION_TYPE") instance.last = null;
     if (request.terminating) {

@@ -19,8 +19,8 @@ export const traceSlow = handler("TraceSlow", async (services, { forMs, overMs }
   const { tracing, world } = services;
   if (!context.may("alter", "cluster")) return { body: CLUSTER_DENIED };
   if (forMs < 0 || forMs > FOR_MAX_MS || !(overMs >= 0))
-    return refused(`a trace can run for at most ${FOR_MAX_MS / 1_000} s, and its threshold must not be negative`);
-  if (tracing.recorder !== null) return refused("another trace is running on this node: retry after it finishes");
+    return errorResponse(`a trace can run for at most ${FOR_MAX_MS / 1_000} s, and its threshold must not be negative`);
+  if (tracing.recorder !== null) return errorResponse("another trace is running on this node: retry after it finishes");
   if (forMs === 0) return { body: {} };
   const recorder = new Recorder(world, overMs);
   tracing.recorder = recorder;
@@ -30,7 +30,7 @@ export const traceSlow = handler("TraceSlow", async (services, { forMs, overMs }
   return { body: recorder.end() };
 });
 
-function refused(errorMessage: string) {
+function errorResponse(errorMessage: string) {
   return { body: { errorCode: errorCode("INVALID_REQUEST"), errorMessage } };
 }
 

@@ -35,14 +35,14 @@ const MESSAGES: { readonly [error in ErrorName]?: string } = {
   COORDINATOR_NOT_AVAILABLE: "The share coordinator cannot confirm its state.",
 };
 
-export interface StateRefusal {
+export interface StateRejection {
   readonly ok: false;
   readonly error: ErrorName;
   readonly message: string;
 }
 
 /** On success, `value` is the state after the request. */
-export type StateOutcome = { readonly ok: true; readonly value: StateView } | StateRefusal;
+export type StateOutcome = { readonly ok: true; readonly value: StateView } | StateRejection;
 
 /**
  * A broker of this cluster, with the time at which its connection was accepted (Infinity for this broker), or a client
@@ -122,15 +122,15 @@ export class ShareCoordinator {
     const { image } = this.#coordination;
     const name = keyText(key);
     const found = this.#runtime.find(name);
-    if (!found.ok) return refusal(found.error);
-    if (image.featureLevel < SHARE_GROUPS_LEVEL) return refusal("COORDINATOR_NOT_AVAILABLE", NOT_IN_USE);
+    if (!found.ok) return rejection(found.error);
+    if (image.featureLevel < SHARE_GROUPS_LEVEL) return rejection("COORDINATOR_NOT_AVAILABLE", NOT_IN_USE);
     const { context } = found;
     const { shard } = context;
     // Initialize and delete do not commute. A request that was sent before this broker became the coordinator may since
     // have been retried elsewhere, and superseded by later requests.
     if ((request.kind === "initialize" || request.kind === "delete") && sender !== "client")
       if (sender.linkedMs < shard.loadedMs)
-        return refusal(
+        return rejection(
           "CLUSTER_AUTHORIZATION_FAILED",
           "The request may be stale: its connection was opened before this broker became the share coordinator.",
         );
@@ -144,17 +144,17 @@ export class ShareCoordinator {
     });
     if (decision.do === "reply" || decision.do === "refuse") {
       const error = await this.#runtime.confirm(context);
-      if (error !== null) return refusal(error);
-      return decision.do === "reply" ? served(state) : refusal(decision.error, decision.message);
+      if (error !== null) return rejection(error);
+      return decision.do === "reply" ? served(state) : rejection(decision.error, decision.message);
     }
     if (state === null && !shard.memory.admit("new", stateBytes(key, null), groupAsClient(key.groupId)))
-      return refusal("COORDINATOR_NOT_AVAILABLE", SHARE_COORDINATOR_FULL);
+      return rejection("COORDINATOR_NOT_AVAILABLE", SHARE_COORDINATOR_FULL);
     const error = await new Promise<ErrorName | null>((resolve) => shard.change(name, key, decision, resolve));
     if (error === null && request.kind === "write") this.#writes++;
     if (error === null) this.progress.note(key.groupId, state, decision.next, this.#world.clock.wallMs());
     if (error === null) return served(decision.next);
     const message = `${SHARE_STATE_TOPIC}-${context.partition} has not committed the record: ${error}.`;
-    return refusal(CLIENT_ERRORS[error] ?? "COORDINATOR_NOT_AVAILABLE", message);
+    return rejection(CLIENT_ERRORS[error] ?? "COORDINATOR_NOT_AVAILABLE", message);
   }
 
   /** The states in the loaded partitions, including what is not committed yet. It may be iterated across awaits. */
@@ -203,6 +203,6 @@ function served(state: StateView | null): StateOutcome {
   return { ok: true, value: state.leaderEpoch < 0 ? { ...state, leaderEpoch: 0 } : state };
 }
 
-export function refusal(error: ErrorName, message = MESSAGES[error] ?? error): StateRefusal {
+export function rejection(error: ErrorName, message = MESSAGES[error] ?? error): StateRejection {
   return { ok: false, error, message };
 }

@@ -30,7 +30,7 @@ export interface DecideContext {
   readonly wallMs: number;
 }
 
-export interface Refusal {
+export interface Rejection {
   readonly do: "refuse";
   readonly error: "INVALID_REQUEST" | "UNKNOWN_TOPIC_OR_PARTITION" | "FENCED_LEADER_EPOCH" | "FENCED_STATE_EPOCH";
   readonly message: string;
@@ -41,12 +41,12 @@ export type Change =
   | { readonly do: "update"; readonly next: StoredState; readonly update: StateUpdate }
   | { readonly do: "delete"; readonly next: null };
 
-export type Decision = Refusal | Change | { readonly do: "reply" };
+export type Decision = Rejection | Change | { readonly do: "reply" };
 
 const REPLY = { do: "reply" } as const;
-const UNKNOWN_PARTITION = refuse("UNKNOWN_TOPIC_OR_PARTITION", "The topic or partition does not exist.");
-const FENCED_LEADER = refuse("FENCED_LEADER_EPOCH", "A leader with a higher epoch has read this share partition.");
-const FENCED_STATE = refuse("FENCED_STATE_EPOCH", "The share partition has been reinitialized.");
+const UNKNOWN_PARTITION = reject("UNKNOWN_TOPIC_OR_PARTITION", "The topic or partition does not exist.");
+const FENCED_LEADER = reject("FENCED_LEADER_EPOCH", "A leader with a higher epoch has read this share partition.");
+const FENCED_STATE = reject("FENCED_STATE_EPOCH", "The share partition has been reinitialized.");
 const UNINITIALIZED = invalid("The share partition is not initialized.");
 const NEGATIVE_LEADER_EPOCH = invalid("The leader epoch is negative.");
 const NEGATIVE_STATE_EPOCH = invalid("The state epoch is negative.");
@@ -130,10 +130,10 @@ function isStartOffset(offset: number): boolean {
   return offset >= -1 && Number.isSafeInteger(offset);
 }
 
-function invalid(message: string): Refusal {
-  return refuse("INVALID_REQUEST", message);
+function invalid(message: string): Rejection {
+  return reject("INVALID_REQUEST", message);
 }
 
-function refuse(error: Refusal["error"], message: string): Refusal {
+function reject(error: Rejection["error"], message: string): Rejection {
   return { do: "refuse", error, message };
 }

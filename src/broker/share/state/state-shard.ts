@@ -104,7 +104,7 @@ export class StateShard implements CoordinatorShard {
         this.#queued.delete(name);
         this.#apply(name, key, change, bytes);
       },
-      refused: (error) => {
+      rejected: (error) => {
         this.#queued.delete(name);
         once(error);
       },

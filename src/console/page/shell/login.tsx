@@ -5,11 +5,11 @@ import { useSession } from "../kit/session.js";
 
 /** The login page. It keeps the URL, so a deep link opens its view after login. */
 export function Login() {
-  const { loginRefusal } = useSession();
+  const { loginRefusal: loginRejection } = useSession();
   return (
     <div class="login card">
       <Page title="Log in" lead="Log in as a user of this cluster. Your ACLs determine what you can see.">
-        {loginRefusal === null ? <LoginForm /> : <Notice tone="warn">{loginRefusal}</Notice>}
+        {loginRejection === null ? <LoginForm /> : <Notice tone="warn">{loginRejection}</Notice>}
       </Page>
     </div>
   );

@@ -1,41 +1,41 @@
 /** Routes for the schema registry's subjects. */
 import { UsageError } from "../../../client/cluster/errors.js";
-import { RegistryRefusal } from "../../../client/schemas/errors.js";
+import { RegistryResponseError } from "../../../client/schemas/errors.js";
 import { INT32_MOST } from "../../../tools/common/input-values.js";
 import { applyAddSchema, previewAddSchema } from "../../../tools/overview/changes/add-schema.js";
 import { subjectsView, subjectView, versionOfId } from "../../../tools/overview/subjects.js";
 import { required, texts } from "../body.js";
 import { changeRoutes } from "../change-routes.js";
-import { Refusal } from "../responses.js";
+import { HttpError } from "../responses.js";
 import type { Routes } from "../route.js";
 
 export const SUBJECT_ROUTES: Routes = {
-  subjects: { get: ({ client, query }) => subjectsView(client, query.list(["name"])).catch(refused) },
+  subjects: { get: ({ client, query }) => subjectsView(client, query.list(["name"])).catch(throwAsHttpError) },
   subject: {
     get: ({ client, query }) =>
       subjectView(client, query.required("name"), {
         version: query.integer("version", 1, INT32_MOST) ?? "latest",
         against: query.integer("against", 1, INT32_MOST),
-      }).catch(refused),
+      }).catch(throwAsHttpError),
   },
   ...changeRoutes("add-schema", {
     formOf: (body) => ({ schema: required(body, "schema"), ...texts(body, "subject", "type", "references") }),
-    preview: (client, form) => previewAddSchema(client, form).catch(refused),
-    apply: (client, form, plan) => applyAddSchema(client, form, plan).catch(refused),
+    preview: (client, form) => previewAddSchema(client, form).catch(throwAsHttpError),
+    apply: (client, form, plan) => applyAddSchema(client, form, plan).catch(throwAsHttpError),
     logged: ["subject", "type"],
   }),
   "schema-id": {
     get: ({ client, query }) => {
       const id = query.integer("id", 0, INT32_MOST);
       if (id === null) throw new UsageError("id is missing: add id=... to the URL");
-      return versionOfId(client, id, query.text("subject") ?? "").catch(refused);
+      return versionOfId(client, id, query.text("subject") ?? "").catch(throwAsHttpError);
     },
   },
 };
 
 /** Maps registry errors to HTTP statuses, from which the page decides whether to keep its data and when to retry. */
-function refused(error: unknown): never {
-  if (!(error instanceof RegistryRefusal)) throw error;
+function throwAsHttpError(error: unknown): never {
+  if (!(error instanceof RegistryResponseError)) throw error;
   const { status, message } = error;
-  throw new Refusal(status === 403 || status === 404 ? status : status >= 500 ? 503 : 422, message);
+  throw new HttpError(status === 403 || status === 404 ? status : status >= 500 ? 503 : 422, message);
 }

@@ -6,7 +6,7 @@ import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { Signal } from "../../../platform/world/signal.js";
 import type { World } from "../../../platform/world/world.js";
-import type { AdminReply, Refusal } from "../admin.js";
+import type { AdminReply, Rejection } from "../admin.js";
 
 /** How long to wait for the local image to reflect a change. Waiting briefly saves clients a retry. */
 const CAUGHT_UP_MS = 500;
@@ -41,7 +41,7 @@ export class AdminCaller {
   }
 
   /** Sends a command, and retries until the deadline as long as it is known to have had no effect. */
-  async admin(ask: (leftMs: number) => Promise<AdminAnswer | Refusal>, deadlineMs: number): Promise<AdminReply> {
+  async admin(ask: (leftMs: number) => Promise<AdminAnswer | Rejection>, deadlineMs: number): Promise<AdminReply> {
     const { clock } = this.world;
     const deadline = clock.nowMs() + deadlineMs;
     for (;;) {

@@ -12,7 +12,7 @@ import { isConditionId } from "../../metadata/replica-condition.js";
 import { isInternalTopic } from "../../metadata/topic-name.js";
 import type { MetadataRecord } from "../../metadata/records.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import type { Refusal, AdminReply, AdminResult } from "../admin.js";
+import type { Rejection, AdminReply, AdminResult } from "../admin.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
 import { DirectoryChange } from "./missing-directories.js";
 import {
@@ -28,7 +28,7 @@ import {
 } from "./partition-change.js";
 
 /** `again` is where the next step of the registration resumes, or null if the registration is complete. */
-export type RegisterReply = { readonly ok: true; readonly again: RegisterAt | null } | Refusal;
+export type RegisterReply = { readonly ok: true; readonly again: RegisterAt | null } | Rejection;
 
 export interface Registering extends BrokerRegistration {
   /** Feature levels that the broker's build can read. */
@@ -43,15 +43,15 @@ export interface Registering extends BrokerRegistration {
 }
 
 /** Returns the reason to reject the registration, or null if it is acceptable. */
-function refusalOf(image: ClusterImage, ask: Registering): Refusal | null {
-  const refuse = (error: ErrorName, message: string): Refusal => ({ ok: false, error, message });
+function rejectionOf(image: ClusterImage, ask: Registering): Rejection | null {
+  const reject = (error: ErrorName, message: string): Rejection => ({ ok: false, error, message });
   if (ask.clusterId !== "" && ask.clusterId !== image.clusterId)
-    return refuse(
+    return reject(
       "INCONSISTENT_CLUSTER_ID",
       `the log directory belongs to cluster ${ask.clusterId}, but this is cluster ${image.clusterId}`,
     );
   if (image.featureLevel < ask.features.min || image.featureLevel > ask.features.max) {
-    return refuse(
+    return reject(
       "UNSUPPORTED_VERSION",
       `the cluster is at feature level ${image.featureLevel}, but this build supports levels ${ask.features.min} to ${ask.features.max}: run a newer build`,
     );
@@ -61,30 +61,30 @@ function refusalOf(image: ClusterImage, ask: Registering): Refusal | null {
     new Set(ask.directories).size !== ask.directories.length ||
     ask.directories.includes(NO_UUID)
   )
-    return refuse("INVALID_REGISTRATION", "directory ids are missing, reserved or duplicated");
+    return reject("INVALID_REGISTRATION", "directory ids are missing, reserved or duplicated");
   if (ask.exposed !== undefined && image.brokers().length === 0)
-    return refuse("CLUSTER_AUTHORIZATION_FAILED", ask.exposed); // an existing cluster may keep running this way
+    return reject("CLUSTER_AUTHORIZATION_FAILED", ask.exposed); // an existing cluster may keep running this way
   const owner = image
     .brokers()
     .find((broker) => broker.id !== ask.nodeId && broker.directories.some((id) => ask.directories.includes(id)));
-  if (owner !== undefined) return refuse("INVALID_REGISTRATION", `the directory belongs to broker ${owner.id}`);
+  if (owner !== undefined) return reject("INVALID_REGISTRATION", `the directory belongs to broker ${owner.id}`);
   const old = image.broker(ask.nodeId);
   // A registration without directories marks a broker that was excluded from a takeover of Kafka. Directories that a
   // takeover has just built have broker epoch 0.
   if (old?.directories.length === 0 && ask.clusterId !== "" && ask.previousBrokerEpoch !== 0n)
-    return refuse(
+    return reject(
       "INCONSISTENT_CLUSTER_ID",
       `broker ${ask.nodeId} was excluded from the takeover of Kafka, and its disk may contain conflicting records from an earlier takeover: run "kontiki takeover undo" on that broker and repeat the takeover, or start it with an empty volume`,
     );
   if (old?.unregistered === true && old.incarnation === ask.incarnation)
-    return refuse(
+    return reject(
       "STALE_BROKER_EPOCH",
       `broker ${ask.nodeId} was unregistered while running: restart it to register it again`,
     );
   // With the same disk, the directory lock proves that the old process has exited. With a different disk, the request
   // may come from a second process that uses the same broker id.
   if (old !== null && !old.fenced && !isSameDisk(old, ask) && old.incarnation !== ask.incarnation) {
-    return refuse(
+    return reject(
       "DUPLICATE_BROKER_REGISTRATION",
       `broker ${ask.nodeId} is already registered with a different disk: it can register with a new disk after the previous session has expired`,
     );
@@ -123,8 +123,8 @@ export function decideRegister(
   limit: number,
   context: DecideContext,
 ): Decision<RegisterReply> {
-  const refusal = refusalOf(image, ask);
-  if (refusal !== null) return { records: [], reply: refusal };
+  const rejection = rejectionOf(image, ask);
+  if (rejection !== null) return { records: [], reply: rejection };
   const old = image.broker(ask.nodeId);
   // Another incarnation may have registered since the previous step.
   if (at.phase === "loss" && old?.fenced === false) return { records: [], reply: { ok: true, again: REGISTER_START } };

@@ -60,7 +60,7 @@ export function decideConfigs(
     const verdict =
       times.get(keyOf(resource)) === 1
         ? decideOne(image, resource, context)
-        : refuse("Each resource must appear at most once.");
+        : reject("Each resource must appear at most once.");
     if (!verdict.ok) return { error: verdict.error, message: verdict.message, name };
     const changes = type === "broker" && name === "" ? keptFromTheFirst(verdict.changes, context) : verdict.changes;
     const made: MetadataRecord[] = changes.length === 0 ? [] : [{ kind: "config-changed", type, name, changes }];
@@ -80,8 +80,8 @@ function decideOne(
   resource: ConfigAlteration | ConfigReplacement,
   context: DecideContext,
 ): Verdict {
-  const refusal = checkResource(image, resource.type, resource.name);
-  if (refusal !== null) return refusal;
+  const rejection = checkResource(image, resource.type, resource.name);
+  if (rejection !== null) return rejection;
   return "operations" in resource ? alterations(image, resource, context) : replacement(image, resource, context);
 }
 
@@ -216,20 +216,20 @@ function brokerConflict(
 function checkResource(image: ClusterImage, type: ConfigType, name: string): Verdict | null {
   if (type === "topic" && image.topic(name) === null)
     return { ok: false, error: "UNKNOWN_TOPIC_OR_PARTITION", message: `topic ${name} does not exist` };
-  if (type === "broker" && name !== "" && !/^\d+$/.test(name)) return refuse(`${name} is not a valid broker id`);
-  if (type === "group" && name === "") return refuse("Default group resources are not allowed.");
-  if (type === "client-metrics" && name === "") return refuse("Subscription name can't be empty");
+  if (type === "broker" && name !== "" && !/^\d+$/.test(name)) return reject(`${name} is not a valid broker id`);
+  if (type === "group" && name === "") return reject("Default group resources are not allowed.");
+  if (type === "client-metrics" && name === "") return reject("Subscription name can't be empty");
   return null;
 }
 
 function alterations(image: ClusterImage, resource: ConfigAlteration, context: DecideContext): Verdict {
   const changes: Change[] = [];
   const names = resource.operations.map((one) => one.name);
-  if (new Set(names).size !== names.length) return refuse("Each setting must appear at most once.");
+  if (new Set(names).size !== names.length) return reject("Each setting must appear at most once.");
   for (const one of resource.operations) {
     let value = one.value;
     if (one.op === "delete") value = null;
-    else if (value === null) return refuse(`Null value not supported for : ${one.name}`);
+    else if (value === null) return reject(`Null value not supported for : ${one.name}`);
     else if (one.op !== "set") {
       if (SETTINGS[resource.type](one.name)?.type !== "list")
         return invalid(one.name, "append and subtract apply only to list settings");
@@ -264,7 +264,7 @@ function replacement(image: ClusterImage, resource: ConfigReplacement, context: 
   };
 }
 
-function refuse(message: string): Verdict {
+function reject(message: string): Verdict {
   return { ok: false, error: "INVALID_REQUEST", message };
 }
 
@@ -322,9 +322,9 @@ function wrongChange(
     );
   if (setting === null) return said(droppedText(name) ?? "no such broker setting");
   if (setting.update === "read-only")
-    return refuse(`${NOT_DYNAMIC}: ${name}; set it in the node's configuration file and restart the node`);
+    return reject(`${NOT_DYNAMIC}: ${name}; set it in the node's configuration file and restart the node`);
   if (setting.update === "per-broker" && resource === "")
-    return refuse(`Cannot update these configs ${PER_BROKER_ONLY}: ${name}`);
+    return reject(`Cannot update these configs ${PER_BROKER_ONLY}: ${name}`);
   if (name === MIN_ISR && resource !== "")
     return said("can be set for a topic or for the whole cluster, but not for one broker");
   if (name === CORDONED && listOf(value).includes("*") && listOf(value).length > 1)
@@ -337,10 +337,10 @@ function wrongChange(
 /** Validates a client metrics setting. As in Kafka, a wrong type and an out-of-range value have different errors. */
 function wrongSubscription(name: string, value: string): Verdict | null {
   const setting = clientMetricsSetting(name);
-  if (setting === null) return refuse(`Unknown client metrics configuration: ${name}`);
+  if (setting === null) return reject(`Unknown client metrics configuration: ${name}`);
   const wrong = invalidReason(setting, value);
   if (wrong === null) return null;
-  return readValue({ type: setting.type }, value).ok ? refuse(`${name}: ${wrong}`) : invalid(name, wrong);
+  return readValue({ type: setting.type }, value).ok ? reject(`${name}: ${wrong}`) : invalid(name, wrong);
 }
 
 export function wrongTopicSetting(name: string, value: string, topic: string): string | null {

@@ -48,38 +48,38 @@ export function decideIsr(
   const records: MetadataRecord[] = [];
   const taken = new Set<string>();
   const reply = asks.map((ask): IsrOutcome => {
-    const refuse = (error: Extract<IsrOutcome, { ok: false }>["error"]): IsrOutcome => ({ ok: false, error });
+    const reject = (error: Extract<IsrOutcome, { ok: false }>["error"]): IsrOutcome => ({ ok: false, error });
     const topic = image.topicById(ask.topicId);
     const p = topic?.partition(ask.partition) ?? null;
-    if (topic === null || p === null) return refuse("UNKNOWN_TOPIC_ID");
+    if (topic === null || p === null) return reject("UNKNOWN_TOPIC_ID");
     const key = `${ask.topicId}/${ask.partition}`;
-    if (taken.has(key)) return refuse("INVALID_UPDATE_VERSION");
-    if (ask.leaderEpoch < p.leaderEpoch) return refuse("FENCED_LEADER_EPOCH");
-    if (ask.leaderEpoch > p.leaderEpoch) return refuse("NOT_CONTROLLER");
-    if (p.leader !== from) return refuse("INVALID_REQUEST");
-    if (ask.partitionEpoch < p.partitionEpoch) return refuse("INVALID_UPDATE_VERSION");
-    if (ask.partitionEpoch > p.partitionEpoch) return refuse("NOT_CONTROLLER");
+    if (taken.has(key)) return reject("INVALID_UPDATE_VERSION");
+    if (ask.leaderEpoch < p.leaderEpoch) return reject("FENCED_LEADER_EPOCH");
+    if (ask.leaderEpoch > p.leaderEpoch) return reject("NOT_CONTROLLER");
+    if (p.leader !== from) return reject("INVALID_REQUEST");
+    if (ask.partitionEpoch < p.partitionEpoch) return reject("INVALID_UPDATE_VERSION");
+    if (ask.partitionEpoch > p.partitionEpoch) return reject("NOT_CONTROLLER");
     if (ask.successor !== undefined) {
       const row = resigned(image, p, ask.successor, topicRules(image, topic.name, context).minIsr(p));
-      if (row === null) return refuse("INELIGIBLE_REPLICA");
+      if (row === null) return reject("INELIGIBLE_REPLICA");
       taken.add(key);
       records.push({ kind: "partitions-changed", topicId: ask.topicId, rows: [row] });
       return outcomeOf(row);
     }
     const isr = ask.isr.map((one) => one.id);
     if (!isr.includes(from) || new Set(isr).size !== isr.length || !isr.every((id) => p.replicas.includes(id)))
-      return refuse("INVALID_REQUEST");
+      return reject("INVALID_REQUEST");
     // After an unclean election the leader is alone in the ISR until it reports that it has recovered (KIP-704).
-    if (p.recovering && !ask.recovered && isr.length > 1) return refuse("INVALID_REQUEST");
+    if (p.recovering && !ask.recovered && isr.length > 1) return reject("INVALID_REQUEST");
     const eligible = ask.isr.every(({ id, brokerEpoch }) => {
       const sameIncarnation = image.broker(id)?.epoch === brokerEpoch;
       return p.isr.includes(id) ? sameIncarnation || brokerEpoch === -1n : sameIncarnation && isAlive(image, id);
     });
-    if (!eligible) return refuse("INELIGIBLE_REPLICA");
+    if (!eligible) return reject("INELIGIBLE_REPLICA");
     const rules = topicRules(image, topic.name, context);
     // The leader decides when a slow replica is needed, for example before a controlled shutdown.
     const isAdmitted = (id: NodeId) => conditionOf(p, id) === "slow" || mayJoin(image, p, id, rules.minIsr(p));
-    if (isr.some((id) => !p.isr.includes(id) && !isAdmitted(id))) return refuse("INELIGIBLE_REPLICA");
+    if (isr.some((id) => !p.isr.includes(id) && !isAdmitted(id))) return reject("INELIGIBLE_REPLICA");
     const ordered = p.replicas.filter((id) => isr.includes(id));
     const row = changed(p, {
       isr: ordered,

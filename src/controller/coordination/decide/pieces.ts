@@ -98,10 +98,10 @@ function cut<Item>(
 
 /** Merges the pieces' replies in the original item order. @param replies one for each piece */
 export function joined(pieces: readonly Piece[], replies: readonly AdminReply[]): AdminReply {
-  const refused = replies.find((reply) => reply.error !== null);
+  const rejected = replies.find((reply) => reply.error !== null);
   const [only] = replies;
   if (only !== undefined && replies.length === 1) return only;
-  if (refused !== undefined) return refused;
+  if (rejected !== undefined) return rejected;
   const shared = replies.find((reply) => reply.sharedConfigs !== undefined)?.sharedConfigs;
   const results: (readonly [place: number, result: AdminResult])[] = [];
   for (const [i, { places }] of pieces.entries())

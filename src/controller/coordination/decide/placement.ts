@@ -81,7 +81,7 @@ function interleaved(brokers: readonly Placeable[]): readonly Placeable[] {
 }
 
 /** Rejects one item of an admin command, without affecting the other items. */
-export class Refused extends Error {
+export class AdminItemError extends Error {
   constructor(
     readonly error: ErrorName,
     message: string,
@@ -90,23 +90,23 @@ export class Refused extends Error {
   }
 }
 
-/** Validates a manual replica assignment. @throws Refused */
+/** Validates a manual replica assignment. @throws AdminItemError */
 export function checkReplicas(image: ClusterImage, brokers: readonly NodeId[]): void {
   if (brokers.length === 0 || brokers.length > REPLICAS_MAX || new Set(brokers).size !== brokers.length)
-    throw new Refused(
+    throw new AdminItemError(
       "INVALID_REPLICA_ASSIGNMENT",
       `each partition must be assigned to 1 to ${REPLICAS_MAX} brokers, without duplicates`,
     );
   for (const id of brokers)
     if (registeredBroker(image, id) === null)
-      throw new Refused("INVALID_REPLICA_ASSIGNMENT", `broker ${id} is not registered`);
+      throw new AdminItemError("INVALID_REPLICA_ASSIGNMENT", `broker ${id} is not registered`);
 }
 
-/** Validates the assignment of a new partition, which needs a live broker as its leader. @throws Refused */
+/** Validates the assignment of a new partition, which needs a live broker as its leader. @throws AdminItemError */
 export function checkAssignment(image: ClusterImage, brokers: readonly NodeId[], width: number): void {
   checkReplicas(image, brokers);
   if (brokers.length !== width)
-    throw new Refused("INVALID_REPLICA_ASSIGNMENT", "all partitions must have the same number of replicas");
+    throw new AdminItemError("INVALID_REPLICA_ASSIGNMENT", "all partitions must have the same number of replicas");
   if (!brokers.some((id) => isAlive(image, id)))
-    throw new Refused("INVALID_REPLICA_ASSIGNMENT", `none of the brokers ${brokers.join(", ")} is up`);
+    throw new AdminItemError("INVALID_REPLICA_ASSIGNMENT", `none of the brokers ${brokers.join(", ")} is up`);
 }

@@ -12,7 +12,7 @@ import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { PartitionImage } from "../../metadata/image.js";
 import { REPLICAS_MAX, type ReassignedRow } from "../../metadata/partition-columns.js";
 import type { MetadataRecord } from "../../metadata/records.js";
-import { checkReplicas, Refused } from "./placement.js";
+import { checkReplicas, AdminItemError } from "./placement.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
 import { elected, same, topicRules, type TopicRules } from "./partition-change.js";
 
@@ -30,16 +30,16 @@ export function decideReassignments(
       const topic = image.topic(name);
       const p = topic?.partition(partition) ?? null;
       if (topic === null || p === null)
-        throw new Refused("UNKNOWN_TOPIC_OR_PARTITION", `partition ${name}-${partition} does not exist`);
+        throw new AdminItemError("UNKNOWN_TOPIC_OR_PARTITION", `partition ${name}-${partition} does not exist`);
       if (seen.has(`${name}/${partition}`))
-        throw new Refused("INVALID_REQUEST", "the request contains this partition more than once");
+        throw new AdminItemError("INVALID_REQUEST", "the request contains this partition more than once");
       seen.add(`${name}/${partition}`);
       if (replicas !== null) checkReplicas(image, replicas);
       const row = begun(image, p, replicas, command.factorMayChange, topicRules(image, name, context));
       if (row !== null) records.push({ kind: "partitions-reassigned", topicId: topic.id, rows: [row] });
       return { error: "NONE", message: null, name, partition };
     } catch (error) {
-      if (!(error instanceof Refused)) throw error;
+      if (!(error instanceof AdminItemError)) throw error;
       return { error: error.error, message: error.message, name, partition };
     }
   });
@@ -58,11 +58,11 @@ function begun(
   rules: TopicRules,
 ): ReassignedRow | null {
   if (wanted === null && p.adding.length + p.removing.length === 0)
-    throw new Refused("NO_REASSIGNMENT_IN_PROGRESS", "no reassignment is in progress for this partition");
+    throw new AdminItemError("NO_REASSIGNMENT_IN_PROGRESS", "no reassignment is in progress for this partition");
   const before = without(p.replicas, p.adding);
   const target = wanted ?? before;
   if (!factorMayChange && target.length !== before.length)
-    throw new Refused(
+    throw new AdminItemError(
       "INVALID_REPLICATION_FACTOR",
       `the partition has ${before.length} replicas, and the request does not allow changing the replication factor`,
     );
@@ -77,7 +77,7 @@ function begun(
     removing,
   };
   if (members.replicas.length > REPLICAS_MAX)
-    throw new Refused(
+    throw new AdminItemError(
       "INVALID_REPLICA_ASSIGNMENT",
       `the current and target replicas together exceed the limit of ${REPLICAS_MAX}: reassign the partition in several steps`,
     );

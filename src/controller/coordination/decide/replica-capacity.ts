@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../platform/base/ids.js";
 import { replicasMax } from "../../../platform/world/memory-shares.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
-import { Refused } from "./placement.js";
+import { AdminItemError } from "./placement.js";
 
 /** Counts the replicas that one admin command adds to each broker. */
 export class ReplicaCapacity {
@@ -15,7 +15,7 @@ export class ReplicaCapacity {
     private readonly stateBytes = 0,
   ) {}
 
-  /** @throws Refused */
+  /** @throws AdminItemError */
   reserve(partitions: readonly { readonly replicas: readonly NodeId[] }[]): void {
     const added = new Map(this.#added);
     for (const { replicas } of partitions) for (const id of replicas) added.set(id, (added.get(id) ?? 0) + 1);
@@ -25,7 +25,7 @@ export class ReplicaCapacity {
       if (this.image.partitionCount + count <= max) continue; // fits even if the broker hosts every partition
       const total = this.#storedOn(id) + count;
       if (total > max)
-        throw new Refused(
+        throw new AdminItemError(
           "POLICY_VIOLATION",
           `broker ${id} would host ${total} replicas, but has memory for only ${max}: use fewer partitions, delete topics, or give the broker more memory`,
         );

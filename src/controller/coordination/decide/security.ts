@@ -20,11 +20,11 @@ export function decideAlterSecurity(
   { alterations }: CommandOf<"alter-security">,
   context: Pick<DecideContext, "controllers">,
 ): Decision<AdminReply> {
-  const refusal = upgradeFirst(image, context);
+  const rejection = upgradeFirst(image, context);
   const { records, results } =
-    refusal === null
+    rejection === null
       ? decideSecurity(image, alterations)
-      : { records: [], results: alterations.map(({ name }) => ({ ...refusal, name })) };
+      : { records: [], results: alterations.map(({ name }) => ({ ...rejection, name })) };
   return { records, reply: { error: null, message: null, results } };
 }
 

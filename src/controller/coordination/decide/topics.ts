@@ -22,7 +22,7 @@ import {
 import { schemasDeletedRecord } from "../../metadata/schema-ids.js";
 import { brokerLayers, layeredValues } from "../../metadata/setting-layers.js";
 import { TOPIC_SETTINGS, topicSettingText, isTopicSettingName } from "../../metadata/topic-settings.js";
-import { checkAssignment, placeWithFenced, Refused } from "./placement.js";
+import { checkAssignment, placeWithFenced, AdminItemError } from "./placement.js";
 import { ReplicaCapacity } from "./replica-capacity.js";
 import { topicConflict, wrongTopicSetting } from "./configs.js";
 import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
@@ -55,14 +55,14 @@ export function decideCreateTopics(
   const results = command.topics.map((topic): AdminResult => {
     try {
       if (repeated.has(topic.name))
-        throw new Refused("INVALID_REQUEST", "the request contains this topic more than once");
+        throw new AdminItemError("INVALID_REQUEST", "the request contains this topic more than once");
       checkName(now, taken.get(fold(topic.name)), topic.name);
       const made = createOne(now, topic, left, context);
       const next = replay(now, made.records, now.position + 1n);
       // Conflicting broker defaults must not prevent the creation of an internal topic.
       const asks = topic.configs.length > 0 && !isInternalTopic(topic.name);
       const conflict = asks ? topicConflict(next, topic.name, context) : null;
-      if (conflict !== null) throw new Refused("INVALID_CONFIG", conflict);
+      if (conflict !== null) throw new AdminItemError("INVALID_CONFIG", conflict);
       if (!isInternalTopic(topic.name)) capacity.reserve(made.rows);
       left -= made.rows.length;
       if (!command.validateOnly) {
@@ -81,7 +81,7 @@ export function decideCreateTopics(
         ...(command.sharesConfigs === true && configs === inherited ? {} : { configs }),
       };
     } catch (error) {
-      if (!(error instanceof Refused)) throw error;
+      if (!(error instanceof AdminItemError)) throw error;
       return { error: error.error, message: error.message, name: topic.name };
     }
   });
@@ -101,12 +101,12 @@ function createOne(
   );
   const changes = [...needed, ...topic.configs].map(({ name, value }) => {
     const wrong = value === null ? "a value is missing" : wrongTopicSetting(name, value, topic.name);
-    if (wrong !== null) throw new Refused("INVALID_CONFIG", `${name}: ${wrong}`);
+    if (wrong !== null) throw new AdminItemError("INVALID_CONFIG", `${name}: ${wrong}`);
     return { name, value };
   });
   const assignments = topic.assignments.length > 0 ? manual(image, topic) : automatic(image, topic, left, context);
   if (assignments.length > left)
-    throw new Refused("POLICY_VIOLATION", `more than ${PARTITIONS_MAX} partitions in one request`);
+    throw new AdminItemError("POLICY_VIOLATION", `more than ${PARTITIONS_MAX} partitions in one request`);
   const topicId = context.uuid();
   const rows = assignments.map((replicas) => freshRow(image, replicas));
   const records: MetadataRecord[] = [
@@ -138,25 +138,25 @@ function takenNames(image: ClusterImage, names: readonly string[], ignoresCase: 
 /** @param other an existing topic with the same normalized name */
 function checkName(image: ClusterImage, other: string | undefined, name: string): void {
   const fault = topicNameFault(name);
-  if (fault !== null) throw new Refused("INVALID_TOPIC_EXCEPTION", fault);
+  if (fault !== null) throw new AdminItemError("INVALID_TOPIC_EXCEPTION", fault);
   if (name === CLUSTER_METADATA_TOPIC)
-    throw new Refused("INVALID_REQUEST", `Creation of internal topic ${name} is prohibited.`);
-  if (image.topic(name) !== null) throw new Refused("TOPIC_ALREADY_EXISTS", `Topic '${name}' already exists.`);
+    throw new AdminItemError("INVALID_REQUEST", `Creation of internal topic ${name} is prohibited.`);
+  if (image.topic(name) !== null) throw new AdminItemError("TOPIC_ALREADY_EXISTS", `Topic '${name}' already exists.`);
   if (other === undefined) return;
   const collides = `Topic '${name}' collides with existing topic: ${other}`;
   const byCase = foldedTopicName(name) !== foldedTopicName(other);
-  throw new Refused("INVALID_TOPIC_EXCEPTION", byCase ? `${collides}, ${ONE_FOLDER}` : collides);
+  throw new AdminItemError("INVALID_TOPIC_EXCEPTION", byCase ? `${collides}, ${ONE_FOLDER}` : collides);
 }
 
 function manual(image: ClusterImage, topic: NewTopic): readonly (readonly NodeId[])[] {
   if (topic.partitions !== -1 || topic.replicationFactor !== -1)
-    throw new Refused(
+    throw new AdminItemError(
       "INVALID_REQUEST",
       "with a manual replica assignment, the partition count and the replication factor must both be -1",
     );
   const sorted = [...topic.assignments].sort((a, b) => a.partition - b.partition);
   if (sorted.some((one, i) => one.partition !== i))
-    throw new Refused(
+    throw new AdminItemError(
       "INVALID_REPLICA_ASSIGNMENT",
       "the replica assignment must number partitions consecutively from 0, without duplicates",
     );
@@ -173,9 +173,11 @@ function automatic(
   const partitions =
     topic.partitions === -1 ? Number(clusterSetting(image, "num.partitions", context)) : topic.partitions;
   const replicas = topic.replicationFactor === -1 ? defaultFactor(image, context) : topic.replicationFactor;
-  if (partitions <= 0) throw new Refused("INVALID_PARTITIONS", "a topic must have at least one partition");
-  if (partitions > left) throw new Refused("POLICY_VIOLATION", `more than ${PARTITIONS_MAX} partitions in one request`);
-  if (replicas <= 0) throw new Refused("INVALID_REPLICATION_FACTOR", "the replication factor must be at least 1");
+  if (partitions <= 0) throw new AdminItemError("INVALID_PARTITIONS", "a topic must have at least one partition");
+  if (partitions > left)
+    throw new AdminItemError("POLICY_VIOLATION", `more than ${PARTITIONS_MAX} partitions in one request`);
+  if (replicas <= 0)
+    throw new AdminItemError("INVALID_REPLICATION_FACTOR", "the replication factor must be at least 1");
   return placed(image, { partitions, replicas, byDefault: topic.replicationFactor === -1, firstPartition: 0 }, context);
 }
 
@@ -204,7 +206,7 @@ function placed(
   const most = up.length === 0 ? 0 : Math.min(open.length, REPLICAS_MAX);
   if (replicas > most) {
     const cordoned = brokers.filter((broker) => !open.includes(broker)).map((broker) => broker.id);
-    throw new Refused(
+    throw new AdminItemError(
       "INVALID_REPLICATION_FACTOR",
       cordoned.length > 0
         ? `replication factor ${replicas} exceeds the number of brokers that accept new partitions (${open.length}): ${cordoned.length === 1 ? "broker" : "brokers"} ${cordoned.join(", ")} ${cordoned.length === 1 ? "is" : "are"} cordoned (cordoned.log.dirs)`
@@ -215,7 +217,7 @@ function placed(
   }
   const racksNeeded = Math.min(replicas, Number(context.setting("kontiki.min.racks")));
   if (racksNeeded > 1 && rackCount(open) < racksNeeded)
-    throw new Refused(
+    throw new AdminItemError(
       "INVALID_REPLICATION_FACTOR",
       `${replicas} replicas require ${racksNeeded} racks (kontiki.min.racks), but the brokers that accept new partitions span only ${rackCount(open)}: start or uncordon brokers with a different broker.rack, or lower kontiki.min.racks on the controllers`,
     );
@@ -315,14 +317,14 @@ export function decideCreatePartitions(
   const results = command.topics.map((one): AdminResult => {
     try {
       if (repeated.has(one.name))
-        throw new Refused("INVALID_REQUEST", "the request contains this topic more than once");
+        throw new AdminItemError("INVALID_REQUEST", "the request contains this topic more than once");
       const record = moreOf(image, one, left, context);
       capacity.reserve(record.rows);
       left -= record.rows.length;
       if (!command.validateOnly) records.push(record);
       return { error: "NONE", message: null, name: one.name };
     } catch (error) {
-      if (!(error instanceof Refused)) throw error;
+      if (!(error instanceof AdminItemError)) throw error;
       return { error: error.error, message: error.message, name: one.name };
     }
   });
@@ -336,34 +338,35 @@ function moreOf(
   context: DecideContext,
 ): Extract<MetadataRecord, { kind: "partitions-made" }> {
   const topic = image.topic(one.name);
-  if (topic === null) throw new Refused("UNKNOWN_TOPIC_OR_PARTITION", `topic ${one.name} does not exist`);
+  if (topic === null) throw new AdminItemError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${one.name} does not exist`);
   if (isInternalTopic(one.name))
-    throw new Refused(
+    throw new AdminItemError(
       "INVALID_REQUEST",
       `the partition count of ${one.name} cannot be changed: groups would map to different partitions and lose their committed offsets`,
     );
   if (one.name === SCHEMAS_TOPIC && topic.partitionCount === 1)
-    throw new Refused(
+    throw new AdminItemError(
       "INVALID_REQUEST",
       `${one.name} must have exactly one partition: the schema registry does not support more, and partitions cannot be removed`,
     );
   if (topic.reassigning().length > 0)
-    throw new Refused(
+    throw new AdminItemError(
       "REASSIGNMENT_IN_PROGRESS",
       `replicas of ${one.name} are being reassigned: add partitions after the reassignment completes or is cancelled`,
     );
   const first = topic.partitionCount;
   const added = one.count - first;
   if (added <= 0)
-    throw new Refused(
+    throw new AdminItemError(
       "INVALID_PARTITIONS",
       `the partition count can only be increased, and ${one.name} already has ${first}`,
     );
-  if (added > left) throw new Refused("POLICY_VIOLATION", `more than ${PARTITIONS_MAX} partitions in one request`);
+  if (added > left)
+    throw new AdminItemError("POLICY_VIOLATION", `more than ${PARTITIONS_MAX} partitions in one request`);
   const width = topic.existing(0).replicas.length;
   if (one.assignments !== null) {
     if (one.assignments.length !== added)
-      throw new Refused(
+      throw new AdminItemError(
         "INVALID_REPLICA_ASSIGNMENT",
         `the request adds ${added} partitions, but contains ${one.assignments.length} replica assignments`,
       );

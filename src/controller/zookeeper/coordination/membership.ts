@@ -64,7 +64,7 @@ export class ZooKeeperMembership implements Membership {
   #epoch: bigint | null = null;
   #awaits: string | null = "not connected to ZooKeeper yet";
   /** Why the controller rejected this broker's registration. */
-  #refusal: string | null = null;
+  #rejection: string | null = null;
   #closed = false;
 
   constructor(
@@ -110,7 +110,7 @@ export class ZooKeeperMembership implements Membership {
   }
 
   get awaits(): string | null {
-    return this.#client?.awaits ?? this.#awaits ?? this.#refusal;
+    return this.#client?.awaits ?? this.#awaits ?? this.#rejection;
   }
 
   /** The ZooKeeper client already logs connection problems. */
@@ -129,11 +129,15 @@ export class ZooKeeperMembership implements Membership {
 
   onRegistration(call: CallStream, response: ControllerResponse | null): void {
     if (response?.kind === "registered") {
-      this.#refusal = null;
+      this.#rejection = null;
       return;
     }
-    if (response?.kind === "refused" && response.error !== "REQUEST_TIMED_OUT" && response.message !== this.#refusal) {
-      this.#refusal = response.message;
+    if (
+      response?.kind === "refused" &&
+      response.error !== "REQUEST_TIMED_OUT" &&
+      response.message !== this.#rejection
+    ) {
+      this.#rejection = response.message;
       const { error, message } = response;
       this.world.logger.warn({ controller: this.controller, error, detail: message }, "broker registration rejected");
     }

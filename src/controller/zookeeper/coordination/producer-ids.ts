@@ -1,6 +1,6 @@
 /** Blocks of producer ids: each broker takes its own from ZooKeeper by compare-and-set, without the controller. */
 import type { NodeId } from "../../../platform/base/ids.js";
-import type { Refusal } from "../../coordination/admin.js";
+import type { Rejection } from "../../coordination/admin.js";
 import type { ZooKeeper } from "../client/client.js";
 import { PRODUCER_IDS } from "./paths.js";
 import { fromJson, toJson } from "./znodes.js";
@@ -11,7 +11,7 @@ const TRIES = 100;
 export async function takeProducerIds(
   client: ZooKeeper | null,
   broker: NodeId,
-): Promise<{ readonly ok: true; readonly first: bigint; readonly count: number } | Refusal> {
+): Promise<{ readonly ok: true; readonly first: bigint; readonly count: number } | Rejection> {
   for (let i = 0; client !== null && i < TRIES; i++) {
     const known = await client.get(PRODUCER_IDS);
     if (!known.ok && known.error !== "no-node") break;

@@ -27,14 +27,14 @@ export async function prepareNodes(
   if ("wrong" in cluster) return cluster.wrong;
   if (zookeeper.chroot !== "") {
     const root = await client.exists("/");
-    if (!root.ok) return refused(root.error);
+    if (!root.ok) return unavailableMessage(root.error);
     if (root.value === null) await createChroot(world, zookeeper);
   }
   for (const answer of await Promise.all(FOLDERS.map((path) => client.create(path, new Uint8Array(0)))))
-    if (!answer.ok && answer.error !== "node-exists") return refused(answer.error);
+    if (!answer.ok && answer.error !== "node-exists") return unavailableMessage(answer.error);
   for (const path of [CONTROLLER, brokerPath(nodeId)]) {
     const watched = await client.watch(path, "persistent");
-    if (!watched.ok) return watched.error === "unimplemented" ? TOO_OLD : refused(watched.error);
+    if (!watched.ok) return watched.error === "unimplemented" ? TOO_OLD : unavailableMessage(watched.error);
   }
   return null;
 }
@@ -49,7 +49,7 @@ async function findCluster(
   own: string,
 ): Promise<{ readonly id: string | null } | { readonly wrong: string }> {
   const found = await client.get(CLUSTER_ID);
-  if (!found.ok && found.error !== "no-node") return { wrong: refused(found.error) };
+  if (!found.ok && found.error !== "no-node") return { wrong: unavailableMessage(found.error) };
   const id = found.ok ? fromJson<{ readonly id: string }>(CLUSTER_ID, found.value.data).id : null;
   if (own !== "" && own !== id)
     return {
@@ -57,7 +57,7 @@ async function findCluster(
     };
   if (id === null) return { id };
   const registrations = await client.exists(REGISTRATIONS); // Kontiki creates this znode before the cluster id
-  if (!registrations.ok) return { wrong: refused(registrations.error) };
+  if (!registrations.ok) return { wrong: unavailableMessage(registrations.error) };
   return registrations.value === null ? { wrong: KAFKA_LIVES_THERE } : { id };
 }
 
@@ -86,9 +86,10 @@ export async function registerBroker(
   const path = brokerPath(broker.nodeId);
   const created = await client.create(path, toJson(nodeOf(broker, rpc, world.clock.wallMs())), { ephemeral: true });
   if (created.ok) return created.value.stat.czxid;
-  if (created.error !== "node-exists") return refused(created.error);
+  if (created.error !== "node-exists") return unavailableMessage(created.error);
   const found = await client.get(path);
-  if (!found.ok) return found.error === "no-node" ? registerBroker(world, client, broker, rpc) : refused(found.error);
+  if (!found.ok)
+    return found.error === "no-node" ? registerBroker(world, client, broker, rpc) : unavailableMessage(found.error);
   const { stat, data } = found.value;
   const other = fromJson<LivingBroker>(path, data);
   const own = other.kontiki;
@@ -106,7 +107,7 @@ export async function registerBroker(
 
 export async function unregisterBroker(client: ZooKeeper, id: NodeId): Promise<string | null> {
   const gone = await client.delete(brokerPath(id));
-  return gone.ok || gone.error === "no-node" ? null : refused(gone.error);
+  return gone.ok || gone.error === "no-node" ? null : unavailableMessage(gone.error);
 }
 
 function nodeOf(broker: BrokerRegistration, rpc: RpcAddress, wallMs: number): LivingBroker {
@@ -125,6 +126,6 @@ function nodeOf(broker: BrokerRegistration, rpc: RpcAddress, wallMs: number): Li
   };
 }
 
-function refused(error: ZkError): string {
+function unavailableMessage(error: ZkError): string {
   return `ZooKeeper is not serving requests yet (${error})`;
 }

@@ -74,13 +74,13 @@ export class ZnodeLog implements DecisionLog {
 
   async decide<Reply>(decision: (image: ClusterImage) => Decision<Reply>): Promise<Outcome<Reply>> {
     const before = this.newest;
-    if (before === null) return this.#refusal(false);
+    if (before === null) return this.#failure(false);
     const { records, reply } = decision(before);
     if (records.length === 0) {
       // A rejection or a read writes nothing, so an empty transaction confirms that this controller is still active. It
       // completes after all earlier writes.
       const stands = await this.#confirm.run();
-      return stands && this.newest !== null ? { ok: true, reply, position: before.position } : this.#refusal(false);
+      return stands && this.newest !== null ? { ok: true, reply, position: before.position } : this.#failure(false);
     }
     const changes = new ChangeLog();
     const position = before.position + 1n;
@@ -98,7 +98,7 @@ export class ZnodeLog implements DecisionLog {
       return true;
     });
     this.#tail = committed;
-    return (await committed) ? { ok: true, reply, position } : this.#refusal(true);
+    return (await committed) ? { ok: true, reply, position } : this.#failure(true);
   }
 
   #write(before: ClusterImage, after: ClusterImage, changes: ChangeLog): Promise<readonly MultiAnswer[]> {
@@ -121,7 +121,7 @@ export class ZnodeLog implements DecisionLog {
     return false;
   }
 
-  #refusal(unknown: boolean): { readonly ok: false; readonly leader: NodeId | null; readonly unknown: boolean } {
+  #failure(unknown: boolean): { readonly ok: false; readonly leader: NodeId | null; readonly unknown: boolean } {
     return { ok: false, leader: this.standing.leader, unknown };
   }
 }

@@ -15,7 +15,7 @@ export interface FileQuirks {
    * Windows cannot move or remove a file that is open elsewhere for a moment: by one of our reads, a virus scanner or
    * an indexer.
    */
-  readonly refusesOpenFiles: boolean;
+  readonly locksOpenFiles: boolean;
   /** The default where case sensitivity cannot be detected. */
   readonly ignoresCase: boolean;
 }
@@ -24,7 +24,7 @@ export function fileQuirks(platform: NodeJS.Platform): FileQuirks {
   const isWindows = platform === "win32";
   return {
     syncsFolders: !isWindows,
-    refusesOpenFiles: isWindows,
+    locksOpenFiles: isWindows,
     ignoresCase: isWindows || platform === "darwin",
   };
 }
@@ -36,14 +36,14 @@ const PATIENCE_MS = 10_000;
 
 /** Moves or removes a file, with retries while it is open elsewhere. */
 export async function retryWhileOpen<T>(
-  { refusesOpenFiles }: Pick<FileQuirks, "refusesOpenFiles">,
+  { locksOpenFiles }: Pick<FileQuirks, "locksOpenFiles">,
   act: () => Promise<T>,
 ): Promise<T> {
   for (let waitedMs = 0; ; waitedMs += RETRY_MS) {
     try {
       return await act();
     } catch (error) {
-      if (!refusesOpenFiles || !OPEN_SOMEWHERE.has(errorCode(error)) || waitedMs >= PATIENCE_MS) throw error;
+      if (!locksOpenFiles || !OPEN_SOMEWHERE.has(errorCode(error)) || waitedMs >= PATIENCE_MS) throw error;
     }
     await sleep(RETRY_MS);
   }

@@ -70,7 +70,7 @@ async function serveAt(host: string, port: number, served: Served): Promise<Http
   server.maxConnections = CONNECTIONS_MAX;
   server.setTimeout(REQUEST_MAX_MS);
   // A net.Socket, though the type is wider.
-  server.on("clientError", (error, socket) => refuse(error, socket as Socket, served));
+  server.on("clientError", (error, socket) => rejectMalformed(error, socket as Socket, served));
   return { port: (await startListening(server, host, port)).port, close: () => close(server) };
 }
 
@@ -78,7 +78,11 @@ const TOO_SLOW = "ERR_HTTP_REQUEST_TIMEOUT";
 const TOO_LONG = "HPE_HEADER_OVERFLOW";
 
 /** Responds to malformed requests as Node does by default. */
-function refuse(error: Error & { readonly rawPacket?: Uint8Array }, socket: Socket, { onStranger }: Served): void {
+function rejectMalformed(
+  error: Error & { readonly rawPacket?: Uint8Array },
+  socket: Socket,
+  { onStranger }: Served,
+): void {
   const code = errorCode(error);
   if (error.rawPacket !== undefined && code !== TOO_LONG)
     onStranger?.(plainHost(socket.remoteAddress), error.rawPacket);

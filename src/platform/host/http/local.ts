@@ -25,7 +25,7 @@ const CONNECTIONS_MAX = 256;
 const REQUEST_MAX_MS = 30_000;
 
 export const jsonText = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
-export const refusal = (status: number, error: string): LocalAnswer => ({ status, body: jsonText({ error }) });
+export const errorResponse = (status: number, error: string): LocalAnswer => ({ status, body: jsonText({ error }) });
 
 /**
  * Listens on 127.0.0.1 and ::1.
@@ -57,12 +57,12 @@ function receive(
   let bytes = 0;
   const judge = async (): Promise<LocalAnswer> => {
     if (!isFromHere(request) || isFromPage(request))
-      return refusal(
+      return errorResponse(
         403,
         "only direct requests from local programs to localhost or 127.0.0.1 are allowed: requests from web pages and proxies are rejected",
       );
     if (bytes > BODY_MAX_BYTES)
-      return refusal(413, `the request body of ${bytes} bytes exceeds the limit of ${BODY_MAX_BYTES}`);
+      return errorResponse(413, `the request body of ${bytes} bytes exceeds the limit of ${BODY_MAX_BYTES}`);
     return answer({ method: request.method ?? "", target: request.url ?? "", body: Buffer.concat(parts) });
   };
   request.on("data", (part: Buffer) => (bytes += part.length) <= BODY_MAX_BYTES && parts.push(part));

@@ -58,7 +58,7 @@ export interface WebOptions {
   /** Neither the listener nor its connections keep the process alive. */
   readonly unref?: boolean;
   /** Builds the error response for malformed HTTP, and for plain HTTP on a TLS port. The default is plain text. */
-  readonly refusal?: (status: number, message: string) => WebResponse;
+  readonly errorResponse?: (status: number, message: string) => WebResponse;
 }
 
 export const BODY_MAX_BYTES = 1024 * 1024;
@@ -141,12 +141,14 @@ class WebConnections {
     private readonly busy: WebResponse,
     private readonly options: WebOptions & { readonly limits: WebLimits },
   ) {
-    const { limits, refusal } = options;
+    const { limits, errorResponse } = options;
     this.#waiting = new PendingPeers(limits.waitingMax.all, limits.waitingMax.perHost);
-    if (refusal !== undefined)
+    if (errorResponse !== undefined)
       this.#http.on("clientError", (error, socket) => {
         const isLong = errorCode(error) === "HPE_HEADER_OVERFLOW";
-        const response = isLong ? refusal(431, "The headers are too large") : refusal(400, "The request is not HTTP");
+        const response = isLong
+          ? errorResponse(431, "The headers are too large")
+          : errorResponse(400, "The request is not HTTP");
         if (socket.writable && !this.#asking.has(socket as net.Socket)) socket.end(lastResponse(response));
         else if (!socket.writableEnded) socket.destroy();
       });
@@ -167,9 +169,11 @@ class WebConnections {
   #secure(plain: net.Socket, tls: TlsIdentity): void {
     const opening = plain.read() as Buffer | null;
     if (opening === null) return void plain.destroy();
-    const { refusal, certificates: { clients, admits } = NO_CERTIFICATES } = this.options;
+    const { errorResponse, certificates: { clients, admits } = NO_CERTIFICATES } = this.options;
     if (/^[A-Z]/.test(opening.toString("latin1", 0, 1)))
-      return void plain.resume().end(refusal === undefined ? USE_HTTPS : lastResponse(refusal(400, "Use https://")));
+      return void plain
+        .resume()
+        .end(errorResponse === undefined ? USE_HTTPS : lastResponse(errorResponse(400, "Use https://")));
     plain.unshift(opening);
     const { versions, ciphers } = tls;
     const serving = { current: () => tls.current(), versions, ciphers, clients, ...(admits && { admits }) };

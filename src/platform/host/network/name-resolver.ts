@@ -46,17 +46,17 @@ export class NameResolver {
     }
     const answer = asked;
     return new Promise((resolve, reject) => {
-      const refuse = (why: string, cause?: unknown) =>
+      const fail = (why: string, cause?: unknown) =>
         reject(
           errorCode(cause) === "ENOTFOUND"
             ? new NoSuchName(`the name ${name} ${why}`, { cause })
             : new NetworkFault("unresolved", `the name ${name} ${why}`, { cause }),
         );
-      const late = setTimeout(() => refuse(`was not resolved within ${withinMs} ms`), withinMs);
+      const late = setTimeout(() => fail(`was not resolved within ${withinMs} ms`), withinMs);
       answer
         .then(
-          (addresses) => (addresses.length === 0 ? refuse("has no address") : resolve(addresses)),
-          (error: unknown) => refuse("cannot be resolved", error),
+          (addresses) => (addresses.length === 0 ? fail("has no address") : resolve(addresses)),
+          (error: unknown) => fail("cannot be resolved", error),
         )
         .finally(() => clearTimeout(late));
     });

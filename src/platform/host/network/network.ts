@@ -150,7 +150,7 @@ export class HostNetwork implements Network {
   #secure(
     accepted: net.Socket,
     tls: TlsServerOptions,
-    { onRefused, handshakesMaxBytes: maxBytes = Infinity }: ListenOptions,
+    { onRejected, handshakesMaxBytes: maxBytes = Infinity }: ListenOptions,
     onConnection: (connection: Connection) => void,
   ): void {
     const remote = remoteOf(accepted);
@@ -166,7 +166,7 @@ export class HostNetwork implements Network {
         const fault = networkFault(error);
         // Resets are not reported, because port probes close without sending anything.
         if (fault.code !== "reset")
-          this.life.run(() => onRefused?.(remote, fault, fault instanceof NotTls ? fault.sent : null));
+          this.life.run(() => onRejected?.(remote, fault, fault instanceof NotTls ? fault.sent : null));
       },
     );
   }
@@ -202,23 +202,23 @@ export class HostNetwork implements Network {
         socket.removeAllListeners("error");
         socket.on("error", () => undefined);
       };
-      const refuse = (fault: NetworkFault) => {
+      const fail = (fault: NetworkFault) => {
         settle();
         socket.destroy();
         reject(fault);
       };
       const timeout = setTimeout(
-        () => refuse(new NetworkFault("timed-out", `no connection within ${options.timeoutMs} ms`)),
+        () => fail(new NetworkFault("timed-out", `no connection within ${options.timeoutMs} ms`)),
         options.timeoutMs,
       );
       socket.once("error", (error) =>
-        refuse(networkFault("errors" in error && Array.isArray(error.errors) ? worst(error.errors) : error)),
+        fail(networkFault("errors" in error && Array.isArray(error.errors) ? worst(error.errors) : error)),
       );
       socket.once("connect", () => {
         // TCP may connect a socket to itself on a free local port, and a dead node would look alive.
         const itself = socket.localPort === socket.remotePort && socket.localAddress === socket.remoteAddress;
         if (itself)
-          return refuse(new NetworkFault("refused", "TCP self-connection: no process is listening on the port"));
+          return fail(new NetworkFault("refused", "TCP self-connection: no process is listening on the port"));
         settle();
         if (tls === undefined) return resolve(this.#wrap(socket, sink));
         const done = this.life.keep(() => void socket.destroy());

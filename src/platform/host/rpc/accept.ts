@@ -10,7 +10,7 @@ import * as net from "node:net";
 import { NetworkFault } from "../../world/network.js";
 import { plainHost, startListening } from "../network/listening.js";
 import { clearTimeout, setTimeout } from "../real-timers.js";
-import { notANodeReason, reasonOf, refusalFrame } from "./refusal.js";
+import { notANodeReason, reasonOf, rejectionFrame } from "./rejection.js";
 import { ALPN } from "./secure-dial.js";
 import type { RpcSecurity } from "./security.js";
 import { TlsHandshakes } from "../tls/handshake.js";
@@ -111,13 +111,13 @@ class Acceptor {
     try {
       const secured = await this.#handshakes.accept(socket, security.serving, {
         alpn: ALPN,
-        lastWords: refusalFrame,
+        lastWords: rejectionFrame,
       });
       const { subject } = secured.peer;
       if (security.isNode(subject, secured.peer.altNames)) return this.#welcome(secured.socket, socket);
       const why = notANodeReason(subject, security.serving.current().own?.chain);
       security.onUntrusted({ dial: "theirs", peer, subject, why });
-      secured.socket.end(refusalFrame(why));
+      secured.socket.end(rejectionFrame(why));
       secured.socket.setTimeout(FIRST_BYTE_MS, () => secured.socket.destroy());
       secured.socket.resume();
     } catch (error) {

@@ -10,7 +10,7 @@ import { NetworkFault } from "../../world/network.js";
 import type { RpcAddress } from "../../world/rpc.js";
 import type { TlsClientOptions } from "../../world/tls.js";
 import { clearTimeout, setTimeout } from "../real-timers.js";
-import { notANodeReason, reasonIn, reasonOf } from "./refusal.js";
+import { notANodeReason, reasonIn, reasonOf } from "./rejection.js";
 import type { RpcSecurity } from "./security.js";
 import { NotTls } from "../tls/fault.js";
 import { dialTls } from "../tls/handshake.js";

@@ -18,7 +18,7 @@ export interface RpcSecurity {
    */
   isNode(subject: string | null, altNames?: readonly string[]): boolean;
   /** Called for each attempt of a peer that was rejected, or that has rejected this node. */
-  onUntrusted(refusal: Untrusted): void;
+  onUntrusted(rejection: Untrusted): void;
 }
 
 export interface Untrusted {

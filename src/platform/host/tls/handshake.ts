@@ -96,16 +96,15 @@ export class TlsHandshakes {
         leave?.();
         socket.off("readable", look);
       };
-      const refuse = (fault: NetworkFault, keepOpen = false) => {
+      const fail = (fault: NetworkFault, keepOpen = false) => {
         if (settled) return;
         settle();
         if (!keepOpen) socket.destroy();
         reject(fault);
       };
-      const drop = () =>
-        refuse(new NetworkFault("timed-out", "too many connections: the slowest handshake was dropped"));
+      const drop = () => fail(new NetworkFault("timed-out", "too many connections: the slowest handshake was dropped"));
       const deadline = setTimeout(
-        () => refuse(new NetworkFault("timed-out", `no TLS handshake within ${this.limits.timeoutMs} ms`)),
+        () => fail(new NetworkFault("timed-out", `no TLS handshake within ${this.limits.timeoutMs} ms`)),
         this.limits.timeoutMs,
       );
       const begin = () => {
@@ -116,7 +115,7 @@ export class TlsHandshakes {
         if (opening !== null) socket.unshift(opening);
         handshake(socket, serving, options, (outcome, isAlerted) => {
           if (settled) return;
-          if (outcome instanceof NetworkFault) return refuse(outcome, isAlerted);
+          if (outcome instanceof NetworkFault) return fail(outcome, isAlerted);
           settle();
           resolve(outcome);
         });
@@ -127,18 +126,18 @@ export class TlsHandshakes {
         const isFirst = opening === null;
         opening = opening === null ? chunk : Buffer.concat([opening, chunk]);
         this.#heldBytes += chunk.length + (isFirst ? SOCKET_BYTES : 0);
-        if (this.#heldBytes > (options.maxBytes ?? Infinity)) return refuse(new NetworkFault("timed-out", CROWDED.all));
+        if (this.#heldBytes > (options.maxBytes ?? Infinity)) return fail(new NetworkFault("timed-out", CROWDED.all));
         if (!isFirst && opening.length > OPENING_MAX_BYTES)
-          return refuse(new NotTls("too many bytes before the handshake"));
+          return fail(new NotTls("too many bytes before the handshake"));
         if (!isFirst) return;
         const spoken = foreignIn(opening);
-        if (spoken !== null) return refuse(new NotTls(spoken, { sent: opening }));
+        if (spoken !== null) return fail(new NotTls(spoken, { sent: opening }));
         leave?.();
         const place = this.#queue.queue(host, begin);
         leave = typeof place === "string" ? null : place;
-        if (typeof place === "string") refuse(new NetworkFault("timed-out", CROWDED[place]));
+        if (typeof place === "string") fail(new NetworkFault("timed-out", CROWDED[place]));
       };
-      const gone = () => refuse(new NetworkFault("reset", "the peer closed the connection before a TLS handshake"));
+      const gone = () => fail(new NetworkFault("reset", "the peer closed the connection before a TLS handshake"));
       socket.on("error", gone);
       socket.once("end", gone);
       socket.once("close", gone);
@@ -258,7 +257,7 @@ export function dialTls(
   const { name } = dialling;
   return new Promise((resolve, reject) => {
     let settled = false;
-    const refuse = (error: unknown) => {
+    const fail = (error: unknown) => {
       if (settled) return;
       settled = true;
       clearTimeout(deadline);
@@ -266,7 +265,7 @@ export function dialTls(
       reject(tlsFault(error));
     };
     const deadline = setTimeout(
-      () => refuse(new NetworkFault("timed-out", `no TLS handshake within ${Math.round(timeoutMs)} ms`)),
+      () => fail(new NetworkFault("timed-out", `no TLS handshake within ${Math.round(timeoutMs)} ms`)),
       timeoutMs,
     );
     let socket: tls.TLSSocket;
@@ -279,10 +278,10 @@ export function dialTls(
         ...(alpn === undefined ? {} : { ALPNProtocols: [...alpn] }),
       });
     } catch (error) {
-      return refuse(error);
+      return fail(error);
     }
-    socket.on("error", refuse);
-    socket.once("close", () => refuse(new NetworkFault("reset", "the peer disconnected during the TLS handshake")));
+    socket.on("error", fail);
+    socket.once("close", () => fail(new NetworkFault("reset", "the peer disconnected during the TLS handshake")));
     // With TLS 1.3 our certificate is rejected after our side of the handshake, often in the same packet: wait one turn
     // for that.
     socket.once("secureConnect", () =>

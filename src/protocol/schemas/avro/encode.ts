@@ -75,9 +75,9 @@ class Encoder {
     if (this.#inDefault) this.#countDefault(json);
     switch (type.kind) {
       case "null":
-        return json === null ? undefined : this.#refuse(type, json);
+        return json === null ? undefined : this.#reject(type, json);
       case "boolean":
-        return typeof json === "boolean" ? writer.int8(Number(json)) : this.#refuse(type, json);
+        return typeof json === "boolean" ? writer.int8(Number(json)) : this.#reject(type, json);
       case "int":
       case "long":
         return writer.varlong(this.#integer(type, json));
@@ -89,13 +89,13 @@ class Encoder {
       case "bytes":
         return this.#withLength(this.#bytes(type, json, isWrapped));
       case "string":
-        if (typeof json !== "string") return this.#refuse(type, json);
+        if (typeof json !== "string") return this.#reject(type, json);
         if (logicalTypeOf(type)?.name === "uuid" && parseUuid(json) === undefined)
           this.#rejectFlaw(`${describeJson(json)} is not a UUID`);
         return this.#string(json);
       case "enum":
         return writer.varint(
-          (typeof json === "string" ? type.ordinals.get(json) : undefined) ?? this.#refuse(type, json),
+          (typeof json === "string" ? type.ordinals.get(json) : undefined) ?? this.#reject(type, json),
         );
       case "union":
         return this.#union(type, json);
@@ -108,14 +108,14 @@ class Encoder {
   }
 
   #integer(type: AvroType, json: Json): bigint {
-    const value = longOf(type, json) ?? this.#refuse(type, json);
+    const value = longOf(type, json) ?? this.#reject(type, json);
     const logical = logicalTypeOf(type);
     if (json instanceof JsonNumber && isTemporal(logical)) this.#rejectFlaw(temporalFlaw(value, logical));
     return value;
   }
 
   #float(type: AvroType, json: Json): Uint8Array {
-    const bytes = floatBytesOf(type, json) ?? this.#refuse(type, json);
+    const bytes = floatBytesOf(type, json) ?? this.#reject(type, json);
     const rounding = this.#inDefault ? null : roundingIn(type, json);
     if (rounding?.isError) throw valueError(this.#path, rounding.reason);
     if (rounding !== null) this.options.warn?.(atPath(this.#path, rounding.reason));
@@ -138,7 +138,7 @@ class Encoder {
         isNumberAsBytes(type, json)
       )
         this.#rejectFlaw("the type holds plain bytes, because its Kafka Connect decimal has no logicalType");
-      return raw ?? this.#refuse(type, json);
+      return raw ?? this.#reject(type, json);
     }
     const parsed = logicalBytesOf(type, json);
     if (raw === undefined) return parsed ?? this.#beyondPrecision(type, logical, json);
@@ -173,10 +173,10 @@ class Encoder {
 
   /** The decoder prints a decimal that exceeds its precision, so there has to be a way to write it again. */
   #beyondPrecision(type: AvroType, logical: LogicalType, json: Json): Uint8Array {
-    if (logical.name !== "decimal" || this.#inDefault) return this.#refuse(type, json);
+    if (logical.name !== "decimal" || this.#inDefault) return this.#reject(type, json);
     const size = type.kind === "fixed" ? type.size : undefined;
     const bytes = parseLogicalBytes(json, { ...logical, precision: Infinity }, size);
-    if (bytes === undefined || bytes.length > (size ?? Infinity)) return this.#refuse(type, json);
+    if (bytes === undefined || bytes.length > (size ?? Infinity)) return this.#reject(type, json);
     this.#rejectFlaw(`expected ${expectation(type)}, found ${describeJson(json)}`);
     return bytes;
   }
@@ -223,13 +223,13 @@ class Encoder {
   #union(union: UnionType, json: Json): void {
     const named = this.#inDefault ? undefined : unwrap(union, json);
     const { index, value } = named ?? { index: this.#branch(union, json), value: json };
-    const branch = union.branches[index] ?? this.#refuse(union, json);
+    const branch = union.branches[index] ?? this.#reject(union, json);
     this.#writer.varint(index);
     this.#value(branch, value, named !== undefined);
   }
 
   #record(record: RecordType, json: Json): void {
-    if (!isJsonObject(json)) return this.#refuse(record, json);
+    if (!isJsonObject(json)) return this.#reject(record, json);
     const unknown = this.#inDefault ? undefined : [...json.keys()].find((key) => !record.fields.has(key));
     if (unknown !== undefined)
       throw valueError(this.#path, `${record.name.full} has no field ${describeJson(unknown)}`);
@@ -260,7 +260,7 @@ class Encoder {
         this.#inside(key, type.element, value);
       }
     } else {
-      this.#refuse(type, json);
+      this.#reject(type, json);
     }
     this.#writer.varint(0);
   }
@@ -285,7 +285,7 @@ class Encoder {
       throw valueError(this.#path, "the default values of the omitted fields are too large");
   }
 
-  #refuse(type: AvroType, json: Json): never {
+  #reject(type: AvroType, json: Json): never {
     const where = this.#inDefault ? " as the default" : "";
     throw valueError(this.#path, `expected ${expectation(type)}, found ${describeJson(json)}${where}`);
   }

@@ -6,13 +6,13 @@
  * @see https://protobuf.dev/editions/features/
  */
 
-import type { Refuse } from "./check.js";
+import type { Reject } from "./check.js";
 import { allMessages, isEdition, type Field, type Option, type Options, type ProtoFile } from "./model.js";
 
 /** Returns options in canonical form. @param type an options message, such as FieldOptions */
 type Interpret = (options: Options, type: string) => readonly Option[];
 
-export function applyFeatures(file: ProtoFile, interpret: Interpret, refuse: Refuse): void {
+export function applyFeatures(file: ProtoFile, interpret: Interpret, reject: Reject): void {
   const messages = allMessages(file);
   const enums = [file, ...messages].flatMap((container) => container.enums);
   if (!isEdition(file.syntax)) {
@@ -25,7 +25,7 @@ export function applyFeatures(file: ProtoFile, interpret: Interpret, refuse: Ref
   for (const field of file.extensions) apply(field, false);
   for (const message of messages) {
     if (interpret(message.options, "MessageOptions").some(({ path }) => RECORD_FEATURE.test(path.join("."))))
-      refuse(message.fullName, "this feature can be set only on a file, a field or an enum");
+      reject(message.fullName, "this feature can be set only on a file, a field or an enum");
     for (const field of [...message.fields, ...message.extensions]) apply(field, message.isMapEntry);
   }
 
@@ -33,19 +33,19 @@ export function applyFeatures(file: ProtoFile, interpret: Interpret, refuse: Ref
     const own = interpret(field.options, "FieldOptions");
     const feature = (name: string) => featureIn(own, name) ?? featureIn(inherited, name);
     if (own.some(({ path }) => path[0] === "packed"))
-      refuse(field.fullName, "editions use features.repeated_field_encoding instead of packed");
+      reject(field.fullName, "editions use features.repeated_field_encoding instead of packed");
     field.isPacked = feature("repeated_field_encoding") !== "EXPANDED";
     if (isInMap) return;
     if (field.message?.isMapEntry === false && feature("message_encoding") === "DELIMITED") field.type = "group";
     if (field.label === "repeated" || field.oneof !== null || field.extendee !== "") {
       if (featureIn(own, "field_presence") !== undefined)
-        refuse(field.fullName, "a repeated field, an extension or a field of a oneof cannot set its presence");
+        reject(field.fullName, "a repeated field, an extension or a field of a oneof cannot set its presence");
       return;
     }
     if (feature("field_presence") === "LEGACY_REQUIRED") field.label = "required";
     field.isImplicit = feature("field_presence") === "IMPLICIT";
     if (field.isImplicit && (field.defaultValue !== null || field.enum?.isClosed))
-      refuse(field.fullName, "a field with implicit presence cannot have a default or a closed enum");
+      reject(field.fullName, "a field with implicit presence cannot have a default or a closed enum");
   }
 }
 

@@ -1,7 +1,7 @@
 /** Links a file after its imports: assigns full names, resolves types, and interprets defaults and options. */
 
 import { SchemaError } from "../format.js";
-import { checkFile, type Refuse } from "./check.js";
+import { checkFile, type Reject } from "./check.js";
 import { applyFeatures } from "./features.js";
 import { allMessages, qualify } from "./model.js";
 import type { Container, Declaration, Field, Message, Option, Options, ProtoFile } from "./model.js";
@@ -50,8 +50,8 @@ class Linker {
     const messages = allMessages(file);
     this.#resolveFields(file, scope, []);
     for (const message of messages) this.#resolveFields(message, message.fullName, message.fields);
-    applyFeatures(file, (options, type) => this.#standardOptions(options, type), this.#refuse);
-    if (this.#linking.how === "strict") checkFile(file, this.#refuse);
+    applyFeatures(file, (options, type) => this.#standardOptions(options, type), this.#reject);
+    if (this.#linking.how === "strict") checkFile(file, this.#reject);
 
     this.#options(file.options, "FileOptions", qualify(scope, "(file)"));
     this.#memberOptions(file);
@@ -86,7 +86,7 @@ class Linker {
     const { symbols, isVisible } = this.#linking;
     const fullName = fullNameOf(scope, declaration);
     if (symbols.get(fullName, (file) => file !== this.#file && isVisible(file)) !== undefined)
-      this.#refuse(fullName, "an import declares this name too");
+      this.#reject(fullName, "an import declares this name too");
     symbols.define(fullName, this.#file, definition);
     return fullName;
   }
@@ -107,7 +107,7 @@ class Linker {
       field.extendee = this.#messageName(field.extendee, scope, field.fullName);
       const first = this.#linking.symbols.extend(field);
       if (first.fullName !== field.fullName)
-        this.#refuse(field.fullName, `field number ${field.number} is already used by ${first.fullName}`);
+        this.#reject(field.fullName, `field number ${field.number} is already used by ${first.fullName}`);
     }
   }
 
@@ -123,7 +123,7 @@ class Linker {
 
   #messageName(name: string, scope: string, place: string): string {
     const found = this.#findType(name, scope, place);
-    if (found?.kind === "enum") this.#refuse(place, `${name} is not a message`);
+    if (found?.kind === "enum") this.#reject(place, `${name} is not a message`);
     return found?.kind === "message" ? `.${found.message.fullName}` : name;
   }
 
@@ -135,11 +135,11 @@ class Linker {
     if (found?.kind === "message" || found?.kind === "enum") return found;
     const hidden = symbols.resolve(name, scope, "type", () => true);
     if (hidden?.kind === "message" || hidden?.kind === "enum") {
-      this.#refuse(place, `the type ${name} is declared in a file that is not imported`);
+      this.#reject(place, `the type ${name} is declared in a file that is not imported`);
       return hidden;
     }
     const advice = missing.length === 0 ? "" : `; the schema has no reference for the import ${missing[0]}`;
-    this.#refuse(place, `the type ${name} is not declared${advice}`);
+    this.#reject(place, `the type ${name} is not declared${advice}`);
     return undefined;
   }
 
@@ -149,7 +149,7 @@ class Linker {
       field.defaultValue = canonicalDefault(field, field.defaultValue);
     } catch (error) {
       if (!(error instanceof SchemaError)) throw error;
-      this.#refuse(field.fullName, `invalid default: ${error.message}`);
+      this.#reject(field.fullName, `invalid default: ${error.message}`);
       field.defaultValue = null;
     }
   }
@@ -190,8 +190,8 @@ class Linker {
     this.#interpreted.add(options);
     const { symbols, isVisible, optionsType } = this.#linking;
     const scope = place.slice(0, Math.max(0, place.lastIndexOf(".")));
-    const refuse = (reason: string) => this.#refuse(place, reason);
-    interpretOptions(options, optionsType(typeName), { symbols, isVisible, scope, refuse });
+    const reject = (reason: string) => this.#reject(place, reason);
+    interpretOptions(options, optionsType(typeName), { symbols, isVisible, scope, reject });
   }
 
   /** Interprets a copy of the options to read their features, which are needed before custom options can be encoded. */
@@ -199,11 +199,11 @@ class Linker {
     if (options.list.length + options.bytes.length === 0) return [];
     const { symbols, isVisible, optionsType } = this.#linking;
     const copy = { ...options };
-    interpretOptions(copy, optionsType(typeName), { symbols, isVisible, scope: "", refuse: () => undefined });
+    interpretOptions(copy, optionsType(typeName), { symbols, isVisible, scope: "", reject: () => undefined });
     return copy.list;
   }
 
-  readonly #refuse: Refuse = (place, reason) => {
+  readonly #reject: Reject = (place, reason) => {
     if (this.#linking.how === "strict") throw invalid(place, reason);
   };
 }

@@ -24,7 +24,7 @@ export interface OptionScope {
   /** Where the names of extensions are looked up. */
   readonly scope: string;
   /** Called for a value that does not match its type. If it does not throw, the option is kept as written. */
-  readonly refuse: (reason: string) => void;
+  readonly reject: (reason: string) => void;
 }
 
 /**
@@ -40,7 +40,7 @@ export function interpretOptions(options: Options, type: Message, at: OptionScop
     try {
       parts.push(writeMessage(messageOf(type, nested(option), at)));
     } catch (error) {
-      if (error instanceof SchemaError) at.refuse(`option ${option.path.join(".")}: ${error.message}`);
+      if (error instanceof SchemaError) at.reject(`option ${option.path.join(".")}: ${error.message}`);
       else if (!(error instanceof UnknownOption)) throw error;
       kept.push(option);
     }

@@ -19,22 +19,23 @@ const ANY = 2;
 export function readFilter(components: readonly FilterComponent[], strict: boolean): Filter {
   const seen = new Set<string>();
   for (const { entityType, matchType, match } of components) {
-    if (entityType === "") return refused("Invalid empty entity type.");
-    if (seen.has(entityType)) return refused(`Entity type ${entityType} cannot appear more than once in the filter.`);
+    if (entityType === "") return invalidRequest("Invalid empty entity type.");
+    if (seen.has(entityType))
+      return invalidRequest(`Entity type ${entityType} cannot appear more than once in the filter.`);
     if (!ENTITY_TYPES.has(entityType))
       return { ok: false, error: "UNSUPPORTED_VERSION", message: `Unsupported entity type ${entityType}` };
     if (matchType === EXACT && match === null)
-      return refused("Request specified MATCH_TYPE_EXACT, but set match string to null.");
+      return invalidRequest("Request specified MATCH_TYPE_EXACT, but set match string to null.");
     if (matchType !== EXACT && matchType !== DEFAULT && matchType !== ANY)
-      return refused(`Unknown match type ${matchType}`);
+      return invalidRequest(`Unknown match type ${matchType}`);
     if (matchType !== EXACT && match !== null)
-      return refused(
+      return invalidRequest(
         `Request specified MATCH_TYPE_${matchType === DEFAULT ? "DEFAULT" : "SPECIFIED"}, but also specified a match string.`,
       );
     seen.add(entityType);
   }
   if (seen.has("ip") && seen.size > 1)
-    return refused(
+    return invalidRequest(
       "Invalid entity filter component combination. IP filter component should not be used with user or clientId filter component.",
     );
   return {
@@ -48,6 +49,6 @@ export function readFilter(components: readonly FilterComponent[], strict: boole
   };
 }
 
-function refused(message: string): Filter {
+function invalidRequest(message: string): Filter {
   return { ok: false, error: "INVALID_REQUEST", message };
 }

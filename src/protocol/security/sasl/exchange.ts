@@ -15,13 +15,13 @@ export type Step =
   | { readonly do: "check-password"; readonly user: string; readonly password: string }
   | { readonly do: "check-token"; readonly token: string }
   | Accepted
-  | Refused;
+  | Rejected;
 
 export interface Challenge {
   readonly do: "challenge";
   readonly token: Uint8Array;
   /** Set if authentication has failed. The challenge then reports the failure, and the client must acknowledge it. */
-  readonly lost?: Pick<Refused, "user" | "reason">;
+  readonly lost?: Pick<Rejected, "user" | "reason">;
 }
 
 export interface Accepted {
@@ -32,7 +32,7 @@ export interface Accepted {
   readonly untilMs: number | null;
 }
 
-export interface Refused {
+export interface Rejected {
   readonly do: "refuse";
   /** The user name that the client has sent, if any. */
   readonly user: string | null;
@@ -50,7 +50,7 @@ export type Verdict =
 
 export const NOTHING = new Uint8Array(0);
 
-export function refuse(reason: string, user: string | null = null, clientMessage: string | null = null): Refused {
+export function reject(reason: string, user: string | null = null, clientMessage: string | null = null): Rejected {
   return { do: "refuse", user, reason, clientMessage };
 }
 

@@ -5,7 +5,7 @@
  *   n,a=ID,^Aauth=Bearer TOKEN^Aname=value^A^A
  */
 import { unescapeName } from "../scram.js";
-import { NOTHING, refuse, textOf, type Exchange, type Step, type Verdict } from "./exchange.js";
+import { NOTHING, reject, textOf, type Exchange, type Step, type Verdict } from "./exchange.js";
 
 const SEPARATOR = "\x01";
 /** Longer than tokens of real identity providers. */
@@ -14,34 +14,34 @@ const TOKEN_MAX_LENGTH = 64 * 1024;
 export class BearerExchange implements Exchange {
   #actFor = "";
   /** Why the token was rejected. Set until the client has acknowledged it. */
-  #refused: string | null = null;
+  #rejectionReason: string | null = null;
 
   take(token: Uint8Array): Step {
-    if (this.#refused !== null) return refuse(this.#refused, null, INVALID);
+    if (this.#rejectionReason !== null) return reject(this.#rejectionReason, null, INVALID);
     const message = textOf(token);
     const [header = "", ...pairs] = (message ?? "").split(SEPARATOR);
     const actFor = /^[ny],(?:a=([^,]*))?,$/.exec(header);
     if (actFor === null || pairs.length < 3 || pairs.at(-1) !== "" || pairs.at(-2) !== "")
-      return refuse("not an OAUTHBEARER message");
+      return reject("not an OAUTHBEARER message");
     const bearer = pairs.filter((pair) => pair.startsWith("auth="));
     const [scheme, shown, ...more] = bearer[0]?.slice("auth=".length).trim().split(/ +/) ?? [];
     if (bearer.length !== 1 || scheme?.toLowerCase() !== "bearer" || shown === undefined || more.length > 0)
-      return refuse("the message has no bearer token");
-    if (shown.length > TOKEN_MAX_LENGTH) return refuse("token too long");
+      return reject("the message has no bearer token");
+    if (shown.length > TOKEN_MAX_LENGTH) return reject("token too long");
     const asked = unescapeName(actFor[1] ?? "");
-    if (asked === null) return refuse("malformed authorization id");
+    if (asked === null) return reject("malformed authorization id");
     this.#actFor = asked;
     return { do: "check-token", token: shown };
   }
 
   judged(verdict: Verdict): Step {
     if (!verdict.ok) {
-      this.#refused = verdict.reason;
+      this.#rejectionReason = verdict.reason;
       return { do: "challenge", token: Buffer.from(INVALID), lost: { user: null, reason: verdict.reason } };
     }
     const { user, untilMs } = verdict;
     if (this.#actFor !== "" && this.#actFor !== user)
-      return refuse(
+      return reject(
         "authorization id differs from the user",
         user,
         `Authentication failed: ${otherId(this.#actFor, user)}`,

@@ -1,5 +1,5 @@
 /** PLAIN (RFC 4616): one message, `authorization id NUL name NUL password`. */
-import { NAME_MAX_LENGTH, NOTHING, refuse, textOf, type Exchange, type Step, type Verdict } from "./exchange.js";
+import { NAME_MAX_LENGTH, NOTHING, reject, textOf, type Exchange, type Step, type Verdict } from "./exchange.js";
 
 /** Bounds the cost of hashing. */
 const PASSWORD_MAX_LENGTH = 4_096;
@@ -11,30 +11,30 @@ export class PlainExchange implements Exchange {
   #actsForOther = false;
 
   take(token: Uint8Array): Step {
-    if (this.#user !== null) return refuse("unexpected second message", this.#user);
+    if (this.#user !== null) return reject("unexpected second message", this.#user);
     const text = textOf(token);
-    if (text === null) return refuse("the message is not valid UTF-8", null, WRONG);
+    if (text === null) return reject("the message is not valid UTF-8", null, WRONG);
     const parts = text.split("\0");
     if (parts.length !== 3)
-      return refuse(
+      return reject(
         "the message does not have three parts",
         null,
         `Invalid SASL/PLAIN response: expected 3 tokens, got ${Math.min(parts.length, PARTS_COUNTED)}`,
       );
     const [actFor = "", user = "", password = ""] = parts;
-    if (user === "") return refuse("no user name", null, "Authentication failed: username not specified");
-    if (user.length > NAME_MAX_LENGTH) return refuse("user name too long", null, WRONG);
-    if (password === "") return refuse("no password", user, "Authentication failed: password not specified");
-    if (password.length > PASSWORD_MAX_LENGTH) return refuse("password too long", user, WRONG);
+    if (user === "") return reject("no user name", null, "Authentication failed: username not specified");
+    if (user.length > NAME_MAX_LENGTH) return reject("user name too long", null, WRONG);
+    if (password === "") return reject("no password", user, "Authentication failed: password not specified");
+    if (password.length > PASSWORD_MAX_LENGTH) return reject("password too long", user, WRONG);
     this.#user = user;
     this.#actsForOther = actFor !== "" && actFor !== user;
     return { do: "check-password", user, password };
   }
 
   judged(verdict: Verdict): Step {
-    if (!verdict.ok) return refuse(verdict.reason, this.#user, WRONG);
+    if (!verdict.ok) return reject(verdict.reason, this.#user, WRONG);
     if (this.#actsForOther)
-      return refuse("authorization id differs from the user", this.#user, `Authentication failed: ${OTHER_ID}`);
+      return reject("authorization id differs from the user", this.#user, `Authentication failed: ${OTHER_ID}`);
     return { do: "accept", user: verdict.user, token: NOTHING, untilMs: verdict.untilMs };
   }
 }

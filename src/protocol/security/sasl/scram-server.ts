@@ -6,7 +6,7 @@
  *   client-final  c=biws,r=NONCE+OURS,p=proof       server-final  v=signature
  */
 import { isProof, serverSignature, unescapeName, type ScramCredential, type ScramMechanism } from "../scram.js";
-import { NAME_MAX_LENGTH, refuse, textOf, type Exchange, type Refused, type Step } from "./exchange.js";
+import { NAME_MAX_LENGTH, reject, textOf, type Exchange, type Rejected, type Step } from "./exchange.js";
 import { OTHER_ID } from "./plain.js";
 
 export interface KnownCredential extends ScramCredential {
@@ -42,27 +42,27 @@ export class ScramExchange implements Exchange {
 
   take(token: Uint8Array): Step {
     const message = textOf(token);
-    if (message === null || this.#isOver) return refuse("malformed message", this.#opened?.user ?? null);
+    if (message === null || this.#isOver) return reject("malformed message", this.#opened?.user ?? null);
     return this.#opened === null ? this.#first(message) : this.#final(message, this.#opened);
   }
 
-  judged(): Refused {
-    return refuse("no check is pending");
+  judged(): Rejected {
+    return reject("no check is pending");
   }
 
   #first(message: string): Step {
     const [flag, actFor, ...attributes] = message.split(",");
     const [name = "", nonce = "", ...extensions] = attributes;
-    if (flag?.startsWith("p=") === true) return refuse("channel binding is not supported");
+    if (flag?.startsWith("p=") === true) return reject("channel binding is not supported");
     const isHeader = (flag === "n" || flag === "y") && (actFor === "" || actFor?.startsWith("a=") === true);
     if (!isHeader || !name.startsWith("n=") || !/^r=[\x21-\x2b\x2d-\x7e]+$/.test(nonce))
-      return refuse("malformed client-first message");
+      return reject("malformed client-first message");
     const user = unescapeName(name.slice(2));
-    if (user === null || user === "" || user.length > NAME_MAX_LENGTH) return refuse("missing or invalid user name");
-    if (nonce.length > NONCE_MAX_LENGTH) return refuse("nonce too long", user);
+    if (user === null || user === "" || user.length > NAME_MAX_LENGTH) return reject("missing or invalid user name");
+    if (nonce.length > NONCE_MAX_LENGTH) return reject("nonce too long", user);
     if (actFor !== "" && unescapeName(actFor.slice(2)) !== user)
-      return refuse("authorization id differs from the user", user, `Authentication failed: ${OTHER_ID}`);
-    if (extensions.includes("tokenauth=true")) return refuse("delegation tokens are not supported", user);
+      return reject("authorization id differs from the user", user, `Authentication failed: ${OTHER_ID}`);
+    if (extensions.includes("tokenauth=true")) return reject("delegation tokens are not supported", user);
 
     const credential = this.parts.credentialOf(user);
     const whole = `${nonce.slice(2)}${this.parts.nonce}`;
@@ -81,13 +81,13 @@ export class ScramExchange implements Exchange {
     this.#isOver = true;
     const cut = message.lastIndexOf(",p=");
     const [boundTo, repeated] = message.slice(0, Math.max(cut, 0)).split(",");
-    if (cut < 0 || boundTo !== `c=${binding}`) return refuse("malformed client-final message", user);
-    if (!nonces.some((one) => repeated === `r=${one}`)) return refuse("nonce mismatch", user);
+    if (cut < 0 || boundTo !== `c=${binding}`) return reject("malformed client-final message", user);
+    if (!nonces.some((one) => repeated === `r=${one}`)) return reject("nonce mismatch", user);
     const exchange = `${messages},${message.slice(0, cut)}`;
     const proof = Buffer.from(message.slice(cut + 3), "base64");
     const isRight = isProof(this.mechanism, credential, exchange, proof);
-    if (!credential.isReal) return refuse("unknown user", user);
-    if (!isRight) return refuse("wrong password", user);
+    if (!credential.isReal) return reject("unknown user", user);
+    if (!isRight) return reject("wrong password", user);
     const signature = serverSignature(this.mechanism, credential, exchange).toString("base64");
     return { do: "accept", user, token: Buffer.from(`v=${signature}`), untilMs: null };
   }

@@ -11,7 +11,7 @@ import {
   jsonText,
   type LocalAnswer,
   type LocalRequest,
-  refusal,
+  errorResponse,
   serveLocally,
 } from "../../../platform/host/http/local.js";
 import type { HttpServer } from "../../../platform/host/http/http.js";
@@ -26,7 +26,7 @@ import { NotFound, type Session } from "./session.js";
  */
 export function serveControl(session: Session, port: number): Promise<HttpServer> {
   return serveLocally(port, (request) =>
-    answer(session, request).catch((error: unknown) => refusal(statusOf(error), errorMessage(error))),
+    answer(session, request).catch((error: unknown) => errorResponse(statusOf(error), errorMessage(error))),
   );
 }
 
@@ -40,7 +40,7 @@ async function answer(session: Session, { method, target, body }: LocalRequest):
   const found = here.find(({ route }) => route.method === method);
   if (found === undefined) {
     const allow = here.map(({ route }) => route.method).join(", ");
-    return { ...refusal(405, `${path} accepts ${allow}, not ${method}`), allow };
+    return { ...errorResponse(405, `${path} accepts ${allow}, not ${method}`), allow };
   }
   const { route, name } = found;
   const what = `${method} ${route.path}`;

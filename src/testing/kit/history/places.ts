@@ -6,7 +6,7 @@
 import { getOrInsert } from "../../simulator/maps.js";
 import type { Partition } from "../../simulator/oracle/operation.js";
 import { type Batch, isWhole, mayBeSame } from "./batches.js";
-import { acknowledgement, isRefused, type Sent, type Sighting } from "./sent.js";
+import { acknowledgement, isRejected, type Sent, type Sighting } from "./sent.js";
 import type { Topics } from "./topics.js";
 
 /**
@@ -91,7 +91,7 @@ class Places {
     const equals = this.equal(batch);
     if (equals === undefined) return undefined;
     const { all } = equals;
-    const isFree = (sent: Sent) => sent.places.length === 0 && !isRefused(sent) && acknowledgement(sent) === undefined;
+    const isFree = (sent: Sent) => sent.places.length === 0 && !isRejected(sent) && acknowledgement(sent) === undefined;
     for (let i = equals.next; i < all.length; i++) {
       const sent = all[i] as Sent; // the index is in bounds
       if (isFree(sent) && fits(sent)) return sent;

@@ -99,7 +99,7 @@ export function isIdempotent({ batch }: Sent): boolean {
   return batch.header.producerId >= 0n;
 }
 
-export function isRefused({ attempts }: Sent): boolean {
+export function isRejected({ attempts }: Sent): boolean {
   return attempts.every(({ outcome }) => outcome === "fail");
 }
 

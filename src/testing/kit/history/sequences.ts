@@ -4,7 +4,7 @@
  * those records without writing them.
  */
 import { getOrInsert } from "../../simulator/maps.js";
-import { acknowledgement, isRefused, type Sent } from "./sent.js";
+import { acknowledgement, isRejected, type Sent } from "./sent.js";
 
 export interface Sequence {
   /** Maps each batch to the batch that must precede it in the log. */
@@ -48,7 +48,7 @@ export function sequenceOf(batches: readonly Sent[]): Sequence {
       const ack = acknowledgement(one);
       if (ack === undefined || one.places.includes(ack.offset)) return false;
       return rivals.some(
-        (other) => other !== one && !isRefused(other) && other.attempts[0].call.sentMs <= ack.call.endedMs,
+        (other) => other !== one && !isRejected(other) && other.attempts[0].call.sentMs <= ack.call.endedMs,
       );
     }),
   );

@@ -6,7 +6,7 @@ import { getOrInsert } from "../../simulator/maps.js";
 import type { Write, Writer } from "../../simulator/oracle/history.js";
 import type { Partition } from "../../simulator/oracle/operation.js";
 import type { EpochOf } from "./epochs.js";
-import { acknowledgement, isIdempotent, isRefused, type Sent } from "./sent.js";
+import { acknowledgement, isIdempotent, isRejected, type Sent } from "./sent.js";
 import { firstSequence, NO_SEQUENCE, type Sequence, sequenceOf } from "./sequences.js";
 import type { Source } from "./source.js";
 import { type Courses, fateOf } from "./transactions.js";
@@ -94,7 +94,7 @@ function addEntries({ timeline }: Source, sent: Sent, write: Write, sequence: Se
   const atMs = acks === 0 && call.isForwarded ? call.sentMs : call.endedMs;
   if (sequence.mistaken.has(sent)) return timeline.end(write, MISTAKEN, { f: "write", type: "info", atMs, write });
   if (ack !== undefined) timeline.change(atMs, () => (write.offset = ack.offset));
-  const type = ack !== undefined ? "ok" : isRefused(sent) ? "fail" : "info";
+  const type = ack !== undefined ? "ok" : isRejected(sent) ? "fail" : "info";
   timeline.end(write, why, { f: "write", type, atMs, write });
 }
 
@@ -130,7 +130,7 @@ export function keysOf(source: Source, sent: readonly Sent[], courses: Courses):
  * - `tombstones`: its tombstones may have deleted keys and then been compacted away.
  */
 function doubtAbout(sent: Sent, { after }: Source, courses: Courses): "all" | "tombstones" | "none" {
-  if (isRefused(sent)) return "none";
+  if (isRejected(sent)) return "none";
   const ack = acknowledgement(sent);
   const { start = 0, end = 0 } = after.get(sent.partition) ?? {};
   if (ack !== undefined && ack.acks !== -1 && !(sent.places.includes(ack.offset) && ack.offset < end)) return "all";

@@ -36,7 +36,7 @@ export function requestDespite(errors: Errors, request: Request, frame: Buffer):
  */
 export function responseWith(errors: Errors, request: Request, response: Buffer | null): Buffer | null {
   const whole = errors.find(({ depth }) => depth === 0);
-  const frame = whole === undefined ? response : refusal(request, whole.error);
+  const frame = whole === undefined ? response : wholeRequestError(request, whole.error);
   const partial = errors.filter(({ depth }) => depth > 0);
   if (partial.length === 0) return frame;
   let body = (frame === null ? null : request.readResponse(withoutLength(frame))) ?? {};
@@ -54,7 +54,7 @@ export function responseWith(errors: Errors, request: Request, response: Buffer 
   return request.respond(body);
 }
 
-function refusal(request: Request, error: ErrorName): Buffer | null {
+function wholeRequestError(request: Request, error: ErrorName): Buffer | null {
   const code = errorCode(error);
   if (request.api === "Fetch") return request.respond({ errorCode: code, sessionId: 0 });
   if (request.api === "ApiVersions" && error === "UNSUPPORTED_VERSION")

@@ -28,8 +28,8 @@ export class Rebalances {
   respond(request: Request, response: Buffer, { isEndless }: { readonly isEndless: boolean }): Buffer {
     if (request.api === "ConsumerGroupHeartbeat") return this.#withhold(request, response, isEndless);
     if (!isEndless || request.api === "JoinGroup") return response;
-    const isRefused = request.readResponse(withoutLength(response))?.["errorCode"] !== 0;
-    return isRefused ? response : request.respond({ errorCode: errorCode("REBALANCE_IN_PROGRESS") });
+    const hasError = request.readResponse(withoutLength(response))?.["errorCode"] !== 0;
+    return hasError ? response : request.respond({ errorCode: errorCode("REBALANCE_IN_PROGRESS") });
   }
 
   #withhold(request: Request, response: Buffer, isEndless: boolean): Buffer {

@@ -48,7 +48,7 @@ export async function shrinkAndGrow(
   goesOn: () => boolean,
 ): Promise<{ readonly taken: number; readonly refused: number }> {
   let taken = 0;
-  let refused = 0;
+  let rejected = 0;
   let states = partitions;
   for (let turn = 0; goesOn() || turn % 2 === 1; turn++) {
     const { image } = coordination;
@@ -61,7 +61,7 @@ export async function shrinkAndGrow(
     states = states.map((one, i) => {
       const outcome = outcomes[i];
       if (outcome?.ok !== true) {
-        refused++;
+        rejected++;
         // Continue from the local metadata image, which may be newer.
         return coordination.image.topicById(one.topicId)?.partition(one.index) ?? one;
       }
@@ -70,5 +70,5 @@ export async function shrinkAndGrow(
       return { ...one, isr, partitionEpoch, leaderEpoch };
     });
   }
-  return { taken, refused };
+  return { taken, refused: rejected };
 }

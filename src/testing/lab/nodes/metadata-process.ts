@@ -68,7 +68,7 @@ async function run(): Promise<void> {
     machineMs,
     counters: async () => summed(await metrics()),
   });
-  const port = await refusesOnlyWhenDead(world);
+  const port = await openLivenessPort(world);
   const place = { host: "127.0.0.1", port };
   coordination.start({
     clusterId: "",
@@ -150,7 +150,7 @@ function worldOf({ dataDirectory, nodeId }: BrokerConfig, rpc: Carrier, log: Log
 }
 
 /** Opens a dummy listener, because the controller treats a refused connection as proof that the broker has died. */
-async function refusesOnlyWhenDead(world: World): Promise<number> {
+async function openLivenessPort(world: World): Promise<number> {
   const listener = await world.network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
     connection.onData(() => undefined);
     connection.onDrain(() => undefined);

@@ -3,7 +3,7 @@ import type { Probes } from "../probes/probes.js";
 import type { Run } from "../run.js";
 import type { CoveragePoint } from "./points.js";
 
-const REFUSALS: { readonly [error: string]: CoveragePoint } = {
+const REJECTIONS: { readonly [error: string]: CoveragePoint } = {
   INVALID_UPDATE_VERSION: "ISR change refused by compare-and-set",
   FENCED_LEADER_EPOCH: "ISR change refused by compare-and-set",
   STALE_BROKER_EPOCH: "stale broker epoch refused",
@@ -16,8 +16,8 @@ export function watchMetadata(run: Run, { metadata, controllers }: Probes): void
   const names = new Set<string>();
   let idsGivenBy: number | null = null;
 
-  controllers.onRefused.on(({ error }) => {
-    const point = REFUSALS[error];
+  controllers.onRejected.on(({ error }) => {
+    const point = REJECTIONS[error];
     if (point !== undefined) run.cover(point);
   });
   controllers.onProducerIds.on(({ from }) => {

@@ -141,13 +141,13 @@ export class ActiveFaults {
   }
 
   #settleLink(way: Direction): void {
-    let { state, refuses, slowness } = NO_LINK_FAULTS;
+    let { state, refuses: refusesConnections, slowness } = NO_LINK_FAULTS;
     for (const change of this.#changesOf(way)) {
       if (STATES.indexOf(change.state ?? "up") > STATES.indexOf(state)) state = change.state ?? state;
-      refuses ||= change.refuses ?? false;
+      refusesConnections ||= change.refuses ?? false;
       slowness = Math.max(slowness, change.slowness ?? 1);
     }
-    this.sim.network.link(...way).fault({ state, refuses, slowness });
+    this.sim.network.link(...way).fault({ state, refuses: refusesConnections, slowness });
   }
 
   /** Installs the packet hook only while a fault needs it, because it slows down the simulation. */

@@ -157,7 +157,7 @@ export class DamageTracker {
   /** Checks for completed repairs. Called periodically. */
   checkRepairs(): void {
     for (const id of this.damagedNodes) {
-      this.#replaceIfRefused(id);
+      this.#replaceIfStartFails(id);
       if (this.lacks(id) === null) this.#damaged.delete(id);
     }
   }
@@ -186,7 +186,7 @@ export class DamageTracker {
    * Replaces a corrupt disk with which the node repeatedly fails to start, as an operator would do. This is safe,
    * because the disk already counts as lost.
    */
-  #replaceIfRefused(id: number): void {
+  #replaceIfStartFails(id: number): void {
     const damage = this.#damaged.get(id);
     const node = this.cluster.node(id);
     if (damage === undefined || !node.wanted) return;

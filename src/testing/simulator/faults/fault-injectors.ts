@@ -51,7 +51,7 @@ export const FAULT_INJECTORS: ReadonlyMap<string, FaultInjector> = new Map<strin
   ["late-messages", links.lateMessages],
   ["resets", links.resets],
   ["half-open", links.halfOpen],
-  ["refused-dials", links.refusedDials],
+  ["refused-dials", links.refusedConnections],
   [NAMES_SILENT, links.namesSilent],
   ["lying-disk", disks.lyingDisk],
   ["zookeeper-killed", ensemble.killed],

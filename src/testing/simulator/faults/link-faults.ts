@@ -189,7 +189,7 @@ export const namesSilent: FaultInjector = {
 };
 
 /** Connection attempts to a running node are refused, from one or all others. */
-export const refusedDials: FaultInjector = {
+export const refusedConnections: FaultInjector = {
   effects: ["dial-refused"],
   draw: drawn(300, 6_000, oneNode, (seeded) => ({
     from: seeded.pick(["all", "one"]),

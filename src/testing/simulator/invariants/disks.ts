@@ -82,15 +82,15 @@ export const writesReturn: Invariant = {
     if (!room.isActive) return;
     const askedMs = new WeakMap<object, number>();
     clients.onProduce.on(({ call }) => void askedMs.set(call, run.sim.nowMs));
-    clients.onRefused.on((refused) => {
-      const { node, error, call, partition } = refused;
+    clients.onRejected.on((rejected) => {
+      const { node, error, call, partition } = rejected;
       if (error !== "KAFKA_STORAGE_ERROR") return;
-      const nodes = [node, ...(metadata.topic(refused)?.partition(partition)?.replicas ?? [])];
+      const nodes = [node, ...(metadata.topic(rejected)?.partition(partition)?.replicas ?? [])];
       if (nodes.some((id) => run.isDamaged(id) || room.of(id).some(({ hasRoom }) => !hasRoom))) return;
       const afterMs = (askedMs.get(call) ?? 0) - Math.max(room.changedMs(nodes), room.steadySinceMs());
       if (afterMs > RETURN_MS)
         violate(
-          `node ${node} refuses records of ${metadata.topic(refused)?.name ?? refused.topic}-${partition} with ${error}, but the disks of all replicas have had room for ${Math.round(afterMs)} ms`,
+          `node ${node} refuses records of ${metadata.topic(rejected)?.name ?? rejected.topic}-${partition} with ${error}, but the disks of all replicas have had room for ${Math.round(afterMs)} ms`,
         );
     });
   },
@@ -148,9 +148,9 @@ export const servedElsewhere: Invariant = {
         );
     };
     clients.onProduce.on(({ call }) => void askedMs.set(call, run.sim.nowMs));
-    clients.onRefused.on((refused) => {
-      const { node, error, partition, call } = refused;
-      const facts = logs.partitions.get(`${metadata.topic(refused)?.id ?? ""}/${partition}`);
+    clients.onRejected.on((rejected) => {
+      const { node, error, partition, call } = rejected;
+      const facts = logs.partitions.get(`${metadata.topic(rejected)?.id ?? ""}/${partition}`);
       if (facts !== undefined && error === "NOT_ENOUGH_REPLICAS" && lacksOnlyCoordinator(facts))
         return run.excuse?.("transaction-log-down", facts.name);
       if (facts !== undefined && (error === "KAFKA_STORAGE_ERROR" || error === "NOT_ENOUGH_REPLICAS"))

@@ -23,7 +23,7 @@ import {
   visibleThenGone,
 } from "./read-rules.js";
 import { committedOffset, generationBack, groupOwner, oldGenerationCommit, oneHolder } from "./group-rules.js";
-import { duplicate, lostWrite, refusedWritePresent, reordered, sequenceForgotten } from "./write-rules.js";
+import { duplicate, lostWrite, rejectedWritePresent, reordered, sequenceForgotten } from "./write-rules.js";
 import { endGoesBack, followerInRange, foundByTime, logStart } from "./offset-rules.js";
 import type { Entry } from "./history.js";
 import { History } from "./history-lines.js";
@@ -40,7 +40,7 @@ export const RULES: readonly Rule[] = [
   deletedData,
   duplicate,
   reordered,
-  refusedWritePresent,
+  rejectedWritePresent,
   abortedRead,
   tornTransaction,
   booksBalance,

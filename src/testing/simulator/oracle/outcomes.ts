@@ -15,7 +15,7 @@ export type Subject = "produce" | "commit" | "end" | "acknowledge" | "admin";
  * UNKNOWN_TOPIC_OR_PARTITION and KAFKA_STORAGE_ERROR: the topic may have been deleted, or the disk have failed, after
  * the append.
  */
-const REFUSALS: { readonly [subject in Subject]: ReadonlySet<ErrorName> } = {
+const REJECTIONS: { readonly [subject in Subject]: ReadonlySet<ErrorName> } = {
   produce: new Set<ErrorName>([
     "CORRUPT_MESSAGE",
     "MESSAGE_TOO_LARGE",
@@ -103,11 +103,11 @@ const REFUSALS: { readonly [subject in Subject]: ReadonlySet<ErrorName> } = {
 
 export function outcomeOf(subject: Subject, code: number): Completion {
   if (code === 0) return "ok";
-  return REFUSALS[subject].has(errorName(code)) ? "fail" : "info";
+  return REJECTIONS[subject].has(errorName(code)) ? "fail" : "info";
 }
 
-export function isRefusal(subject: Subject, error: ErrorName): boolean {
-  return REFUSALS[subject].has(error);
+export function isRejection(subject: Subject, error: ErrorName): boolean {
+  return REJECTIONS[subject].has(error);
 }
 
 /** Outcome of an operation after several attempts: it failed only if every attempt did. */

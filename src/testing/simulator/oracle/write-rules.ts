@@ -94,7 +94,7 @@ function lastBelow(write: Write, place: number): Write | null {
   return last;
 }
 
-export const refusedWritePresent: Rule = {
+export const rejectedWritePresent: Rule = {
   name: "refused-write-present",
   source: "Kafka's error codes: outcomes.ts lists the definite ones",
   says: "A batch that was definitively rejected never appears in the log.",

@@ -33,7 +33,7 @@ export const MANY = 1_000_000;
 const DAY_MS = 86_400_000;
 const SHOWN_MOST = 40;
 
-export function refuse(value: unknown, at: string, must: string): never {
+export function reject(value: unknown, at: string, must: string): never {
   throw new PlanFault(`${at} is ${shown(value)}: ${must}`);
 }
 
@@ -43,7 +43,7 @@ function shown(value: unknown): string {
 }
 
 function field<T>(is: (value: unknown) => boolean, must: string): Field<T> {
-  return (value, at) => (is(value) ? (value as T) : refuse(value, at, must));
+  return (value, at) => (is(value) ? (value as T) : reject(value, at, must));
 }
 
 const isNumber = (value: unknown, least: number, most: number): value is number =>
@@ -66,7 +66,7 @@ export const oneOf = <const T extends string | number>(...known: readonly T[]) =
 export const ids: Field<readonly number[]> = (value, at, { nodes }) => {
   const isId = (one: unknown) => isNumber(one, 1, nodes) && Number.isInteger(one);
   const are = Array.isArray(value) && value.length > 0 && value.every(isId) && new Set(value).size === value.length;
-  return are ? (value as number[]) : refuse(value, at, `must be a list of nodes, each from 1 to ${nodes}`);
+  return are ? (value as number[]) : reject(value, at, `must be a list of nodes, each from 1 to ${nodes}`);
 };
 
 export const topic: Field<string> = (value, at, around) => oneOf(...around.topics)(value, at, around);
@@ -75,7 +75,7 @@ export function list<T>(each: Field<T>): Field<readonly T[]> {
   return (value, at, around) =>
     Array.isArray(value)
       ? value.map((one, i) => each(one, `${at}[${i}]`, around))
-      : refuse(value, at, "must be a list [ … ]");
+      : reject(value, at, "must be a list [ … ]");
 }
 
 export function optional<T>(of: Field<T>): Optional<T> {

@@ -18,7 +18,7 @@ import {
   oneOf,
   optional,
   record,
-  refuse,
+  reject,
   text,
   topic,
   whole,
@@ -215,31 +215,31 @@ export const FAULT = object({
   with: record(
     (name) =>
       (Object.hasOwn(WITH, name) ? WITH[name] : undefined) ??
-      ((value, at) => refuse(value, at, `no fault has this parameter; known are ${Object.keys(WITH).join(", ")}`)),
+      ((value, at) => reject(value, at, `no fault has this parameter; known are ${Object.keys(WITH).join(", ")}`)),
   ),
 });
 export type FaultPlan = ReturnType<typeof FAULT>;
 
 const setting: Field<string> = (value, at) =>
-  typeof value === "string" ? value : refuse(value, at, 'must be text, as "100"');
+  typeof value === "string" ? value : reject(value, at, 'must be text, as "100"');
 
 const TOPIC = object({
   name: (value, at) =>
     typeof value === "string" && /^(?!\.{1,2}$)[a-zA-Z0-9._-]{1,249}$/.test(value)
       ? value
-      : refuse(value, at, "must be letters, digits, dots, - and _"),
+      : reject(value, at, "must be letters, digits, dots, - and _"),
   partitions: whole(1, 1_000),
   replicas: (value, at, around) => whole(1, around.nodes)(value, at, around),
   configs: record((name) => (value, at, around) => {
     const known = topicSetting(name);
     const wrong = known === null ? "unknown topic setting" : invalidReason(known, setting(value, at, around));
-    return wrong === null ? String(value) : refuse(value, at, wrong);
+    return wrong === null ? String(value) : reject(value, at, wrong);
   }),
 });
 export type TopicPlan = ReturnType<typeof TOPIC>;
 
 const version: Field<1> = (value, at) =>
-  value === 1 ? 1 : refuse(value, at, "must be 1, the only version that this build supports");
+  value === 1 ? 1 : reject(value, at, "must be 1, the only version that this build supports");
 
 const node: Field<number> = (value, at, around) => whole(1, around.nodes)(value, at, around);
 

@@ -5,7 +5,7 @@
 import { ENSEMBLE_SIZE } from "../cluster/ensemble-member.js";
 import { FAULT_INJECTORS, ZOOKEEPER_KINDS } from "../faults/fault-injectors.js";
 import { type Plan, PLAN, FAULT, type FaultPlan } from "./plan.js";
-import { isObject, list, object, PlanFault, text, type Field, oneOf, refuse } from "./fields.js";
+import { isObject, list, object, PlanFault, text, type Field, oneOf, reject } from "./fields.js";
 
 export { PlanFault };
 
@@ -21,7 +21,7 @@ const HEAD = object({
 const knownFault: Field<FaultPlan> = (value, at, around) => {
   const { kind } = object({ kind: oneOf(...FAULT_INJECTORS.keys()) })(value, at, around);
   if (around.coordination === "raft" && ZOOKEEPER_KINDS.includes(kind))
-    refuse(
+    reject(
       kind,
       `${at}.kind`,
       'is for clusters that ZooKeeper coordinates: add "coordination": "zookeeper" to the plan',

@@ -46,7 +46,7 @@ export interface AcknowledgedBatch extends PartitionName {
   readonly base: number;
 }
 
-export interface RefusedBatch extends PartitionName {
+export interface RejectedBatch extends PartitionName {
   readonly node: number;
   readonly error: ErrorName;
   /** Identifies the request. `onProduce` emitted the same object. */
@@ -87,7 +87,7 @@ export class ClientProbe {
   readonly onAcknowledged = new Listeners<AcknowledgedBatch>();
   /** Emitted when a Produce request that expects a response arrives. */
   readonly onProduce = new Listeners<{ readonly call: object }>();
-  readonly onRefused = new Listeners<RefusedBatch>();
+  readonly onRejected = new Listeners<RejectedBatch>();
   readonly onServed = new Listeners<ServedBatch>();
   readonly onStable = new Listeners<StableEnd>();
   /** An OffsetFetch request and its response, with the same `call`. */
@@ -146,7 +146,7 @@ export class ClientProbe {
     for (const topic of decodeResponse(ProduceResponse, version, frame).body.responses) {
       for (const one of topic.partitionResponses) {
         const named = { node, topic: topic.name, topicId: topic.topicId, partition: one.index };
-        if (one.errorCode !== 0) this.onRefused.emit({ ...named, error: errorName(one.errorCode), call: asked });
+        if (one.errorCode !== 0) this.onRejected.emit({ ...named, error: errorName(one.errorCode), call: asked });
         else if (one.baseOffset >= 0n) this.onAcknowledged.emit({ ...named, acks, base: Number(one.baseOffset) });
       }
     }

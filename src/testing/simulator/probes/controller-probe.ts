@@ -57,7 +57,7 @@ export class ControllerProbe {
     }
   >();
   /** Emitted when a controller rejects a broker's request or one of its ISR changes. */
-  readonly onRefused = new Listeners<{ readonly to: number; readonly error: string }>();
+  readonly onRejected = new Listeners<{ readonly to: number; readonly error: string }>();
   readonly onRegister = new Listeners<{
     readonly from: number;
     readonly ask: Extract<BrokerRequest, { kind: "register" }>["broker"];
@@ -116,14 +116,14 @@ export class ControllerProbe {
     switch (message.kind) {
       case "alter-isr":
         if ("outcomes" in message) {
-          for (const outcome of message.outcomes) if (!outcome.ok) this.onRefused.emit({ to, error: outcome.error });
+          for (const outcome of message.outcomes) if (!outcome.ok) this.onRejected.emit({ to, error: outcome.error });
           return;
         }
         for (const change of message.changes) this.#asks.push({ ...change, from });
         if (this.#asks.length > 2 * ASKS_MAX) this.#asks.splice(0, ASKS_MAX);
         return;
       case "refused":
-        return this.onRefused.emit({ to, error: message.error });
+        return this.onRejected.emit({ to, error: message.error });
       case "register":
         this.registering.add(from);
         return this.onRegister.emit({ from, ask: message.broker });

@@ -29,7 +29,7 @@ export interface VolumeRoom {
    * Whether the node may have considered itself below the reserve, and has not since had enough free space to accept
    * writes again.
    */
-  mayRefuse: boolean;
+  mayReject: boolean;
   /** When `hasRoom` last changed, or when the node's own estimate may last have disagreed with it. */
   sinceMs: number;
   /** When free space was last near or below the reserve. */
@@ -63,7 +63,7 @@ export class RoomProbe {
       node,
       volumes: node.volumes.map(() => ({
         hasRoom: true,
-        mayRefuse: false,
+        mayReject: false,
         sinceMs: 0,
         nearMs: -Infinity,
         exhaustedMs: -Infinity,
@@ -90,8 +90,8 @@ export class RoomProbe {
         if (freeBytes < METADATA_BYTES) room.exhaustedMs = nowMs;
         const leastBytes = room.hasRoom ? reserveBytes : reserveBytes * ROOM_AGAIN;
         const hasRoom = !volume.failed && freeBytes > Math.max(leastBytes, METADATA_BYTES);
-        room.mayRefuse = freeBytes <= reserveBytes * (room.mayRefuse ? ROOM_AGAIN : 1) + IN_FLIGHT_BYTES;
-        const isInDoubt = !volume.failed && freeBytes > reserveBytes && room.mayRefuse;
+        room.mayReject = freeBytes <= reserveBytes * (room.mayReject ? ROOM_AGAIN : 1) + IN_FLIGHT_BYTES;
+        const isInDoubt = !volume.failed && freeBytes > reserveBytes && room.mayReject;
         if (hasRoom !== room.hasRoom || isInDoubt) room.sinceMs = nowMs;
         room.hasRoom = hasRoom;
       });

@@ -238,7 +238,7 @@ export class Fetcher {
         if (found.errorCode === 0 && found.preferredReadReplica >= 0) this.#prefer(one, found.preferredReadReplica);
         else if (found.errorCode === 0 && found.divergingEpoch.epoch < 0) this.#shown(one, question, found);
         else if (errorName(found.errorCode) === "OFFSET_OUT_OF_RANGE" || found.errorCode === 0)
-          await this.#refused(one, question, found.errorCode === 0);
+          await this.#handleOutOfRange(one, question, found.errorCode === 0);
         else {
           if (errorName(found.errorCode) === "FENCED_LEADER_EPOCH") context.site.cover("fetch fenced by epoch");
           one.restUntilMs = world.clock.nowMs() + REST_MS;
@@ -284,7 +284,11 @@ export class Fetcher {
   }
 
   /** Handles a fetch position that is out of range or has diverged from the broker's log. */
-  async #refused(one: Position, { at, epoch, follower, invokedMs }: Question, diverged: boolean): Promise<void> {
+  async #handleOutOfRange(
+    one: Position,
+    { at, epoch, follower, invokedMs }: Question,
+    diverged: boolean,
+  ): Promise<void> {
     const { context, name: reader, world } = this.body;
     const { partition } = one;
     const start = await listOffset(this.body, this.view, partition, "earliest");
@@ -293,8 +297,8 @@ export class Fetcher {
       one.restUntilMs = world.clock.nowMs() + REST_MS;
       return;
     }
-    const refused = { reader, partition, epoch, invokedMs, position: at, start: diverged ? 0 : start };
-    context.add({ f: "out-of-range", refused: follower === null ? refused : { ...refused, follower } });
+    const rejected = { reader, partition, epoch, invokedMs, position: at, start: diverged ? 0 : start };
+    context.add({ f: "out-of-range", refused: follower === null ? rejected : { ...rejected, follower } });
     if (follower !== null) return this.#fallBack([one]);
     one.at = start;
     one.epoch = -1;

@@ -304,8 +304,8 @@ export class Producer implements Actor {
     const refreshed = this.#view.refresh(); // even without a retry, the next batch needs the current leader
     world.own(refreshed, "looking for the leader");
     // An out-of-order batch may succeed once the batches ahead of it are written.
-    const isRefused = isFinal && why !== "OUT_OF_ORDER_SEQUENCE_NUMBER";
-    if (isRefused || write.attempts > this.#retries || (context.stopping && !this.plan.idempotent))
+    const isRejected = isFinal && why !== "OUT_OF_ORDER_SEQUENCE_NUMBER";
+    if (isRejected || write.attempts > this.#retries || (context.stopping && !this.plan.idempotent))
       return this.#giveUp(lane, flight, why);
     const retry = async () => {
       await refreshed;

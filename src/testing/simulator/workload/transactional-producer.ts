@@ -23,7 +23,7 @@ import type { Message } from "../../../protocol/wire/schema.js";
 import type { Commit, Identity, Transaction, Writer } from "../oracle/history.js";
 import type { Completion, Partition } from "../oracle/operation.js";
 import { getOrInsert } from "../maps.js";
-import { isRefusal } from "../oracle/outcomes.js";
+import { isRejection } from "../oracle/outcomes.js";
 import { indexesByTopic, offsetsByTopic } from "./requests.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { ClientProcess } from "./context.js";
@@ -261,7 +261,7 @@ export class TransactionalProducer {
       if (code === 0) return true;
       if (code !== null) {
         const error = await coordinator.judge(code);
-        if (isRefusal("end", error) || FENCED.has(error)) return false;
+        if (isRejection("end", error) || FENCED.has(error)) return false;
       }
       await world.clock.sleep(draws.between(RETRY_MS / 2, RETRY_MS));
     }
@@ -301,7 +301,7 @@ export class TransactionalProducer {
           return;
         }
         const error = await this.coordinator.judge(errorCode);
-        if (isRefusal("end", error)) {
+        if (isRejection("end", error)) {
           this.#stale = true;
           return this.#settle(transaction, unknowns === 0 ? "fail" : "info", error);
         }

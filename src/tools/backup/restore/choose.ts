@@ -50,9 +50,9 @@ export function requireCluster(chosen: Header, { cluster }: Wanted): void {
 }
 
 /** Describes the parts that the backup was denied access to, and how to restore them from an earlier backup. */
-export async function refusalsIn(store: Store, chosen: Header, wanted: Placed): Promise<readonly string[]> {
-  const refused = (chosen.refused ?? []).filter(({ part }) => isWanted(part, wanted));
-  if (refused.length === 0) return [];
+export async function deniedPartNotes(store: Store, chosen: Header, wanted: Placed): Promise<readonly string[]> {
+  const denied = (chosen.refused ?? []).filter(({ part }) => isWanted(part, wanted));
+  if (denied.length === 0) return [];
   const { headers } = await readCatalog(store).catch((error: unknown) => {
     if (!(error instanceof UserError)) throw error;
     return { headers: [] }; // the restore needs no other manifest
@@ -60,7 +60,7 @@ export async function refusalsIn(store: Store, chosen: Header, wanted: Placed): 
   const earlier = headers.filter(
     (one) => one.id < chosen.id && one.scope === null && one.clusterId === chosen.clusterId,
   );
-  return refused.map(({ part, text }) => {
+  return denied.map(({ part, text }) => {
     const last = earlier.findLast(({ without }) => !without.includes(part));
     if (part === "groups" || last === undefined) return `the backup was made ${text}`;
     const without = PARTS.filter((one) => one !== part);

@@ -9,7 +9,7 @@ import { UserError, Retriable } from "../../../client/cluster/errors.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import type { StoredCluster } from "../manifest.js";
 import type { ClusterPart } from "../parts.js";
-import { errorOf } from "../../../client/cluster/refusals.js";
+import { errorOf } from "../../../client/cluster/error-responses.js";
 import { importCredentials } from "../../../client/admin/users.js";
 import { configure } from "./topics.js";
 

@@ -32,15 +32,15 @@ export class Continuations {
   async of(target: TargetLog, topic: StoredTopic, cut: Cut): Promise<Continuation> {
     const { log, end } = cut;
     const tail = await target.side.withRetries(target.place, () => tailOf(target));
-    const refuse = (why: string): Continuation => ({ do: "refuse", tail, why });
+    const reject = (why: string): Continuation => ({ do: "refuse", tail, why });
     if (tail.start === tail.end)
       return tail.end <= Math.min(log.start, end)
         ? { do: "continue", tail, older: null }
-        : refuse(`is empty up to offset ${tail.end}, so the origin of its earlier records cannot be verified`);
-    if (tail.mark === null) return refuse("ends with records that were not written by a restore");
+        : reject(`is empty up to offset ${tail.end}, so the origin of its earlier records cannot be verified`);
+    if (tail.mark === null) return reject("ends with records that were not written by a restore");
     const isSameRestore = tail.mark === target.origin && tail.end <= end;
     const why = isSameRestore ? null : await this.#obstacle(target, topic, cut, { ...tail, mark: tail.mark });
-    if (why !== null) return refuse(why);
+    if (why !== null) return reject(why);
     const count = Number(settingOf(topic, "retention.bytes")) > 0 ? "all" : "first";
     return {
       do: "continue",

@@ -12,7 +12,7 @@ import type { TopicPlan } from "./types.js";
 const logsOf = (topics: readonly TopicPlan[]): readonly StoredLog[] =>
   topics.flatMap(({ cuts }) => cuts.map((cut) => ({ ...cut.log, chunks: chunksToRead(cut) })));
 
-function refuse(faults: readonly string[]): void {
+function throwIfFaults(faults: readonly string[]): void {
   if (faults.length > 0) throw new UserError(`nothing was restored: ${someNames(faults, 3)}`);
 }
 
@@ -23,12 +23,12 @@ function refuse(faults: readonly string[]): void {
  */
 export async function checkFiles(store: Store, topics: readonly TopicPlan[]): Promise<void> {
   const logs = logsOf(topics);
-  refuse(await unreadableFiles(store, logs));
+  throwIfFaults(await unreadableFiles(store, logs));
   const oldest = logs.flatMap((log) => log.chunks.slice(0, 1).map((chunk) => chunkKey(log, chunk)));
   await eachAtOnce(oldest, async (key) => {
     await getWhole(store, key, { start: 0, end: 1 }).catch((error: unknown) => {
       if (!(error instanceof StoreError)) throw error;
-      refuse([error.message]);
+      throwIfFaults([error.message]);
     });
   });
 }
@@ -39,5 +39,5 @@ export async function checkFiles(store: Store, topics: readonly TopicPlan[]): Pr
  * @throws UserError
  */
 export async function verifyFiles(store: Store, topics: readonly TopicPlan[], { clock, line }: Pace): Promise<void> {
-  refuse([...(await damageIn(store, logsOf(topics), new Pace(clock, line))).faults.values()]);
+  throwIfFaults([...(await damageIn(store, logsOf(topics), new Pace(clock, line))).faults.values()]);
 }

@@ -123,14 +123,14 @@ export async function restoreGroupSettings(
   all: readonly StoredGroupSettings[],
   { standby }: Placed,
 ) {
-  const refusals: string[] = [];
+  const rejections: string[] = [];
   await eachAtOnce(all, async ({ group, settings }) => {
-    const refusal = await side.anyBroker(async (client) =>
+    const rejection = await side.anyBroker(async (client) =>
       standby === true
         ? ((await changeSettings(client, group, Object.entries(settings)))?.message ?? null)
         : addSettings(client, group, new Map(Object.entries(settings))),
     );
-    if (refusal !== null) refusals.push(refusal);
+    if (rejection !== null) rejections.push(rejection);
   });
-  return refusals.sort();
+  return rejections.sort();
 }

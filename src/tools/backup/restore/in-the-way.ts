@@ -16,7 +16,7 @@ import { someNames } from "../../../platform/format/lists.js";
 import { SCHEMAS_TOPIC } from "../../../protocol/schemas/topic.js";
 import type { Header } from "../manifest.js";
 import type { Store } from "../store/store.js";
-import { errorOf, grantAdvice, permissionOn } from "../../../client/cluster/refusals.js";
+import { errorOf, grantAdvice, permissionOn } from "../../../client/cluster/error-responses.js";
 import { beside, restoreAgain } from "./advice.js";
 import { isOtherRegistry, WAYS_PAST_REGISTRY } from "./schemas.js";
 import type { Placed, TopicPlan } from "./types.js";
@@ -36,7 +36,7 @@ interface Context {
 }
 
 /** The error suggests non-destructive alternatives first, and --replace only as a dry run. @throws UserError */
-export async function refuseInTheWay(
+export async function rejectConflictingTopics(
   side: ClusterClient,
   store: Store,
   topics: readonly TopicPlan[],
@@ -76,9 +76,9 @@ export async function refuseInTheWay(
     "to resume an interrupted restore, use its original --backup and --until options",
     `--replace deletes ${someNames(inTheWay.map(({ name }) => name))}, including records that are newer than the backup; ${restoreAgain(options, { ...former, replace: true, dryRun: true })} counts the records${former === null ? "" : ", for a restore of the deleted topic"}`,
   ];
-  const refusal = `nothing was restored: this cluster has conflicting records or partitions in ${someNames(names)}`;
+  const rejection = `nothing was restored: this cluster has conflicting records or partitions in ${someNames(names)}`;
   const reasons = inTheWay.flatMap(({ obstacles }) => obstacles.slice(0, 1)).slice(0, REASONS_MAX);
-  throw new UserError([refusal, ...reasons, ...ways].join("\n  "));
+  throw new UserError([rejection, ...reasons, ...ways].join("\n  "));
 }
 
 /** Suggests commands for the most recent deletions only: one for deleted topics, and one for a recreated topic. */

@@ -26,7 +26,7 @@ import { type Cut, cutOf } from "./committed.js";
 import { compareWithEarlier } from "./earlier.js";
 import { activeGroups, groupsAt, requireCoordinator } from "./groups.js";
 import { requireSchemaConsent } from "../../common/schema-loss.js";
-import { refuseInTheWay, replacedSchemas } from "./in-the-way.js";
+import { rejectConflictingTopics, replacedSchemas } from "./in-the-way.js";
 import { type Continuation, Continuations } from "./continuation.js";
 import { markOfBackup } from "./marks.js";
 import { checkOtherTopics } from "./other-topics.js";
@@ -34,7 +34,7 @@ import { checkSchemas } from "./schema-check.js";
 import { schemaNotes } from "./schemas.js";
 import { planStandby } from "./standby.js";
 import { topUpNotes } from "./top-up-notes.js";
-import { isEmptiedBy, leftOutBy, refuseShortfall, shortfallNotes } from "./shortfall.js";
+import { isEmptiedBy, leftOutBy, rejectOmissions, shortfallNotes } from "./shortfall.js";
 import type { Placed, PlannedCut, RestoreOptions, TopicPlan } from "./types.js";
 
 export interface Plan {
@@ -81,10 +81,10 @@ export async function planRestore(
   const context = { options, backup: header.id, there: names };
   if (untilMs < Infinity) {
     notes.push(...(await compareWithEarlier(store, manifest, topics, { ...options, untilMs })));
-    refuseShortfall(topics, untilMs, context);
+    rejectOmissions(topics, untilMs, context);
     notes.push(...shortfallNotes(topics, context));
   }
-  await refuseInTheWay(side, store, topics, { ...context, header });
+  await rejectConflictingTopics(side, store, topics, { ...context, header });
   notes.push(...requireSchemaConsent(await replacedSchemas(side, topics), options));
   notes.push(...(await checkSchemas(side, store, topics, { ...context, manifest, warn })));
   notes.push(...topUpNotes(topics, context));

@@ -25,7 +25,7 @@ import { within } from "../point.js";
 import type { Store } from "../store/store.js";
 import { aimAt, alterTopic, storeWords } from "./advice.js";
 import type { Placed, PlannedCut, RestoreOptions } from "./types.js";
-import { chooseFrom, refusalsIn, requireCluster } from "./choose.js";
+import { chooseFrom, deniedPartNotes, requireCluster } from "./choose.js";
 import { chunksToRead } from "./committed.js";
 import { type Compared, differences, extentOf } from "./compare.js";
 import { checkFiles, verifyFiles } from "./files.js";
@@ -88,12 +88,12 @@ async function checkAll(job: Job) {
   for (const note of chosen.notes) pace.line.warn(note);
   const manifest = await readManifest(store, chosen.id);
   requireCluster(manifest.header, options);
-  const refusals = await refusalsIn(store, manifest.header, options);
-  for (const note of refusals) pace.line.warn(note);
+  const rejections = await deniedPartNotes(store, manifest.header, options);
+  for (const note of rejections) pace.line.warn(note);
   await checkTarget(side);
   const planning = planRestore(side, store, manifest, options, (text) => pace.line.warn(text));
   const planned = await pace.during(planning, "checking the cluster");
-  const plan = { ...planned, notes: [...chosen.notes, ...refusals, ...planned.notes] };
+  const plan = { ...planned, notes: [...chosen.notes, ...rejections, ...planned.notes] };
   await pace.during(checkFiles(store, plan.topics), "checking the backup files");
   const { topics, notes } = await checkTopics(job, plan);
   await checkRights(side, replacedIn(topics));
@@ -145,7 +145,7 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
   });
 
   const resumed = topics.filter(({ action }) => action === "resume" && options.standby !== true);
-  const refusals = await restoreGroupSettings(side, plan.groupSettings, options);
+  const rejections = await restoreGroupSettings(side, plan.groupSettings, options);
   const committing = restoreGroups(side, within(plan.groups, ends), new Set(resumed.map(({ name }) => name)));
   const groups = await pace.during(committing, "committing group offsets");
   // This precedes restoring the ACLs, which may revoke this user's permissions.
@@ -156,7 +156,7 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
     records,
     ends,
     groups,
-    problems: [...refusals, ...found.problems],
+    problems: [...rejections, ...found.problems],
     notes: [
       ...notes,
       ...(pressed.length === 0 ? [] : [pressureNote(pressed, options)]),

@@ -65,7 +65,7 @@ interface Context {
  * with partial data.
  * @throws UserError
  */
-export function refuseShortfall(topics: readonly TopicPlan[], untilMs: number, context: Context): void {
+export function rejectOmissions(topics: readonly TopicPlan[], untilMs: number, context: Context): void {
   const { options, backup, there } = context;
   if (options.backup !== undefined) return;
   const stored = topics.filter(({ cuts }) => cuts.some(({ log }) => log.end > log.start));

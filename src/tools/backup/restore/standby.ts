@@ -12,7 +12,7 @@ import { alterUserScramCredentials, importCredentials } from "../../../client/ad
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { Retriable } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { errorOf, permissionOn } from "../../../client/cluster/refusals.js";
+import { errorOf, permissionOn } from "../../../client/cluster/error-responses.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { readCatalog, readClusterLine } from "../catalog.js";
 import { readCluster } from "../cluster-state.js";
@@ -41,7 +41,7 @@ export async function planStandby(
   { parts, added }: { readonly parts: readonly ClusterPart[]; readonly added: readonly ClusterPlan[] },
 ) {
   const known = parts.filter((part) => wanted[part] !== null);
-  const { cluster: found, refused } = await readCluster(side, known, CLUSTER_PARTS);
+  const { cluster: found, refused: denied } = await readCluster(side, known, CLUSTER_PARTS);
   const entries = (cluster: StoredCluster, part: ClusterPart) => entriesOf(cluster, part, ownUserOf(side));
   const differing = known.flatMap((part) => {
     const goals = entries(wanted, part);
@@ -80,7 +80,7 @@ export async function planStandby(
   });
   const staying = namesOf([...own].map(({ entry }) => entry));
   const notes = [
-    ...refused.map(({ text }) => `changes and removals are applied to the standby ${text.split("; ")[0]}`),
+    ...denied.map(({ text }) => `changes and removals are applied to the standby ${text.split("; ")[0]}`),
     ...(staying.length === 0
       ? []
       : [

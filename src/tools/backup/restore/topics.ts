@@ -2,7 +2,7 @@
 import { toHex } from "../../../platform/base/bytes.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
-import { errorOf, permissionFor } from "../../../client/cluster/refusals.js";
+import { errorOf, permissionFor } from "../../../client/cluster/error-responses.js";
 import { createPartitions, createTopics, deleteTopics } from "../../../client/admin/topics.js";
 import { incrementalAlterConfigs } from "../../../client/admin/configs.js";
 import { hasFailed } from "../../../client/admin/results.js";

@@ -67,7 +67,7 @@ export class StoreError extends UserError {
 export const isArchived = (error: unknown): error is StoreError =>
   error instanceof StoreError && error.code === "archived";
 
-export const isRefused = (error: unknown): boolean => error instanceof StoreError && error.code === "refused";
+export const isRejected = (error: unknown): boolean => error instanceof StoreError && error.code === "refused";
 
 export const GET_MAX_BYTES = 1024 ** 3;
 /** S3's limit, which includes the prefix of the location. */

@@ -4,7 +4,12 @@
  * A registry can only check a schema whose imports are already registered, and only under the current compatibility
  * level. Compatibility is therefore also checked locally. The registry's result takes precedence when it is available.
  */
-import { isRefusal, REGISTRY_CODES, RegistryRefusal, unlessMissing } from "../../../client/schemas/errors.js";
+import {
+  hasRegistryCode,
+  REGISTRY_CODES,
+  RegistryResponseError,
+  unlessMissing,
+} from "../../../client/schemas/errors.js";
 import type { RegistryClient } from "../../../client/schemas/registry-client.js";
 import type { Level } from "../../../protocol/schemas/levels.js";
 import type { RegisteredSchema, Schema, SchemaReference } from "../../../client/schemas/responses.js";
@@ -89,7 +94,7 @@ class Planner {
       this.plans.push(planned.plan);
     } catch (error) {
       if (!(error instanceof Unplanned || error instanceof SchemaError || isAboutSubject(error))) throw error;
-      const why = error instanceof RegistryRefusal ? error.detail : error.message;
+      const why = error instanceof RegistryResponseError ? error.detail : error.message;
       if (why !== "") this.problems.push({ line, message: `subject ${subject}: ${why}` });
       planned = null;
     }
@@ -205,12 +210,12 @@ class Planner {
 }
 
 /** Whether the error is specific to one subject. Other errors would repeat for every subject. */
-const isAboutSubject = (error: unknown): error is RegistryRefusal =>
-  error instanceof RegistryRefusal && (error.status === 403 || error.status === 422);
+const isAboutSubject = (error: unknown): error is RegistryResponseError =>
+  error instanceof RegistryResponseError && (error.status === 403 || error.status === 422);
 
 /** Ignores the registry's invalid-schema error, because the local parser reports the problem with the file name. */
 function ifInvalid(error: unknown): null {
-  if (isRefusal(error, REGISTRY_CODES.invalidSchema)) return null;
+  if (hasRegistryCode(error, REGISTRY_CODES.invalidSchema)) return null;
   throw error;
 }
 

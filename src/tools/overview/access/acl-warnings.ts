@@ -46,9 +46,9 @@ export function aclWarnings({ user, before, added, removed, settings }: AclChang
   const lost = isSuper ? [] : CLUSTER_RIGHTS.filter(([operation]) => allows(was, operation) && !allows(is, operation));
   // The console server's login.ts rejects users with such host-specific ACLs.
   const bound = user === null ? [] : added.filter(isBoundToHost).map((rule) => rule.principal);
-  const refused = [...new Set(bound)].filter((one) => !(settings?.superUsers.has(one) ?? false));
-  const isRefused = !isSuper && refused.some((one) => one === principal || one === ANY_USER);
-  const locksOut = isRefused || lost.some(([operation]) => operation === "alter");
+  const rejected = [...new Set(bound)].filter((one) => !(settings?.superUsers.has(one) ?? false));
+  const isRejected = !isSuper && rejected.some((one) => one === principal || one === ANY_USER);
+  const locksOut = isRejected || lost.some(([operation]) => operation === "alter");
   const unless = settings === null ? ", unless you are a super user" : "";
   const unruled = (index: AclIndex, rules: readonly Acl[]) => {
     // The cast is safe, because the index accepts any resource type.
@@ -58,7 +58,7 @@ export function aclWarnings({ user, before, added, removed, settings }: AclChang
   const notes = [
     ...(locksOut ? [`This locks you out${unless}: only another administrator can undo it.`] : []),
     ...(lost.length === 0 ? [] : [`You lose the permission to ${lost.map(([, what]) => what).join(", and to ")}.`]),
-    ...refused.map(
+    ...rejected.map(
       (one) =>
         `${one === ANY_USER ? "All but super users" : one} can then no longer use the console: brokers see the address of the console's node, not the browser's.`,
     ),

@@ -6,7 +6,7 @@ import { addressText } from "../../../platform/world/address.js";
 import type { Restricted } from "../../../protocol/reports/access.js";
 import type { ListQuery } from "../../../protocol/reports/live.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { permissionOn } from "../../../client/cluster/refusals.js";
+import { permissionOn } from "../../../client/cluster/error-responses.js";
 import { aimedAt } from "../../common/advice.js";
 import { denial } from "../forms.js";
 import { pageOf } from "../paging.js";

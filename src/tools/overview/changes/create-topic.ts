@@ -6,7 +6,7 @@ import { hasFailed } from "../../../client/admin/results.js";
 import { createTopics } from "../../../client/admin/topics.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { refusalOf, permissionFor } from "../../../client/cluster/refusals.js";
+import { rejectionOf, permissionFor } from "../../../client/cluster/error-responses.js";
 import { createTopic } from "../../cluster/topics.js";
 import { INT16_MOST, INT32_MOST, wholeNumber } from "../../common/input-values.js";
 import { typed } from "../forms.js";
@@ -54,7 +54,7 @@ async function planOf(client: KafkaClient, form: CreateTopic) {
   if (checked.error.startsWith("INVALID_") && checked.message)
     throw new UserError(`cannot create topic ${name}: ${checked.message}`);
   if (hasFailed(checked))
-    throw refusalOf(`cannot create topic ${name}`, checked, permissionFor(client, "CreateTopics", name));
+    throw rejectionOf(`cannot create topic ${name}`, checked, permissionFor(client, "CreateTopics", name));
   // The response includes the counts only if the user may describe the topic's configs.
   return {
     ...{ name, configs },

@@ -5,7 +5,7 @@ import type { Applied, MoveReplicas, MoveTarget, Preview } from "../../../protoc
 import { type ClusterClient, withClusterClient } from "../../../client/cluster/cluster-client.js";
 import { UsageError } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { permissionOn } from "../../../client/cluster/refusals.js";
+import { permissionOn } from "../../../client/cluster/error-responses.js";
 import { accepted } from "../../cluster/topics.js";
 import { byteCount, INT16_MOST, INT32_MOST, nodeIds, wholeNumber } from "../../common/input-values.js";
 import { minIsrWarning, plannedMoves } from "../../reassign/move-topic.js";

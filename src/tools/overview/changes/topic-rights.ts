@@ -3,7 +3,7 @@ import type { Operation } from "../../../protocol/security/acl/operation.js";
 import type { TopicDescription } from "../../../client/admin/topics.js";
 import { isAuthorized } from "../../../client/cluster/authorized-operations.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { permissionOn } from "../../../client/cluster/refusals.js";
+import { permissionOn } from "../../../client/cluster/error-responses.js";
 import { existingTopic } from "../../cluster/topics.js";
 import { denial } from "../forms.js";
 

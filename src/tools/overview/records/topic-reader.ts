@@ -10,7 +10,7 @@ import { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-
 import { type ListedOffset, listOffsets, type OffsetSpec } from "../../../client/admin/offsets.js";
 import { Retriable, UserError } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { permissionFor } from "../../../client/cluster/refusals.js";
+import { permissionFor } from "../../../client/cluster/error-responses.js";
 import type { TopicLeaders } from "../../../client/cluster/topic-leaders.js";
 import { denial } from "../forms.js";
 import type { Answer } from "./partition-scan.js";

@@ -14,7 +14,7 @@ import { readKafkaOwner } from "../logs/kafka-folder.js";
 import { decideLosses } from "../losses.js";
 import { writeRecord } from "../record.js";
 import { FIRST_TERM } from "../steps/found-quorum.js";
-import { refuse, refuseIfAny } from "../steps/refusals.js";
+import { rejectTakeover, rejectIfAny } from "../steps/rejections.js";
 import { lastCopies } from "./last-copies.js";
 import { confirm, type EndingOptions, type Source, type TakenNode, withNode } from "./taken-node.js";
 import { removeFence } from "./undo.js";
@@ -48,12 +48,12 @@ interface Listing {
   readonly unknown: readonly string[];
 }
 
-/** @throws TakeoverRefused, SettingsError */
+/** @throws TakeoverRejected, SettingsError */
 export function finishTakeover(world: World, source: Source, options: EndingOptions): Promise<Finished> {
   const { disk } = world;
   return withNode(disk, source, async (node) => {
     if (node === null)
-      refuse(
+      rejectTakeover(
         "no-takeover",
         `no takeover was found in this node's log directories: run "kontiki takeover" first, or check --config and log.dirs`,
       );
@@ -106,9 +106,9 @@ export function removalLines({ folders, freedBytes, sharedBytes, warnings }: Fin
 async function checkComplete(world: World, { record }: TakenNode): Promise<void> {
   const { state, folders } = record;
   if (state === "undoing")
-    refuse("undoing", 'a rollback was started but has not completed: run "kontiki takeover undo" again');
+    rejectTakeover("undoing", 'a rollback was started but has not completed: run "kontiki takeover undo" again');
   if (state === "begun" || state === "built")
-    refuse("not-complete", 'the takeover is not complete: run "kontiki takeover" again on every node');
+    rejectTakeover("not-complete", 'the takeover is not complete: run "kontiki takeover" again on every node');
   if (state !== "done") return;
   let hasRun = false;
   for (const { into } of folders) hasRun ||= await world.disk.exists(`${into}/boot-id`);
@@ -117,7 +117,7 @@ async function checkComplete(world: World, { record }: TakenNode): Promise<void>
     if (quorum !== null) hasRun = quorum.last.term > FIRST_TERM;
   }
   if (!hasRun)
-    refuse(
+    rejectTakeover(
       "not-started",
       "this node has not run in its cluster yet: start all nodes and verify that clients work before you remove Kafka's files",
     );
@@ -127,12 +127,12 @@ async function checkComplete(world: World, { record }: TakenNode): Promise<void>
 async function listKafkas(disk: Disk, record: TakenOver, from: string): Promise<readonly Listing[]> {
   const owner = await readKafkaOwner(disk, from);
   if (owner !== null && (owner.nodeId !== record.nodeId || (owner.clusterId ?? record.clusterId) !== record.clusterId))
-    refuse(
+    rejectTakeover(
       "other-folder",
       `${from}/${META_PROPERTIES} does not belong to the Kafka node that was taken over: nothing was removed`,
     );
   if ((await disk.isLocked?.(`${from}/.lock`)) === true)
-    refuse("kafka-running", `a process holds the lock ${from}/.lock: stop Kafka first`);
+    rejectTakeover("kafka-running", `a process holds the lock ${from}/.lock: stop Kafka first`);
   const listing = (path: string, entries: readonly DiskEntry[], known: RegExp): Listing => {
     const isKnown = ({ name, kind }: DiskEntry) => kind === "file" && known.test(name);
     return {
@@ -155,11 +155,11 @@ async function listKafkas(disk: Disk, record: TakenOver, from: string): Promise<
   ];
 }
 
-/** @returns warnings @throws TakeoverRefused if a data loss was not accepted, even in a dry run */
+/** @returns warnings @throws TakeoverRejected if a data loss was not accepted, even in a dry run */
 async function verify(world: World, node: TakenNode, options: EndingOptions): Promise<readonly string[]> {
   const findings = await lastCopies(world, node, options);
   const accepted = [...(node.record.settledLosses ?? []), ...(options.acceptLoss ?? [])];
-  const { refusals, notes } = decideLosses(findings.losses, accepted, "finish");
-  refuseIfAny(refusals);
+  const { refusals: rejections, notes } = decideLosses(findings.losses, accepted, "finish");
+  rejectIfAny(rejections);
   return [...findings.build().notes, ...notes];
 }

@@ -12,7 +12,7 @@ import {
 import type { Disk, DiskLock } from "../../../platform/world/disk.js";
 import type { Ask } from "../../common/operator.js";
 import { readText } from "../record.js";
-import { refuse } from "../steps/refusals.js";
+import { rejectTakeover } from "../steps/rejections.js";
 import { readEnds, type LogEnd } from "../stored.js";
 import type { OnProgress } from "../types.js";
 
@@ -40,7 +40,7 @@ export interface TakenNode {
   readonly added: readonly string[];
 }
 
-/** @returns null if no takeover record exists @throws TakeoverRefused if the settings omit a migrated directory */
+/** @returns null if no takeover record exists @throws TakeoverRejected if the settings omit a migrated directory */
 async function findNode(disk: Disk, source: Source): Promise<TakenNode | null> {
   const { data, metadata } = foldersIn(source.read().values, source.environment);
   const paths = [...new Set(metadata === null ? data : [...data, metadata])];
@@ -53,7 +53,7 @@ async function findNode(disk: Disk, source: Source): Promise<TakenNode | null> {
     const record = relocated(stored, paths, (path) => present.has(path));
     if (record.folders.length === 0 || (record.folders.length < stored.folders.length && stored.state !== "undoing")) {
       const all = stored.folders.map(({ from, into }) => (into === ourFolderIn(from) ? from : into)).join(", ");
-      refuse(
+      rejectTakeover(
         "folder-missing",
         `the settings do not include all directories of the takeover: list ${all} in log.dirs again`,
       );
@@ -84,7 +84,7 @@ export async function withNode<T>(
       const lock = await disk.lock(`${into}/${ENDING_LOCK}`);
       locks.push(
         lock ??
-          refuse(
+          rejectTakeover(
             "in-use",
             `another "takeover undo" or "takeover finish" is running on ${into}: wait for it to complete`,
           ),
@@ -97,5 +97,5 @@ export async function withNode<T>(
 }
 
 export async function confirm(ask: Ask, lines: readonly string[]): Promise<void> {
-  if (!(await ask(lines.join("\n")))) refuse("declined", "nothing was changed");
+  if (!(await ask(lines.join("\n")))) rejectTakeover("declined", "nothing was changed");
 }

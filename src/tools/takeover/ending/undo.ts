@@ -21,7 +21,7 @@ import { METADATA_FOLDER } from "../logs/kafka-folder.js";
 import { surveyFolder } from "../logs/survey-folder.js";
 import { allFolders, hasRunOn, readText, writeRecord } from "../record.js";
 import { placesOf } from "../settings/places.js";
-import { refuse } from "../steps/refusals.js";
+import { rejectTakeover } from "../steps/rejections.js";
 import { imageOf, Lookout } from "../steps/running-cluster.js";
 import type { LogEnd } from "../stored.js";
 import type { FolderSurvey } from "../types.js";
@@ -41,14 +41,14 @@ export interface Undone {
 
 const UNVERIFIED = "unverified:cluster";
 
-/** @throws TakeoverRefused, SettingsError */
+/** @throws TakeoverRejected, SettingsError */
 export async function undoTakeover(world: World, source: Source, options: EndingOptions): Promise<Undone> {
   const { disk } = world;
   const undone = await withNode(disk, source, async (node) => {
     if (node === null) return null;
     const { state, origin, folders } = node.record;
     if (state === "finishing" || state === "finished")
-      refuse(
+      rejectTakeover(
         "finished",
         'rollback is not possible: Kafka\'s files were removed by "kontiki takeover finish", or this node never had any',
       );
@@ -79,7 +79,7 @@ export async function undoTakeover(world: World, source: Source, options: Ending
 async function checkClusterStopped(world: World, record: TakenOver, options: EndingOptions): Promise<void> {
   const { config, acceptLoss = [] } = options;
   if (config === undefined && record.state === "done" && record.isAlone !== true && !acceptLoss.includes(UNVERIFIED))
-    refuse(
+    rejectTakeover(
       "not-verified",
       `cannot verify that the cluster is stopped, because the settings are invalid, and this node may have the only copy of some records. Correct the settings, or stop all nodes and add --accept-loss ${UNVERIFIED}. Nothing was changed`,
     );
@@ -90,7 +90,7 @@ async function checkClusterStopped(world: World, record: TakenOver, options: End
   // A broker that was excluded from the running cluster must undo its earlier takeover before it can join.
   const image = config?.roles.broker === true ? await imageOf(world, voters, ANSWER_MS) : null;
   if (image?.broker(nodeId(record.nodeId))?.directories.length === 0) return;
-  refuse(
+  rejectTakeover(
     "cluster-running",
     `Kontiki is still running on node ${lookout.found.nodeId}, and this node may have the only copy of some records. To roll back to Kafka, stop all nodes and check that "kontiki takeover undo --dry-run" passes on each. Nothing was changed`,
   );
@@ -113,7 +113,7 @@ async function lockFolders(disk: Disk, { record, added }: TakenNode): Promise<re
     if (lock !== null) locks.push(lock);
     else {
       for (const held of locks) await held.release();
-      refuse("in-use", `a node or a takeover is running on ${folder}: stop it first. Nothing was changed`);
+      rejectTakeover("in-use", `a node or a takeover is running on ${folder}: stop it first. Nothing was changed`);
     }
   }
   return locks;
@@ -132,14 +132,14 @@ async function lossOf(
     const isOwn =
       own === null ? await isEmpty(disk, into) : own.clusterId === record.clusterId && own.nodeId === record.nodeId;
     if (!isOwn)
-      refuse(
+      rejectTakeover(
         "other-folder",
         `${into} does not belong to this takeover: mount the correct disk there, or move the directory elsewhere`,
       );
   }
   const fault = await faultInKafkas(world, record, ends, surveys);
   if (fault !== null)
-    refuse(
+    rejectTakeover(
       "kafka-incomplete",
       `Kafka's files have changed since the takeover: ${fault}. This node may have the only copy of the data, so nothing was removed: restore Kafka's files first`,
     );
@@ -222,7 +222,7 @@ async function withoutRecord(disk: Disk, source: Source, { ask }: EndingOptions)
   const folders = [];
   const places = allFolders(await placesOf(disk, source.read().values, source.environment, null));
   if (!(await Promise.all(places.map(({ from }) => disk.exists(from)))).includes(true))
-    refuse(
+    rejectTakeover(
       "no-data",
       `directory ${someNames(places.map(({ from }) => from))} does not exist: check --config and log.dirs`,
     );
@@ -230,12 +230,12 @@ async function withoutRecord(disk: Disk, source: Source, { ask }: EndingOptions)
     const fence = ourFolderIn(from);
     if (!(await disk.exists(fence))) continue;
     if (!(await isEmpty(disk, fence)))
-      refuse(
+      rejectTakeover(
         "no-record",
         `${fence} has no ${TAKEOVER_FILE}, so its contents cannot be identified: move the directory elsewhere if it is not needed`,
       );
     const lock = await disk.lock(`${fence}/.lock`);
-    await (lock ?? refuse("in-use", `a takeover is running on ${fence}: stop it first`)).release();
+    await (lock ?? rejectTakeover("in-use", `a takeover is running on ${fence}: stop it first`)).release();
     folders.push(from);
   }
   for (const { from, into } of ask === null ? [] : places) {

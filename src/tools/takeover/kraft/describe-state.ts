@@ -6,7 +6,7 @@ import { nodeId, type Uuid } from "../../../platform/base/ids.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { SCRAM_MECHANISMS } from "../../../protocol/security/scram.js";
 import { KeptBuilder } from "../kept.js";
-import type { Findings, KafkaCluster, KafkaPartition, KafkaTopic, Kept, Refusal } from "../types.js";
+import type { Findings, KafkaCluster, KafkaPartition, KafkaTopic, Kept, Rejection } from "../types.js";
 import { WARNING } from "../warnings.js";
 import { type KraftPartition, type KraftState, type KraftTopic, TOPIC_RESOURCE } from "./kraft-state.js";
 import { damaged, USE_COPY } from "./unreadable.js";
@@ -46,7 +46,7 @@ export type Described = Omit<KafkaCluster, "origin" | "clusterId" | "rank" | "vo
 /** @throws Unreadable */
 export function describeState(state: KraftState): Described {
   const level = state.features.get("metadata.version") ?? 0;
-  const { kept, refusals, notes } = keptOf(state, level);
+  const { kept, refusals: rejections, notes } = keptOf(state, level);
   const tokens = `${WARNING.notCarriedOver}: ${counted(state.tokens.size, "delegation token")} (their clients require other credentials)`;
   return {
     version: level > LAST_LEVEL ? null : (RELEASES.findLast(([first]) => first <= level)?.[1] ?? null),
@@ -57,12 +57,12 @@ export function describeState(state: KraftState): Described {
     delegationTokens: state.tokens.size,
     kept,
     nextProducerId: state.nextProducerId,
-    refusals: [...versionRefusals(state, level), ...migrationRefusals(state), ...refusals],
+    refusals: [...versionRejections(state, level), ...migrationRejections(state), ...rejections],
     notes: state.tokens.size === 0 ? notes : [...notes, tokens],
   };
 }
 
-function versionRefusals({ features, isEmpty }: KraftState, level: number): readonly Refusal[] {
+function versionRejections({ features, isEmpty }: KraftState, level: number): readonly Rejection[] {
   if (features.has("confluent.metadata.version"))
     return [{ code: "confluent-server", message: `the metadata was written by Confluent Server; ${USE_COPY}` }];
   if (level > LAST_LEVEL) {
@@ -76,7 +76,7 @@ function versionRefusals({ features, isEmpty }: KraftState, level: number): read
   ];
 }
 
-function migrationRefusals({ migrationState }: KraftState): readonly Refusal[] {
+function migrationRejections({ migrationState }: KraftState): readonly Rejection[] {
   if (SETTLED_MIGRATION.has(migrationState)) return [];
   const message =
     "a migration from ZooKeeper to KRaft is in progress; finalize it (start the controllers without " +

@@ -14,7 +14,7 @@ import { CodecError } from "../../../protocol/records/codec-support.js";
 import { RecordFault } from "../../../protocol/records/record.js";
 import { ProtocolError } from "../../../protocol/wire/schema.js";
 import { METADATA_FOLDER } from "../logs/kafka-folder.js";
-import type { KafkaCluster, Refusal, Voter } from "../types.js";
+import type { KafkaCluster, Rejection, Voter } from "../types.js";
 import { describeState } from "./describe-state.js";
 import { KraftState } from "./kraft-state.js";
 import { type Replayed, replayLog } from "./metadata-log.js";
@@ -52,15 +52,15 @@ export async function readKraft(
       };
     } catch (error) {
       if (error instanceof DiskFault && error.code === "missing" && attempt < ATTEMPTS) continue;
-      const { code, message } = refusalOf(error);
-      const refusal = { code, message: `Kafka's metadata in ${folder}/${METADATA_FOLDER} ${message}` };
+      const { code, message } = rejectionOf(error);
+      const rejection = { code, message: `Kafka's metadata in ${folder}/${METADATA_FOLDER} ${message}` };
       const nothing = describeState(new KraftState());
-      return { ...nothing, origin: "kraft", clusterId, rank: [-1, -1n], voters: [], refusals: [refusal] };
+      return { ...nothing, origin: "kraft", clusterId, rank: [-1, -1n], voters: [], refusals: [rejection] };
     }
   }
 }
 
-function refusalOf(error: unknown): Refusal {
+function rejectionOf(error: unknown): Rejection {
   if (error instanceof Unreadable) return error;
   if (error instanceof ProtocolError || error instanceof RecordFault || error instanceof CodecError)
     return damaged(`a record cannot be decoded (${error.message})`);

@@ -1,10 +1,10 @@
 /** Errors for KRaft metadata that cannot be read completely, each with a workaround. */
-import type { Refusal } from "../types.js";
+import type { Rejection } from "../types.js";
 
 export const USE_COPY = 'migrate this cluster with "kontiki copy" while Kafka is running';
 
 /** The message is a sentence fragment, which `readKraft` prefixes with the directory. */
-export class Unreadable extends Error implements Refusal {
+export class Unreadable extends Error implements Rejection {
   override readonly name = "Unreadable";
   constructor(
     readonly code: string,

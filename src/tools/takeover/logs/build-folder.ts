@@ -19,12 +19,12 @@ import { someNames } from "../../../platform/format/lists.js";
 import { makeDirectoryDurably, unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { Disk } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
-import { FIRST_BROKER_EPOCH, TakeoverRefused, type OnProgress, type Refusal, type TakeoverPlan } from "../types.js";
+import { FIRST_BROKER_EPOCH, TakeoverRejected, type OnProgress, type Rejection, type TakeoverPlan } from "../types.js";
 import { WARNING } from "../warnings.js";
 import { buildLog, canLink, type Building, type PlannedLog } from "./build-log.js";
 import { fingerprintOf } from "./kafka-folder.js";
 import { readingOf } from "./read-batches.js";
-import { changedFolder } from "./refusals.js";
+import { changedFolder } from "./rejections.js";
 import { diskNeeds, lackOfRoom } from "./room.js";
 import { unopenedFile } from "./segment-indexes.js";
 import { sideBySide } from "./side-by-side.js";
@@ -50,20 +50,20 @@ export interface BuiltFolder {
   readonly copiedBytes: number;
 }
 
-/** The directory is durable on return. @throws TakeoverRefused or DiskFault, after which the call may be retried */
+/** The directory is durable on return. @throws TakeoverRejected or DiskFault, after which the call may be retried */
 export async function buildFolder(
   { disk }: Pick<World, "disk">,
   found: SurveyedFolder,
   options: BuildOptions,
 ): Promise<BuiltFolder> {
   const { into, nodeId, directoryId, plan, onProgress } = options;
-  refuse(found.survey.refusals);
+  rejectIfAny(found.survey.refusals);
   await checkUnchanged(disk, found);
   await clear(disk, found, into);
 
   const links = await hasLinks(disk, found, into);
   const { logs, notes } = plannedLogs(found, options, links);
-  refuse(await lackOfRoom(disk, into, await diskNeeds(disk, logs, into)));
+  rejectIfAny(await lackOfRoom(disk, into, await diskNeeds(disk, logs, into)));
 
   const counts = { linked: 0, copied: 0 };
   const all = logs.reduce((sum, { log }) => sum + log.survey.bytes, 0);
@@ -103,12 +103,12 @@ async function hasLinks(disk: Disk, { logs }: SurveyedFolder, into: string): Pro
   return false;
 }
 
-function refuse(refusals: readonly Refusal[]): void {
-  if (refusals.length > 0) throw new TakeoverRefused(refusals);
+function rejectIfAny(rejections: readonly Rejection[]): void {
+  if (rejections.length > 0) throw new TakeoverRejected(rejections);
 }
 
 async function checkUnchanged(disk: Disk, { survey, fingerprint }: SurveyedFolder): Promise<void> {
-  if ((await fingerprintOf(disk, survey.path)) !== fingerprint) refuse([changedFolder(survey.path)]);
+  if ((await fingerprintOf(disk, survey.path)) !== fingerprint) rejectIfAny([changedFolder(survey.path)]);
 }
 
 /** Deletes the logs of an earlier build. Fails if the directory has a partition that Kafka's directory lacks. */
@@ -119,7 +119,7 @@ async function clear(disk: Disk, found: SurveyedFolder, into: string): Promise<v
   const isSource = names.includes(META_PROPERTIES) && (await fingerprintOf(disk, into)) === found.fingerprint;
   if (names.includes(BOOT_ID) || isSource || folders.some((name) => !kafkas.has(name))) {
     const message = `${into} contains data that was not written by a takeover of ${found.survey.path}: move the data elsewhere, or choose another directory`;
-    refuse([{ code: "folder-in-use", message }]);
+    rejectIfAny([{ code: "folder-in-use", message }]);
   }
   await makeDirectoryDurably(disk, into);
   await unlinkDurably(disk, `${into}/${CLEAN_SHUTDOWN}`);

@@ -15,14 +15,14 @@ import type { EpochStart, LeaderEpochCache } from "../../../broker/log/leader-ep
 import type { AbortedTransaction } from "../../../broker/log/producers/transactions.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
-import type { Refusal } from "../types.js";
+import type { Rejection } from "../types.js";
 import { WARNING } from "../warnings.js";
 import type { CoordinatorRecords } from "./coordinator-records.js";
 import { EpochRuns } from "./epoch-runs.js";
 import { IndexAudit } from "./index-audit.js";
 import type { ProducerReplay } from "./producer-replay.js";
 import { isCorruptAt, markerOf, readBatches, type BatchesEnd, type Reading } from "./read-batches.js";
-import { damagedLog, oddBatch, oldFormat, wrongIndex } from "./refusals.js";
+import { damagedLog, oddBatch, oldFormat, wrongIndex } from "./rejections.js";
 import type { SegmentFile } from "./segment-files.js";
 import { SegmentIndexer, type IndexBytes } from "./segment-indexes.js";
 import { skimSegment, type SkimmedSegment } from "./skim-segment.js";
@@ -86,9 +86,9 @@ export class LogWalk {
   /** Producer snapshots at the base offset of each segment that a follower may have to truncate. */
   snapshots: readonly DerivedFile[] = [];
   /** The error that ended the scan, if any. */
-  refusal: Refusal | null = null;
-  readonly wrongIndexes: Refusal[] = [];
-  /** The causes of `refusal` and `wrongIndexes`, without remedies. */
+  rejection: Rejection | null = null;
+  readonly wrongIndexes: Rejection[] = [];
+  /** The causes of `rejection` and `wrongIndexes`, without remedies. */
   readonly problems: string[] = [];
   /** The total size of the segments that even a quick scan must read entirely. */
   scanBytes = 0;
@@ -129,10 +129,10 @@ export class LogWalk {
       const isComplete = following === Infinity ? this.end >= recoveryPoint : this.end === following;
       if (reason === "zeros" && isComplete && !mayBeTorn) continue; // preallocated, and not trimmed
       if (reason === "old-format") {
-        this.refusal = oldFormat(topic);
+        this.rejection = oldFormat(topic);
         this.problems.push(`${file.path} has messages in format 0 or 1 after offset ${this.end - 1}`);
       } else if (!mayBeTorn || (isRunning && (await isCorruptAt(this.walking, file, position))))
-        this.refusal = this.#corrupt(`${file.path} is corrupt at byte ${position}, after offset ${this.end - 1}`);
+        this.rejection = this.#corrupt(`${file.path} is corrupt at byte ${position}, after offset ${this.end - 1}`);
       else if (!isRunning) {
         const cut = later + (reason === "zeros" ? 0 : file.bytes - position);
         if (cut > 0)
@@ -201,8 +201,8 @@ export class LogWalk {
   }
 
   #accept(header: BatchHeader, file: SegmentFile, following: number): boolean {
-    this.refusal = this.#judge(header, file, following);
-    if (this.refusal !== null) return false;
+    this.rejection = this.#judge(header, file, following);
+    if (this.rejection !== null) return false;
     this.#skipTo(header.baseOffset);
     this.end = header.lastOffset + 1;
     this.epochs.add(header);
@@ -226,7 +226,7 @@ export class LogWalk {
     { baseOffset, lastOffset, leaderEpoch, maxTimestamp }: BatchHeader,
     file: SegmentFile,
     following: number,
-  ): Refusal | null {
+  ): Rejection | null {
     if (baseOffset < this.end || lastOffset >= following || lastOffset - file.base > SEGMENT_OFFSETS_MAX)
       return this.#corrupt(`${file.path} has the unexpected offset ${baseOffset} after offset ${this.end - 1}`);
     if (leaderEpoch < this.epochs.last && !this.#isKnownFall(leaderEpoch, baseOffset))
@@ -244,12 +244,12 @@ export class LogWalk {
     return lower >= 0 && (isListed || offset < logStart);
   }
 
-  #corrupt(problem: string): Refusal {
+  #corrupt(problem: string): Rejection {
     this.problems.push(problem);
     return damagedLog(this.log.folder, problem);
   }
 
-  #unusable(offset: number, what: string): Refusal {
+  #unusable(offset: number, what: string): Rejection {
     this.problems.push(`${this.log.folder} has a batch with ${what} at offset ${offset}`);
     return oddBatch(this.log.folder, offset, what);
   }

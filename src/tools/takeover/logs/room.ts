@@ -4,7 +4,7 @@ import { ENTRY_BYTES } from "../../../broker/log/producers/transactions.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import { parentFolder } from "../../../platform/world/atomic-file.js";
 import { spaceOf, type Disk, type DiskSpace } from "../../../platform/world/disk.js";
-import type { Findings, Refusal } from "../types.js";
+import type { Findings, Rejection } from "../types.js";
 import { WARNING } from "../warnings.js";
 import type { FoundSegment } from "./log-walk.js";
 import { INDEX_INTERVAL_BYTES } from "./segment-indexes.js";
@@ -77,7 +77,7 @@ export function expectedNeeds(disk: Disk, found: SurveyedFolder, into: string): 
   return diskNeeds(disk, logs, into);
 }
 
-export async function lackOfRoom(disk: Disk, into: string, needs: DiskNeeds): Promise<readonly Refusal[]> {
+export async function lackOfRoom(disk: Disk, into: string, needs: DiskNeeds): Promise<readonly Rejection[]> {
   return (await spaceFindings(disk, [{ into, needs }])).refusals;
 }
 
@@ -100,7 +100,7 @@ export async function spaceFindings(
   const all = [...devices.values()].map(({ paths, needs, space }) =>
     checkSpace(`${paths.length > 1 ? "the file system of " : ""}${paths.join(", ")}`, needs, space),
   );
-  return { refusals: all.flatMap(({ refusals }) => refusals), notes: all.flatMap(({ notes }) => notes) };
+  return { refusals: all.flatMap(({ refusals: rejections }) => rejections), notes: all.flatMap(({ notes }) => notes) };
 }
 
 function sumOf(a: DiskNeeds, b: DiskNeeds): DiskNeeds {
@@ -111,18 +111,18 @@ function sumOf(a: DiskNeeds, b: DiskNeeds): DiskNeeds {
 
 export function checkSpace(into: string, needs: DiskNeeds, space: DiskSpace): Findings {
   const { freeBytes, totalBytes, freeFiles = Infinity } = space;
-  const refuse = (message: string) => ({ refusals: [{ code: "no-room", message }], notes: [] });
+  const reject = (message: string) => ({ refusals: [{ code: "no-room", message }], notes: [] });
   const copying = `${sizeText(needs.unlinkableBytes)} of segments must be copied: hard links require the same mount and write permission on Kafka's files`;
   if (needs.bytes > freeBytes) {
     const remedy =
       needs.unlinkableBytes > 0
         ? `${copying}. Meet those requirements, or enlarge the disk`
         : "Free some disk space or enlarge the disk. Less data has to be copied after a clean shutdown of Kafka";
-    return refuse(`${into} requires ${sizeText(needs.bytes)}, but only ${sizeText(freeBytes)} are free. ${remedy}`);
+    return reject(`${into} requires ${sizeText(needs.bytes)}, but only ${sizeText(freeBytes)} are free. ${remedy}`);
   }
   const inodes = needs.files + needs.links + FILES_OF_A_NODE; // tmpfs counts a link as an inode
   if (inodes > freeFiles)
-    return refuse(
+    return reject(
       `${into} requires ${inodes} inodes, but only ${freeFiles} are free. Delete files or enlarge the file system`,
     );
 

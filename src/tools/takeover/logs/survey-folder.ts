@@ -16,12 +16,12 @@ import {
 import { someNames } from "../../../platform/format/lists.js";
 import { DiskFault, type DiskEntry } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
-import type { FolderSurvey, OnProgress, Refusal } from "../types.js";
+import type { FolderSurvey, OnProgress, Rejection } from "../types.js";
 import { WARNING } from "../warnings.js";
 import { listFolder, listLog, readKafkaCheckpoints, readKafkaOwner } from "./kafka-folder.js";
 import type { SurveyOptions, Walking } from "./log-walk.js";
 import { readingOf } from "./read-batches.js";
-import { changedFolder, unreadableCheckpoint, unrecovered } from "./refusals.js";
+import { changedFolder, unreadableCheckpoint, unrecovered } from "./rejections.js";
 import { filesOf } from "./segment-files.js";
 import { unopenedFile } from "./segment-indexes.js";
 import { sideBySide } from "./side-by-side.js";
@@ -77,7 +77,7 @@ export async function surveyFolder(
   onProgress({ step, done: all, all });
   const logs = found.flatMap((log) => log ?? []);
 
-  const refusals = [
+  const rejections = [
     ...(listed.size > 0 && (owner?.nodeId ?? null) === null ? [withoutOwner(path)] : []),
     ...checkpoints.unreadable.map((name) => unreadableCheckpoint(`${path}/${name}`)),
     ...[SYNC_FAILED, UNSYNCED, ...(stoppedCleanly ? [] : [JOURNAL])]
@@ -101,7 +101,7 @@ export async function surveyFolder(
     stoppedCleanly,
     ...(activeMs !== undefined && { activeMs }),
     logs: logs.map((log) => log.survey),
-    refusals: [...new Map(refusals.map((refusal) => [refusal.message, refusal])).values()],
+    refusals: [...new Map(rejections.map((rejection) => [rejection.message, rejection])).values()],
     notes: [...new Set(notes)],
   };
   return { survey, fingerprint, logs, futures: names.filter((name) => FUTURE.test(name)) };
@@ -149,7 +149,7 @@ function isOnlyAppended(before: readonly DiskEntry[], after: readonly DiskEntry[
   });
 }
 
-function withoutOwner(path: string): Refusal {
+function withoutOwner(path: string): Rejection {
   return {
     code: "no-owner",
     message: `${path} has partitions, but no ${META_PROPERTIES} that identifies their broker: restore that file, or remove the directory from log.dirs`,
@@ -159,7 +159,7 @@ function withoutOwner(path: string): Refusal {
 const FUTURE = /^(.+)\.[0-9a-f]{32}-future$/;
 
 /** Checks across all of a node's log directories for a future replica that is the partition's only local copy. */
-export function refusalsAcross(folders: readonly SurveyedFolder[]): readonly Refusal[] {
+export function rejectionsAcross(folders: readonly SurveyedFolder[]): readonly Rejection[] {
   const held = new Set(folders.flatMap(({ survey }) => survey.logs.map((log) => folderName(log.topic, log.partition))));
   return folders.flatMap(({ survey, futures }) =>
     futures

@@ -16,14 +16,14 @@ import { LeaderEpochCache } from "../../../broker/log/leader-epoch-cache.js";
 import { NO_UUID, uuid } from "../../../platform/base/ids.js";
 import type { DiskEntry } from "../../../platform/world/disk.js";
 import { initCodecs } from "../../../protocol/records/codecs.js";
-import type { Findings, LogSurvey, Refusal } from "../types.js";
+import type { Findings, LogSurvey, Rejection } from "../types.js";
 import { WARNING } from "../warnings.js";
 import { CoordinatorRecords } from "./coordinator-records.js";
 import { withFirstEpochs } from "./first-epochs.js";
 import { withPlainLines, type KafkaCheckpoints } from "./kafka-folder.js";
 import { LogWalk, SEGMENT_OFFSETS_MAX, type FoundSegment, type Walking } from "./log-walk.js";
 import { ProducerReplay } from "./producer-replay.js";
-import { shortLog, unreadableTopicId, unrecovered } from "./refusals.js";
+import { shortLog, unreadableTopicId, unrecovered } from "./rejections.js";
 import { filesOf, segmentFiles } from "./segment-files.js";
 
 export interface FoundLog extends Findings {
@@ -115,13 +115,13 @@ export async function surveyLog(walking: Walking, place: LogPlace, entries: read
   const cleanedTo = Math.max(checkpoints.cleaned.get(key) ?? 0, ownMark);
   const stored = records?.findings(folder) ?? { refusals: [], notes: [] };
 
-  const refusals: Refusal[] = [...stored.refusals, ...walk.wrongIndexes];
-  if (walk.refusal !== null) refusals.push(walk.refusal);
-  else if (end < recoveryPoint) refusals.push(shortLog(folder, { end, recoveryPoint }));
-  if (id === null) refusals.push(unreadableTopicId(`${folder}/${PARTITION_METADATA}`));
-  for (const marker of [SYNC_FAILED, UNSYNCED].filter(has)) refusals.push(unrecovered(`${folder}/${marker}`));
+  const rejections: Rejection[] = [...stored.refusals, ...walk.wrongIndexes];
+  if (walk.rejection !== null) rejections.push(walk.rejection);
+  else if (end < recoveryPoint) rejections.push(shortLog(folder, { end, recoveryPoint }));
+  if (id === null) rejections.push(unreadableTopicId(`${folder}/${PARTITION_METADATA}`));
+  for (const marker of [SYNC_FAILED, UNSYNCED].filter(has)) rejections.push(unrecovered(`${folder}/${marker}`));
   return {
-    refusals,
+    refusals: rejections,
     notes: [...walk.notes, ...lowered, ...stored.notes],
     survey: {
       topic,

@@ -27,7 +27,7 @@ export function keepKafkasDefaults(
   const lines = new Set<string>();
   const store = (broker: string, name: string, value: string) => {
     const wrong = invalidReason(brokerSetting(name) ?? { type: "string" }, value);
-    if (wrong !== null) findings.refuse("invalid-setting", `${name}=${value} in Kafka's settings ${wrong}: correct it`);
+    if (wrong !== null) findings.reject("invalid-setting", `${name}=${value} in Kafka's settings ${wrong}: correct it`);
     stored.set("broker", broker, name, value);
     lines.add(`${name}=${value}${broker === "" ? "" : ` on broker ${broker}`}`);
   };

@@ -14,22 +14,22 @@ export function checkNode(cluster: KafkaCluster, survey: NodeSurvey, findings: F
   const ids = [survey.clusterId, copy.clusterId, ...folders.map(({ clusterId }) => clusterId)];
   const other = ids.find((id) => id !== null && id !== cluster.clusterId);
   if (other !== undefined)
-    findings.refuse(
+    findings.reject(
       "other-cluster",
       `node ${nodeId} has data of cluster ${other}, but the metadata belongs to cluster ${cluster.clusterId}: check ${cluster.origin === "kraft" ? "log.dirs and metadata.log.dir" : "log.dirs, and zookeeper.connect with its chroot,"} on every node`,
     );
   if (copy.origin !== cluster.origin)
-    findings.refuse(
+    findings.reject(
       "other-origin",
       `node ${nodeId} has "${copy.origin}" metadata, but other nodes have "${cluster.origin}" metadata: finish the migration in Kafka first, or use the settings that each node last ran with`,
     );
   for (const folder of folders.filter((one) => one.nodeId !== null && one.nodeId !== nodeId))
-    findings.refuse(
+    findings.reject(
       "other-node",
       `${folder.path} belongs to node ${folder.nodeId}, but is configured on node ${nodeId}: correct node.id or log.dirs`,
     );
   if (!survey.roles.broker && brokersWithReplicas(cluster).includes(nodeId))
-    findings.refuse(
+    findings.reject(
       "not-a-broker",
       `node ${nodeId} has replicas, but is configured as a controller only: add broker to its process.roles`,
     );
@@ -44,15 +44,15 @@ export function checkAttendance(
 ): void {
   const present = surveys.map(({ nodeId }) => nodeId);
   for (const id of present.filter((one, i) => present.indexOf(one) !== i))
-    findings.refuse("duplicate-node", `two nodes have the id ${id}: give each the node.id that it had in Kafka`);
+    findings.reject("duplicate-node", `two nodes have the id ${id}: give each the node.id that it had in Kafka`);
   for (const id of without.filter((one) => present.includes(one)))
-    findings.refuse(
+    findings.reject(
       "left-out-but-here",
       `node ${id} is excluded, but is running the takeover: remove it from --without`,
     );
   const missing = missingNodes(surveys, { without });
   if (missing.length > 0)
-    findings.refuse(
+    findings.reject(
       "missing-node",
       `the takeover has not run on ${named("node", missing)}: run it on all nodes at the same time, or exclude a lost node with --without`,
     );
@@ -68,7 +68,7 @@ function checkVoters(surveys: readonly NodeSurvey[], without: readonly NodeId[],
   const views = groupBy(surveys, ({ voterAddresses }) => voterAddresses.toSorted().join(",").toLowerCase());
   if (views.size > 1) {
     const each = Array.from(views, ([voters, nodes]) => `${voters} on ${named("node", nodes.map(idOf))}`);
-    return findings.refuse(
+    return findings.reject(
       "other-voters",
       `the voters differ (${each.join("; ")}): configure the same voters on all nodes`,
     );
@@ -76,12 +76,12 @@ function checkVoters(surveys: readonly NodeSurvey[], without: readonly NodeId[],
   const voters = ascending(surveys.flatMap((survey) => survey.voters));
   const gone = voters.filter((id) => without.includes(id));
   if (gone.length > 0 && gone.length * 2 >= voters.length)
-    findings.refuse(
+    findings.reject(
       "no-quorum",
       `without ${named("node", gone)}, the ${named("voter", voters)} cannot elect a leader: a majority of the voters must participate`,
     );
   for (const { nodeId } of surveys.filter((one) => voters.includes(one.nodeId) && !one.roles.controller))
-    findings.refuse("not-a-controller", `node ${nodeId} is a voter: add controller to its process.roles`);
+    findings.reject("not-a-controller", `node ${nodeId} is a voter: add controller to its process.roles`);
 }
 
 function idOf({ nodeId }: NodeSurvey): NodeId {

@@ -7,7 +7,7 @@ import { counted } from "../../../platform/base/counted.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import { named } from "../../../platform/format/lists.js";
 import { decideLosses, lossName } from "../losses.js";
-import type { KafkaCluster, NodeSurvey, Refusal, TakeoverPlan, TakeoverReport } from "../types.js";
+import type { KafkaCluster, NodeSurvey, Rejection, TakeoverPlan, TakeoverReport } from "../types.js";
 import { WARNING } from "../warnings.js";
 import { checkAttendance, checkNode } from "./check-nodes.js";
 import { FindingsBuilder } from "./findings.js";
@@ -32,7 +32,7 @@ export interface PlanDecision {
   /** Null if the takeover is rejected, and in a dry run. */
   readonly plan: TakeoverPlan | null;
   /** Includes the rejections from each node's scan, directories and metadata. */
-  readonly refusals: readonly Refusal[];
+  readonly rejections: readonly Rejection[];
   readonly report: TakeoverReport;
 }
 
@@ -46,9 +46,9 @@ export function decidePlan(given: readonly NodeSurvey[], options: PlanOptions): 
   const findings = findingsOf(surveys, cluster);
   if (cluster === null) {
     if (findings.build().refusals.length === 0)
-      findings.refuse("no-metadata", "no copy of Kafka's metadata was found: check metadata.log.dir and log.dirs");
+      findings.reject("no-metadata", "no copy of Kafka's metadata was found: check metadata.log.dir and log.dirs");
     const report = { ...findings.build(), isDryRun, cluster: null };
-    return { plan: null, refusals: report.refusals, report };
+    return { plan: null, rejections: report.refusals, report };
   }
 
   for (const survey of surveys) checkNode(cluster, survey, findings);
@@ -68,9 +68,9 @@ export function decidePlan(given: readonly NodeSurvey[], options: PlanOptions): 
   findings.include(decideLosses(findings.losses, options.acceptLoss ?? [], "takeover"));
   warnBeforeRestart(topics, findings);
 
-  const { refusals, notes } = findings.build();
-  const report = { refusals, notes, isDryRun, cluster: clusterReport(cluster, surveys, found, retention) };
-  if (isDryRun || refusals.length > 0) return { plan: null, refusals, report };
+  const { refusals: rejections, notes } = findings.build();
+  const report = { refusals: rejections, notes, isDryRun, cluster: clusterReport(cluster, surveys, found, retention) };
+  if (isDryRun || rejections.length > 0) return { plan: null, rejections, report };
   const brokers = surveys.filter(({ roles }) => roles.broker).map(({ nodeId }) => nodeId);
   // `finish` requires accepting missing records again, because more may be missing by then.
   const settled = [...findings.losses, ...findings.explained].filter(({ cause }) => cause !== "incomplete-leader");
@@ -89,7 +89,7 @@ export function decidePlan(given: readonly NodeSurvey[], options: PlanOptions): 
     report,
     settledLosses: [...new Set(settled.map(lossName))],
   };
-  return { plan, refusals, report };
+  return { plan, rejections, report };
 }
 
 function checkLeftBehind(cluster: KafkaCluster, without: readonly NodeId[], findings: FindingsBuilder): void {
@@ -110,8 +110,8 @@ function findingsOf(surveys: readonly NodeSurvey[], counting: KafkaCluster | nul
     // Prefix the node id, because different nodes often use the same paths.
     const here = (text: string) => (surveys.length > 1 ? `node ${survey.nodeId}: ${text}` : text);
     const isOfMetadata = (message: string) => survey.cluster?.refusals.some((one) => one.message === message) === true;
-    for (const { refusals, notes } of [survey, ...survey.folders]) {
-      for (const { code, message } of refusals) if (!isOfMetadata(message)) findings.refuse(code, here(message));
+    for (const { refusals: rejections, notes } of [survey, ...survey.folders]) {
+      for (const { code, message } of rejections) if (!isOfMetadata(message)) findings.reject(code, here(message));
       for (const note of notes) if (survey.cluster?.notes.includes(note) !== true) findings.note(here(note));
     }
   }
@@ -119,9 +119,9 @@ function findingsOf(surveys: readonly NodeSurvey[], counting: KafkaCluster | nul
 }
 
 /** A scan with errors may have skipped logs, which must not be reported again as missing. */
-function hasAllLogs({ roles, refusals, folders }: NodeSurvey): boolean {
+function hasAllLogs({ roles, refusals: rejections, folders }: NodeSurvey): boolean {
   return (
-    roles.broker && (folders.length > 0 || refusals.length === 0) && folders.every((one) => one.refusals.length === 0)
+    roles.broker && (folders.length > 0 || rejections.length === 0) && folders.every((one) => one.refusals.length === 0)
   );
 }
 

@@ -45,7 +45,7 @@ export function checkedKept(
   const current = cluster.kept.filter(({ type, name }) => type !== "topic" || topics.has(name));
   for (const { type, name, values } of current)
     if (type === "topic" && TIERED.some((key) => values[key]?.trim().toLowerCase() === "true"))
-      findings.refuseFor(
+      findings.rejectFor(
         name,
         "tiered-topic",
         (names) =>
@@ -91,7 +91,7 @@ function ofTopic(entry: Kept, check: Check): Values {
   for (const { name: key, value } of raised)
     check.findings.noteFor(entry.name, (names) => `${key} is raised to ${value}, the minimum in Kontiki: ${names}`);
   const values = kept.map(({ name, value }) => [name, value ?? ""] as const);
-  for (const [key, value] of values) refuseWrong(entry, key, wrongTopicSetting(key, value, entry.name), check);
+  for (const [key, value] of values) rejectInvalid(entry, key, wrongTopicSetting(key, value, entry.name), check);
   return Object.fromEntries(values);
 }
 
@@ -101,7 +101,7 @@ function ofBroker(entry: Kept, key: string, given: string, check: Check): string
     return null;
   };
   if (OF_LISTENERS.test(key)) return demandInFile(entry, key, given.trim(), check);
-  if (SECRET_LOGINS.test(key)) return refuseStoredLogins(entry, key, check);
+  if (SECRET_LOGINS.test(key)) return rejectDynamicCredentials(entry, key, check);
   // This setting is migrated as the separate "before" and "after" limits that replaced it.
   if (key === `log.${TIMESTAMP_DIFFERENCE}`) return null;
   const setting = brokerSetting(key);
@@ -113,7 +113,7 @@ function ofBroker(entry: Kept, key: string, given: string, check: Check): string
   if (setting.update === "per-broker" && entry.name === "") return leaveOut("this setting must be set per broker");
   const value = raisedToLeast(key, given);
   if (value !== given) check.findings.note(`${key} is raised to ${value}, the minimum in Kontiki`);
-  refuseWrong(entry, key, invalidReason(setting, value), check);
+  rejectInvalid(entry, key, invalidReason(setting, value), check);
   return value;
 }
 
@@ -131,7 +131,7 @@ function demandInFile({ name }: Kept, key: string, value: string, { surveys, fin
   for (const { nodeId, roles, settings } of surveys) {
     const isMeant = roles.broker && (name === "" || name === String(nodeId));
     if (isMeant && !isIn(settings.node) && !isIn(settings.kafka))
-      findings.refuseFor(
+      findings.rejectFor(
         String(nodeId),
         "setting-differs",
         (ids) =>
@@ -142,8 +142,8 @@ function demandInFile({ name }: Kept, key: string, value: string, { surveys, fin
 }
 
 /** Falling back to the configuration file's value would make a revoked password valid again. */
-function refuseStoredLogins({ name }: Kept, key: string, { findings }: Check): null {
-  findings.refuseFor(
+function rejectDynamicCredentials({ name }: Kept, key: string, { findings }: Check): null {
+  findings.rejectFor(
     name === "" ? "all brokers" : `broker ${name}`,
     "stored-logins",
     (names) =>
@@ -161,13 +161,13 @@ function ofOther(entry: Kept, key: string, value: string, check: Check): string 
   }
   // A group setting outside the broker's bounds is clamped, so the bounds are not checked.
   const wrong = entry.type === "group" ? wrongGroupSetting(key, value, () => null) : invalidReason(setting, value);
-  refuseWrong(entry, key, wrong, check);
+  rejectInvalid(entry, key, wrong, check);
   return value;
 }
 
-function refuseWrong({ type, name }: Kept, key: string, wrong: string | null, { findings }: Check): void {
+function rejectInvalid({ type, name }: Kept, key: string, wrong: string | null, { findings }: Check): void {
   if (wrong === null) return;
-  findings.refuseFor(
+  findings.rejectFor(
     name === "" ? "all brokers" : `${type} ${name}`,
     "invalid-setting",
     (names) => `${key} of ${names}: ${wrong}. Change it in Kafka first, with kafka-configs.sh`,

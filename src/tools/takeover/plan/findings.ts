@@ -1,7 +1,7 @@
 /** Collects the errors and notes of the planning steps. Each cause is reported once, with all affected names. */
 import { someNames } from "../../../platform/format/lists.js";
 import type { Loss } from "../losses.js";
-import type { Findings, Refusal } from "../types.js";
+import type { Findings, Rejection } from "../types.js";
 
 /** Makes a message from a list of names. */
 type Sentence = (names: string) => string;
@@ -24,12 +24,12 @@ export class FindingsBuilder {
     this.losses.push(loss);
   }
 
-  refuse(code: string, message: string): void {
+  reject(code: string, message: string): void {
     this.#add(code, () => message, "");
   }
 
   /** Calls with the same sentence are merged into one rejection. */
-  refuseFor(name: string, code: string, sentence: Sentence): void {
+  rejectFor(name: string, code: string, sentence: Sentence): void {
     this.#add(code, sentence, name);
   }
 
@@ -41,20 +41,20 @@ export class FindingsBuilder {
     this.#add(null, sentence, name);
   }
 
-  include({ refusals, notes }: Findings): void {
-    for (const { code, message } of refusals) this.refuse(code, message);
+  include({ refusals: rejections, notes }: Findings): void {
+    for (const { code, message } of rejections) this.reject(code, message);
     for (const note of notes) this.note(note);
   }
 
   build(): Findings {
-    const refusals: Refusal[] = [];
+    const rejections: Rejection[] = [];
     const notes: string[] = [];
     for (const { code, sentence, names } of this.#causes.values()) {
       const message = sentence(someNames([...names]));
       if (code === null) notes.push(message);
-      else refusals.push({ code, message });
+      else rejections.push({ code, message });
     }
-    return { refusals, notes };
+    return { refusals: rejections, notes };
   }
 
   #add(code: string | null, sentence: Sentence, name: string): void {

@@ -42,7 +42,7 @@ export function matchLogs(
   const topics = cluster.topics.map((topic) => matchTopic(cluster, topic, byTopic.get(topic.name) ?? [], findings));
   for (const same of groupBy(topics, ({ id }) => id).values())
     for (const { name } of same.length > 1 ? same : [])
-      findings.refuseFor(name, "topic-id", (names) => `topics share an id: ${names}. Use "kontiki copy"`);
+      findings.rejectFor(name, "topic-id", (names) => `topics share an id: ${names}. Use "kontiki copy"`);
   checkLeftovers(topics, logs, deletedTopics(cluster, surveys), findings);
   return topics;
 }
@@ -58,7 +58,7 @@ function matchTopic(
   const stored = new Set(logs.filter(isReplica).flatMap(({ topicId }) => topicId ?? []));
   const id = topic.id ?? [...stored][0] ?? derivedTopicId(clusterId, topic.name);
   if (topic.id === null && stored.size > 1)
-    findings.refuseFor(
+    findings.rejectFor(
       topic.name,
       "topic-id",
       (names) =>
@@ -68,7 +68,7 @@ function matchTopic(
   const own = logs.filter((log) => isOwn(log) && isReplica(log));
   for (const copies of groupBy(own, placeOf).values())
     for (const log of copies.length > 1 ? copies : [])
-      findings.refuseFor(
+      findings.rejectFor(
         `${placeOf(log)} in ${log.folder}`,
         "duplicate-log",
         (names) =>

@@ -31,13 +31,13 @@ export function checkCopy(cluster: KafkaCluster, surveys: readonly NodeSurvey[],
   const holders = surveys.filter(hasCopy);
   const lacking = voters.filter((id) => !holders.some(({ nodeId, wasVoter }) => nodeId === id && wasVoter));
   if (lacking.length * 2 >= voters.length)
-    return findings.refuse(
+    return findings.reject(
       "no-majority",
       `the takeover requires the metadata of a majority of Kafka's ${named("voter", voters)}, but the metadata of ${named("node", lacking)} is missing: the other voters may lack topics or replica changes. Run the takeover on the missing voters too, with Kafka's directories`,
     );
   const ahead = holders.filter((holder) => compareRanks(holder.cluster, cluster) > 0).map(({ nodeId }) => nodeId);
   if (ahead.length > 0)
-    findings.refuse(
+    findings.reject(
       "metadata-behind",
       `the metadata on ${named("broker", ahead)} is newer than on every controller, so the controllers' directories may be out of date: use the controllers' latest directories, or ${RUN_KAFKA_AGAIN}`,
     );

@@ -57,7 +57,7 @@ export function warnBeforeRestart(topics: readonly PlannedTopic[], findings: Fin
     `Kafka skipped transaction markers in ${names}. The takeover adds them once the other errors are fixed, but restarting Kafka can abort committed records there. Before a restart, copy those partition directories, and stop all transactional producers until the takeover is complete`;
   for (const { name, partitions } of topics)
     for (const [index, { markers }] of partitions.entries())
-      if (markers !== undefined) findings.refuseFor(`${name}-${index}`, "missing-markers", sentence);
+      if (markers !== undefined) findings.rejectFor(`${name}-${index}`, "missing-markers", sentence);
 }
 
 function coordinatorsOf(logs: readonly FoundLog[]): Coordinators {

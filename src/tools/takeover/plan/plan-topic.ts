@@ -42,7 +42,7 @@ export function planTopic(
     // A replica that is being added may have no log yet, and `checkShape` has already rejected the reassignment.
     const settled = partition.isMoving ? null : settlePartition(partition, logs, attendance);
     if (settled?.ok === false)
-      findings.refuseFor(name, settled.doubt, (names) =>
+      findings.rejectFor(name, settled.doubt, (names) =>
         DOUBTS[settled.doubt](names, named("broker", settled.brokers)),
       );
     const planned = {
@@ -59,14 +59,14 @@ export function planTopic(
 
 function checkShape({ name, partitions }: FoundTopic, findings: FindingsBuilder): void {
   if (partitions.some(({ isMoving }) => isMoving))
-    findings.refuseFor(
+    findings.rejectFor(
       name,
       "reassignment",
       (names) =>
         `a partition reassignment is in progress: ${names}. Start Kafka again, and let the reassignment finish or cancel it`,
     );
   if (partitions.some(({ replicas }) => replicas.length > REPLICAS_MAX))
-    findings.refuseFor(
+    findings.rejectFor(
       name,
       "too-many-replicas",
       (names) => `a partition can have at most ${REPLICAS_MAX} replicas: ${names}. Reassign them in Kafka first`,
@@ -76,7 +76,7 @@ function checkShape({ name, partitions }: FoundTopic, findings: FindingsBuilder)
     partitions.length === 0 ||
     partitions.some(({ replicas }) => replicas.length === 0 || new Set(replicas).size < replicas.length);
   if (isMalformed)
-    findings.refuseFor(
+    findings.rejectFor(
       name,
       "malformed-topic",
       (names) => `topics have an invalid name, no partitions or invalid replicas: ${names}. Delete them in Kafka first`,

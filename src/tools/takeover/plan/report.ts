@@ -53,12 +53,12 @@ export function clusterReport(
 }
 
 /** Excludes the rejections, which are printed as errors. */
-export function reportLines({ cluster, notes, refusals, isDryRun }: TakeoverReport): string[] {
+export function reportLines({ cluster, notes, refusals: rejections, isDryRun }: TakeoverReport): string[] {
   if (cluster === null) return [...notes];
   const { origin, version, clusterId, groups } = cluster;
   const product = origin === "kontiki-zookeeper" ? "Kontiki" : `Apache Kafka${version === null ? "" : ` ${version}`}`;
   const id = clusterId.length > ID_SHOWN ? `${clusterId.slice(0, ID_SHOWN)}…` : clusterId;
-  const isRunning = refusals.some(({ code }) => code.endsWith("-running"));
+  const isRunning = rejections.some(({ code }) => code.endsWith("-running"));
   const header = [
     `${product} with ${origin === "kraft" ? "KRaft" : "ZooKeeper"}`,
     `cluster ${id}`,

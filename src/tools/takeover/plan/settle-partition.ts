@@ -25,27 +25,27 @@ export function settlePartition(
   logs: readonly FoundLog[],
   { present, without }: Attendance,
 ): Settled {
-  const refuse = (doubt: Doubt, brokers: readonly NodeId[]): Settled => ({ ok: false, doubt, brokers });
+  const reject = (doubt: Doubt, brokers: readonly NodeId[]): Settled => ({ ok: false, doubt, brokers });
   const candidates = candidatesOf(partition, logs);
   const remaining = (candidates.length > 0 ? candidates : partition.replicas).filter((id) => !without.includes(id));
-  if (remaining.length === 0) return refuse("only-left-out", candidates.length > 0 ? candidates : partition.replicas);
+  if (remaining.length === 0) return reject("only-left-out", candidates.length > 0 ? candidates : partition.replicas);
   // A partition that was created just before the shutdown may never have had a leader.
   if (candidates.length === 0)
-    return logs.some(hasRecords) ? refuse("no-candidate", partition.replicas) : { ok: true, isr: remaining };
+    return logs.some(hasRecords) ? reject("no-candidate", partition.replicas) : { ok: true, isr: remaining };
 
   const own = logs.filter(({ nodeId }) => candidates.includes(nodeId));
   const lacking = remaining.filter((id) => present.includes(id) && !own.some(({ nodeId }) => nodeId === id));
   const isNew = own.length > 0 && logs.every(({ end }) => end === 0);
-  if (lacking.length > 0 && !isNew) return refuse("missing-log", lacking);
+  if (lacking.length > 0 && !isNew) return reject("missing-log", lacking);
   if (remaining.some((id) => !present.includes(id))) return { ok: true, isr: remaining };
 
   // Kafka acknowledges before fsync, so after a power failure the excluded broker may have the only complete log.
   const gone = candidates.filter((id) => without.includes(id));
-  if (gone.length > 0 && !own.some(({ stoppedCleanly }) => stoppedCleanly)) return refuse("left-out-after-crash", gone);
+  if (gone.length > 0 && !own.some(({ stoppedCleanly }) => stoppedCleanly)) return reject("left-out-after-crash", gone);
   const best = longest(own);
   const bestEpoch = Math.max(partition.leaderEpoch, ...own.map(({ lastEpoch }) => lastEpoch));
   const later = logs.filter(({ lastEpoch }) => lastEpoch > bestEpoch).map(({ nodeId }) => nodeId);
-  if (later.length > 0) return refuse("old-metadata", later);
+  if (later.length > 0) return reject("old-metadata", later);
   return { ok: true, isr: partition.replicas.filter((id) => best.some(({ nodeId }) => nodeId === id)) };
 }
 

@@ -17,7 +17,7 @@ export function checkStaticSettings(broker: Compared, hasAcls: boolean, findings
   for (const [name, tolerance] of READ_AT_START) {
     const [was, is] = [kafka.value(name), node.value(name)];
     if (was === is) continue;
-    if (!isTolerated(tolerance, Number(was), Number(is))) refuseDifference(broker, name, findings);
+    if (!isTolerated(tolerance, Number(was), Number(is))) rejectDifference(broker, name, findings);
     else findings.noteFor(String(survey.nodeId), (ids) => `${name} was ${was} in Kafka, and is ${is} on node ${ids}`);
   }
   checkRights(broker, hasAcls, findings);
@@ -30,13 +30,13 @@ function isTolerated(tolerance: Tolerance, was: number, is: number): boolean {
 function checkRights(broker: Compared, hasAcls: boolean, findings: FindingsBuilder): void {
   const { survey, kafka, node } = broker;
   const id = String(survey.nodeId);
-  const refuse = (sentence: (ids: string) => string) => findings.refuseFor(id, "authorizer", sentence);
+  const reject = (sentence: (ids: string) => string) => findings.rejectFor(id, "authorizer", sentence);
   const [had, has] = [kafka.value(AUTHORIZER) !== "", node.value(AUTHORIZER) !== ""];
   const line = `${AUTHORIZER}=${STANDARD_AUTHORIZER}`;
   if (had && !has)
-    return refuse((ids) => `Kafka has an authorizer, but node ${ids} would allow every request: add ${line}`);
+    return reject((ids) => `Kafka has an authorizer, but node ${ids} would allow every request: add ${line}`);
   if (has && !had)
-    return refuse(
+    return reject(
       (ids) =>
         `node ${ids} has an authorizer, but Kafka's settings have none, so clients may be locked out: remove ${AUTHORIZER} until the takeover is done, or add it to Kafka's settings if Kafka ran with an authorizer`,
     );
@@ -44,14 +44,14 @@ function checkRights(broker: Compared, hasAcls: boolean, findings: FindingsBuild
     if (!hasAcls) return;
     if (kafka.given(AUTHORIZER) === "" || node.given(AUTHORIZER) === "")
       return findings.note("the ACLs are carried over, but have no effect without an authorizer");
-    return refuse(
+    return reject(
       (ids) =>
         `the cluster has ACLs, but node ${ids} would allow every request: add ${line} and Kafka's super.users, or the line "${AUTHORIZER}=" if Kafka ran without an authorizer`,
     );
   }
-  if (kafka.value(UNRULED) !== node.value(UNRULED)) refuseDifference(broker, UNRULED, findings);
+  if (kafka.value(UNRULED) !== node.value(UNRULED)) rejectDifference(broker, UNRULED, findings);
   const [were, are] = [superUsers(kafka.value("super.users")), superUsers(node.value("super.users"))];
-  if (were.some((user) => !are.includes(user))) refuseDifference(broker, "super.users", findings);
+  if (were.some((user) => !are.includes(user))) rejectDifference(broker, "super.users", findings);
   for (const user of are.filter((one) => !were.includes(one)))
     findings.noteFor(user, (users) => `super users that Kafka did not have: ${users}`);
 }
@@ -59,7 +59,7 @@ function checkRights(broker: Compared, hasAcls: boolean, findings: FindingsBuild
 /** A new cluster checks this when its first broker registers, but the takeover's first image already has brokers. */
 export function checkExposure({ survey }: Compared, findings: FindingsBuilder): void {
   if (survey.settings.isExposed === true)
-    findings.refuseFor(
+    findings.rejectFor(
       String(survey.nodeId),
       "exposed-controllers",
       (ids) =>
@@ -72,9 +72,9 @@ function superUsers(text: string): readonly string[] {
   return "wrong" in users ? [text] : [...users];
 }
 
-function refuseDifference({ survey, kafka, node }: Compared, name: BrokerSettingName, findings: FindingsBuilder): void {
+function rejectDifference({ survey, kafka, node }: Compared, name: BrokerSettingName, findings: FindingsBuilder): void {
   const [was, is] = [kafka.value(name), node.value(name)];
-  findings.refuseFor(
+  findings.rejectFor(
     String(survey.nodeId),
     "setting-differs",
     (ids) => `${name} would be ${is === "" ? "empty" : is} on node ${ids}, unlike in Kafka: add ${name}=${was}`,

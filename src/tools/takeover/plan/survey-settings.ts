@@ -73,7 +73,7 @@ export function surveySettings(kafkaSettings: Values, nodeSettings: Values): Set
   return {
     kafka: surveyed(kafkaSettings),
     node: surveyed(nodeSettings),
-    ...(exposure?.isRefused === true ? { isExposed: true } : {}),
+    ...(exposure?.isRejected === true ? { isExposed: true } : {}),
   };
 }
 

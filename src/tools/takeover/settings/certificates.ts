@@ -29,28 +29,28 @@ interface Use {
 export async function checkCertificates(config: NodeConfig, check: CertificateCheck): Promise<Findings> {
   const findings = new FindingsBuilder();
   for (const { name, tls, host, isServer, isClient } of usesOf(config)) {
-    const refuse = (text: string) => findings.refuse("certificate", `listener ${name}: ${text}`);
+    const reject = (text: string) => findings.reject("certificate", `listener ${name}: ${text}`);
     const result = await testIdentity(tls, check.checksNames && tls.checksNames && host !== "" ? host : null);
     const store = `listener.name.${name.toLowerCase()}.ssl.keystore.location`;
-    if ("failure" in result) refuse(noHandshake(result.failure));
+    if ("failure" in result) reject(noHandshake(result.failure));
     else if (check.hasPeers && isServer && result.asServer !== null)
-      refuse(
+      reject(
         `other nodes would not connect to this node, because ${result.asServer}. Configure a different certificate in ${store}`,
       );
     else if (check.hasPeers && isClient && result.asClient !== null)
-      refuse(
+      reject(
         `other nodes would reject this node, because ${result.asClient}. Nodes also present their certificates as clients (mTLS): set ${store} to a trusted certificate with extendedKeyUsage=serverAuth,clientAuth`,
       );
     const isForClients = config.listeners.some((listener) => listener.name === name);
     const checksPeers = (check.hasPeers && (isServer || isClient)) || (isForClients && tls.clients !== "none");
     if (checksPeers && tls.current().trustsKeyIssuers === true)
-      refuse(
+      reject(
         "the trust store is a key store. Kafka trusts only the key's own certificate, but Kontiki would accept every certificate from the same CA. Set ssl.truststore.location to a PEM file with exactly the certificates to trust",
       );
     for (const subject of checksPeers && !config.settings.of(name).has(PARTIAL_CHAINS)
       ? withoutIssuer(tls.current())
       : [])
-      findings.refuseFor(
+      findings.rejectFor(
         `"${subject}"`,
         "certificate",
         (names) =>

@@ -32,7 +32,7 @@ export function checkImageVariables(
   origin: Origin,
 ): Findings {
   const findings = new FindingsBuilder();
-  const refuse = (message: string) => findings.refuse("ignored-variable", message);
+  const reject = (message: string) => findings.reject("ignored-variable", message);
   const isBitnami =
     /^(\/opt)?\/bitnami\//.test(values.get("log.dirs") ?? "") ||
     ESSENTIAL.some((suffix) => variables[`KAFKA_CFG_${suffix}`] && !variables[`KAFKA_${suffix}`]);
@@ -47,15 +47,15 @@ export function checkImageVariables(
     const [read, ignored] = readsPlain ? [plain, prefixed] : [prefixed, plain];
     if (!variables[ignored] || variables[ignored] === (variables[read] ?? setting?.default)) continue;
     const message = `${ignored} sets ${name} in Kontiki, but ${reader} the variable: remove it ${WARNING.toKeepBehaviour}, or set ${read} to the same value to apply it`;
-    if (affectsDataOrAccess(name)) refuse(message);
+    if (affectsDataOrAccess(name)) reject(message);
     else findings.note(message);
   }
   for (const [old, current] of isBitnami ? Object.entries(BITNAMI_RENAMED) : [])
     if (variables[old] && variables[old] !== variables[current])
-      refuse(`${old} was read by Bitnami's image, but Kontiki ignores it: rename it to ${current}`);
+      reject(`${old} was read by Bitnami's image, but Kontiki ignores it: rename it to ${current}`);
   if ((isBitnami || origin === "kraft") && !places.has("advertised.listeners"))
     for (const variable of ["KAFKA_ADVERTISED_HOST_NAME", "KAFKA_ADVERTISED_PORT"].filter((one) => variables[one]))
-      refuse(
+      reject(
         `${variable} sets the advertised address in Kontiki, but this Kafka ignored it: remove it, or set KAFKA_ADVERTISED_LISTENERS`,
       );
   return findings.build();

@@ -34,7 +34,7 @@ export async function checkNetwork(network: Network, check: NetworkCheck): Promi
     const end = await dialOnce(network, voter, DIAL_MS);
     const who = `voter ${voter.id} at ${addressText(voter)}`;
     if (end === "nameless")
-      findings.refuse(
+      findings.reject(
         "unknown-host",
         `the host name of ${who} does not exist: correct it, or use --without ${voter.id} if that node is dead`,
       );
@@ -72,7 +72,7 @@ async function checkNewPorts(
       const message = `${what} cannot listen at ${addressText(at)} (${error.message})`;
       // A dry run in a separate container cannot bind the address of Kafka's container.
       if (error.message.includes("EADDRNOTAVAIL")) findings.note(`not verified: ${message}`);
-      else findings.refuse("port-taken", message);
+      else findings.reject("port-taken", message);
     }
   }
 }
@@ -111,7 +111,7 @@ async function checkIdentity(
   const advice = principals.includes(undefined)
     ? "append DEFAULT to ssl.principal.mapping.rules, which do not match every node"
     : `add ${principals.map((name) => `User:${name}`).join(";")} to super.users on all nodes`;
-  findings.refuse(
+  findings.reject(
     "certificate",
     `voter ${voter.id} would not be authorized as a cluster node, because its certificate has a different principal from this node's: ${advice}`,
   );

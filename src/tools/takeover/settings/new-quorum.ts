@@ -4,7 +4,7 @@ import { isLoopback, readListeners, type NamedAddress } from "../../../node/addr
 import { Settings } from "../../../node/settings.js";
 import type { Overlay } from "../../../node/taken-over.js";
 import { addressText } from "../../../platform/world/address.js";
-import { TakeoverRefused, type Voter } from "../types.js";
+import { TakeoverRejected, type Voter } from "../types.js";
 import type { Given } from "./places.js";
 
 export const VOTERS = "controller.quorum.voters";
@@ -21,7 +21,7 @@ export const votersText = (voters: readonly Voter[]): string =>
  * @param given the settings, including Kafka's listeners
  * @param plane Kafka's `control.plane.listener.name`, which serves no clients. It becomes the controller listener if
  *   this voter uses its port, and is closed otherwise.
- * @throws TakeoverRefused, SettingsError
+ * @throws TakeoverRejected, SettingsError
  */
 export function quorumOverlay(given: Given, nodeId: number, voters: readonly Voter[], plane: string | null): Overlay {
   const settings = new Settings(given);
@@ -41,14 +41,14 @@ export function quorumOverlay(given: Given, nodeId: number, voters: readonly Vot
   const protocol = protocols.get(name) ?? (!isAlone && betweenProtocol.endsWith("SSL") ? "SSL" : "PLAINTEXT");
   if (protocol === "PLAINTEXT" && betweenProtocol !== "PLAINTEXT" && !isLocal && !settings.has(ACCEPTS)) {
     const message = `Kafka's brokers authenticate to each other with ${betweenProtocol}, but the new listener ${name} would accept unauthenticated connections: add ${name}:SSL to ${MAP}, or set ${ACCEPTS}=PLAINTEXT if only the nodes can reach its port`;
-    throw new TakeoverRefused([{ code: "open-controller", message }]);
+    throw new TakeoverRejected([{ code: "open-controller", message }]);
   }
 
   const isNew = own !== undefined && !listeners.some((one) => one.name === name);
   const clash = listeners.find((one) => isNew && one.port === own.port);
   if (clash !== undefined) {
     const message = `voter ${nodeId} is configured with port ${clash.port}, which the listener ${clash.name} already uses: choose a free port for each voter in --voters or ${VOTERS}`;
-    throw new TakeoverRefused([{ code: "port-taken", message }]);
+    throw new TakeoverRejected([{ code: "port-taken", message }]);
   }
   const host =
     own !== undefined && isLoopback(own.host) ? own.host : isLoopback(between?.host ?? "") ? "" : between?.host;

@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../platform/base/ids.js";
 import { brokersWithReplicas, countingCopy } from "../plan/metadata-copy.js";
 import { missingNodes } from "../plan/missing-nodes.js";
-import type { NodeSurvey, Refusal, Voter } from "../types.js";
+import type { NodeSurvey, Rejection, Voter } from "../types.js";
 import type { Agreement } from "./agreement.js";
 
 export interface Expected {
@@ -29,7 +29,7 @@ function isBrokerAndVoter({ roles }: NodeSurvey): boolean {
 }
 
 /** A volume that is not mounted looks like a lost one, and only the operator can tell them apart. */
-export function emptyBrokers(surveys: readonly NodeSurvey[]): readonly Refusal[] {
+export function emptyBrokers(surveys: readonly NodeSurvey[]): readonly Rejection[] {
   const cluster = countingCopy(surveys);
   const brokers = cluster === null ? [] : brokersWithReplicas(cluster);
   return surveys

@@ -12,14 +12,14 @@ import { named } from "../../../platform/format/lists.js";
 import { Signal } from "../../../platform/world/signal.js";
 import { withSaltSecret } from "../kept.js";
 import { decidePlan } from "../plan/decide-plan.js";
-import { TakeoverRefused, type NodeBuilt, type Refusal } from "../types.js";
+import { TakeoverRejected, type NodeBuilt, type Rejection } from "../types.js";
 import { isDecidedOn, type Agreement } from "./agreement.js";
 import { awaitedNodes, awaitsFirstBroker, emptyBrokers } from "./awaited.js";
 import { foundQuorum, isFounded } from "./found-quorum.js";
 import { Line, METHOD, TELL_MS, type Message, type Surveyed } from "./line.js";
 import type { LocalNode } from "./local-node.js";
 import { takePart } from "./member.js";
-import { noData, ofNode, refusalsOf, refuseIfAny } from "./refusals.js";
+import { noData, ofNode, rejectionsOf, rejectIfAny } from "./rejections.js";
 import type { Lookout } from "./running-cluster.js";
 
 /** Connections beyond this limit are closed immediately. */
@@ -66,7 +66,7 @@ export class Gathering {
     this.#agreement = stored?.founder === node.setup.nodeId ? stored : null;
   }
 
-  /** Returns when this node's takeover is complete, or the cluster is already running. @throws TakeoverRefused */
+  /** Returns when this node's takeover is complete, or the cluster is already running. @throws TakeoverRejected */
   async run(): Promise<void> {
     const { node } = this;
     const agreement = this.#agreement;
@@ -78,13 +78,13 @@ export class Gathering {
       const [near, far] = Line.pair();
       this.#accept(near);
       const own = takePart(node, far, node.setup.nodeId, () => Promise.resolve());
-      own.catch((error: unknown) => (error instanceof TakeoverRefused ? undefined : this.#close()));
+      own.catch((error: unknown) => (error instanceof TakeoverRejected ? undefined : this.#close()));
       const gathered = this.#gather().finally(() => this.#close());
       await Promise.allSettled([own, gathered]);
       await own; // this node's own error takes precedence
       await gathered;
     }
-    if (this.#end?.kind === "refused") throw new TakeoverRefused(this.#end.refusals);
+    if (this.#end?.kind === "refused") throw new TakeoverRejected(this.#end.refusals);
     if (this.#end !== null) await node.complete();
   }
 
@@ -92,8 +92,8 @@ export class Gathering {
     while (this.#end === null) {
       if (this.#isClosed || this.lookout.found !== null) return;
       const changes = this.#changes;
-      const refusals = await refusalsOf(this.#step());
-      if (refusals.length > 0) this.#refuse(refusals);
+      const rejections = await rejectionsOf(this.#step());
+      if (rejections.length > 0) this.#reject(rejections);
       if (changes === this.#changes) await this.#changed.wait(LOOK_MS);
     }
     await this.#inform();
@@ -145,12 +145,12 @@ export class Gathering {
     if (changes !== this.#changes || this.lookout.found !== null) return;
 
     const surveys = seats.map(({ survey }) => survey);
-    if (surveys.every(({ cluster }) => cluster === null)) refuseIfAny([noData(setup)]);
-    refuseIfAny(emptyBrokers(surveys));
+    if (surveys.every(({ cluster }) => cluster === null)) rejectIfAny([noData(setup)]);
+    rejectIfAny(emptyBrokers(surveys));
     const nowMs = Math.floor(world.clock.wallMs());
     const acceptLoss = seats.flatMap((seat) => seat.acceptLoss ?? []);
-    const { plan, refusals } = decidePlan(surveys, { without: options.without, acceptLoss, nowMs });
-    if (plan === null) throw new TakeoverRefused(refusals);
+    const { plan, rejections } = decidePlan(surveys, { without: options.without, acceptLoss, nowMs });
+    if (plan === null) throw new TakeoverRejected(rejections);
     this.#agreement = {
       id: world.random.uuid(),
       attempt: 1 + Math.max(nowMs, this.#agreement?.attempt ?? 0, ...seats.map(({ attempt }) => attempt)),
@@ -193,10 +193,10 @@ export class Gathering {
     }
   }
 
-  #refuse(refusals: readonly Refusal[]): void {
+  #reject(rejections: readonly Rejection[]): void {
     if (this.#end !== null || this.#isFounding) return;
     for (const id of this.#awaited()) this.#seen.add(id);
-    this.#endWith({ kind: "refused", nodeId: this.node.setup.nodeId, refusals });
+    this.#endWith({ kind: "refused", nodeId: this.node.setup.nodeId, refusals: rejections });
   }
 
   #endWith(end: End): void {
@@ -280,7 +280,7 @@ export class Gathering {
   #onLast(line: Line, message: Extract<Message, { kind: "done" | "refused" }>): void {
     this.#informed.add(message.nodeId);
     line.close();
-    if (message.kind === "refused") this.#refuse(ofNode(message.nodeId, message.refusals));
+    if (message.kind === "refused") this.#reject(ofNode(message.nodeId, message.refusals));
   }
 
   #onChange(): void {

@@ -17,12 +17,12 @@ import { writeEnds } from "../stored.js";
 import type { Voter } from "../types.js";
 import { directoryIdOf, type Agreement } from "./agreement.js";
 import { homeOf, type LocalNode } from "./local-node.js";
-import { refuse, refuseIfAny, refuseOtherCluster } from "./refusals.js";
+import { rejectTakeover, rejectIfAny, rejectOtherCluster } from "./rejections.js";
 import { imageOf } from "./running-cluster.js";
 
 const ASK_MS = 2_000;
 
-/** @param voters without this node. @throws TakeoverRefused */
+/** @param voters without this node. @throws TakeoverRejected */
 export async function joinRunning(
   node: LocalNode,
   hello: Hello,
@@ -30,7 +30,7 @@ export async function joinRunning(
 ): Promise<"taken-over" | "joined"> {
   const { world, setup, source, builtBy } = node;
   if (source.clusterId !== null && source.clusterId !== hello.clusterId)
-    refuseOtherCluster(source.clusterId, hello.nodeId, hello.clusterId);
+    rejectOtherCluster(source.clusterId, hello.nodeId, hello.clusterId);
   const isItsVoter = builtBy !== null && hello.directoryId === directoryIdOf(builtBy.id, hello.nodeId, "quorum");
   const image = isItsVoter || (builtBy === null && source.kind === "empty") ? null : await awaitImage(node, voters);
   if (isItsVoter || (builtBy !== null && image !== null && isFoundedBy(image, builtBy))) {
@@ -45,9 +45,9 @@ export async function joinRunning(
   }
   if ((image?.broker(setup.nodeId)?.directories.length ?? 0) > 0) {
     const message = `cluster ${hello.clusterId} is running Kontiki, and broker ${setup.nodeId} is registered with different log directories, so Kafka's files on this node are out of date. To roll back to Kafka, stop all nodes and run "kontiki takeover undo" on each. To continue with Kontiki, start this node on an empty volume, and keep the current volume: it has the only copy of any partition without another in-sync replica`;
-    refuse("already-running", message);
+    rejectTakeover("already-running", message);
   }
-  refuseIfAny([...source.refusals, ...(await stillRunning(world, setup)).refusals]);
+  rejectIfAny([...source.rejections, ...(await stillRunning(world, setup)).refusals]);
   await node.begin(hello.clusterId, null);
   await writeEnds(world.disk, homeOf(setup), []);
   await node.finish("done");

@@ -13,7 +13,7 @@ import { sealed, unsealed } from "../../../controller/raft/store/store-format.js
 import { concatBytes } from "../../../platform/base/bytes.js";
 import type { NodeId, Uuid } from "../../../platform/base/ids.js";
 import type { RpcEnd, RpcStream } from "../../../platform/world/rpc.js";
-import { TakeoverRefused, type NodeBuilt, type NodeSurvey, type Refusal } from "../types.js";
+import { TakeoverRejected, type NodeBuilt, type NodeSurvey, type Rejection } from "../types.js";
 import type { Agreement } from "./agreement.js";
 
 export const METHOD = "kontiki.takeover.v1.Takeover/Gather";
@@ -56,7 +56,7 @@ export type Message =
   | { readonly kind: "done"; readonly nodeId: NodeId }
   /** Another connection has claimed this node's id. If the node is alive to receive this, the id is duplicated. */
   | { readonly kind: "replaced"; readonly by: string }
-  | { readonly kind: "refused"; readonly nodeId: NodeId; readonly refusals: readonly Refusal[] };
+  | { readonly kind: "refused"; readonly nodeId: NodeId; readonly refusals: readonly Rejection[] };
 
 export class Line {
   /** Why the connection ended, or null while it is open. */
@@ -144,7 +144,7 @@ function* inParts(message: Message, maxBytes: number): Generator<Uint8Array> {
   if (bytes.length > maxBytes) {
     const sizes = `${Math.ceil(bytes.length / 2 ** 20)} MiB, but nodes exchange at most ${maxBytes / 2 ** 20} MiB`;
     const text = `the takeover's "${message.kind}" message is ${sizes}: delete topics or segments that are not needed, or use \`kontiki copy\``;
-    throw new TakeoverRefused([{ code: "too-large", message: text }]);
+    throw new TakeoverRejected([{ code: "too-large", message: text }]);
   }
   for (let at = 0; at < bytes.length; at += PART_BYTES) {
     const mark = at + PART_BYTES < bytes.length ? MORE : LAST;

@@ -20,11 +20,11 @@ import { buildFolder } from "../logs/build-folder.js";
 import { allFolders, newRecord, writeRecord } from "../record.js";
 import { filesStamp, stillRunning } from "../still-running.js";
 import { PLAN_FILE, readPlan, removePlan, writeEnds, writePlan, type StoredPlan } from "../stored.js";
-import type { NodeBuilt, Refusal, TakeoverSetup } from "../types.js";
+import type { NodeBuilt, Rejection, TakeoverSetup } from "../types.js";
 import { directoryIdOf, type Agreement } from "./agreement.js";
 import { joinQuorum } from "./found-quorum.js";
 import type { TakeoverOptions } from "./options.js";
-import { refuse, refuseIfAny } from "./refusals.js";
+import { rejectTakeover, rejectIfAny } from "./rejections.js";
 import { surveyNode, type LocalSurvey, type Source } from "./survey-node.js";
 
 /** Warns anyone who starts Kafka by mistake and sees its error about the unexpected `kontiki` directory. */
@@ -71,11 +71,11 @@ export class LocalNode {
     this.stored = await readPlan(this.world.disk, homeOf(this.setup));
   }
 
-  /** Scans the node on first use, and caches the result. @throws TakeoverRefused for problems on this node */
+  /** Scans the node on first use, and caches the result. @throws TakeoverRejected for problems on this node */
   async survey(): Promise<LocalSurvey> {
     const { world, setup, options, source } = this;
     const local = await (this.#survey ??= surveyNode(world, setup, { ...options, source }));
-    refuseIfAny([...local.survey.refusals, ...(await occupiedFolders(world, setup, this.record))]);
+    rejectIfAny([...local.survey.refusals, ...(await occupiedFolders(world, setup, this.record))]);
     return local;
   }
 
@@ -104,7 +104,7 @@ export class LocalNode {
   /** The final check, before the cluster is bootstrapped, that Kafka is stopped and its files are unchanged. */
   async confirm(): Promise<void> {
     const { world, setup, source } = this;
-    if (source.kind === "kafka") refuseIfAny((await stillRunning(world, withoutControllerListeners(setup))).refusals);
+    if (source.kind === "kafka") rejectIfAny((await stillRunning(world, withoutControllerListeners(setup))).refusals);
     await this.checkUnchanged((await this.survey()).stamp);
   }
 
@@ -112,7 +112,7 @@ export class LocalNode {
     if ((await filesStamp(this.world.disk, this.setup)) === stamp) return;
     const message =
       "Kafka's files have changed since they were read: prevent Kafka from restarting, and run the takeover again on every node";
-    refuse("kafka-ran", message);
+    rejectTakeover("kafka-ran", message);
   }
 
   /** Call once the cluster has been bootstrapped with the plan that this node built from. */
@@ -126,7 +126,7 @@ export class LocalNode {
     if ((await filesStamp(this.world.disk, this.setup)) === this.stored.stamp) return;
     const message =
       'Kafka\'s files have changed since the new cluster was bootstrapped from them, so the new cluster may lack records: stop all nodes, run "kontiki takeover undo" on each, and repeat the takeover';
-    refuse("kafka-ran", message);
+    rejectTakeover("kafka-ran", message);
   }
 
   /**
@@ -136,7 +136,7 @@ export class LocalNode {
   async begin(clusterId: string, stored: StoredPlan | null): Promise<void> {
     const { world, setup } = this;
     const { disk } = world;
-    refuseIfAny(await occupiedFolders(world, setup, this.record));
+    rejectIfAny(await occupiedFolders(world, setup, this.record));
     await this.#lock();
     const isAlone = stored?.agreement.nodes.length === 1;
     const settledLosses = stored?.agreement.plan.settledLosses;
@@ -216,7 +216,7 @@ export class LocalNode {
       await makeDirectoryDurably(disk, into);
       const lock = await disk.lock(`${into}/.lock`);
       if (lock === null)
-        refuse(
+        rejectTakeover(
           "in-use",
           `${into} is in use by another takeover, or by a node: wait for that process to exit, or stop it`,
         );
@@ -239,17 +239,17 @@ export async function occupiedFolders(
   world: World,
   setup: TakeoverSetup,
   record: TakenOver | null,
-): Promise<readonly Refusal[]> {
-  const refusals = [];
+): Promise<readonly Rejection[]> {
+  const rejections = [];
   for (const { into } of allFolders(setup)) {
     const names = (await world.disk.list(into, (name) => !isOwnFile(name))).map(({ name }) => name);
     const isBegun = record !== null && (await world.disk.exists(`${into}/${TAKEOVER_FILE}`));
     const hasRun = names.includes("boot-id") || ((await readIdentity(world, `${into}/quorum`))?.starts ?? 0) > 0;
     if (names.length === 0 || (isBegun && !hasRun)) continue;
     const message = `${into} is not empty, and may contain the data of a node that ran there: move the directory elsewhere if it is not needed`;
-    refusals.push({ code: "folder-not-empty", message });
+    rejections.push({ code: "folder-not-empty", message });
   }
-  return refusals;
+  return rejections;
 }
 
 /** Excludes controller listeners and any listener on the voter's port, where the takeover may now be listening. */

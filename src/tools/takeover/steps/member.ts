@@ -4,10 +4,10 @@ import { missingNodesText } from "../../../platform/world/missing-nodes.js";
 import { within } from "../../../platform/world/within.js";
 import { lostStarts } from "../ending/log-starts.js";
 import { readEnds } from "../stored.js";
-import { TakeoverRefused, type NodeSurvey, type Refusal, type Voter } from "../types.js";
+import { TakeoverRejected, type NodeSurvey, type Rejection, type Voter } from "../types.js";
 import { Line, METHOD, TELL_MS, type Greeting, type Message } from "./line.js";
 import { homeOf, type LocalNode } from "./local-node.js";
-import { refusalsOf, refuse, refuseIfAny, refuseOtherCluster } from "./refusals.js";
+import { rejectionsOf, rejectTakeover, rejectIfAny, rejectOtherCluster } from "./rejections.js";
 import type { Lookout } from "./running-cluster.js";
 
 const RETRY_MS = 200;
@@ -16,13 +16,13 @@ const GREETING_MAX_MS = 10_000;
 /** The result of a connection: the node is done, must wait for the cluster to start, or must reconnect. */
 type Ending = "founded" | "late" | "broken";
 
-/** Reconnects until the takeover is complete, or the cluster is found to be running. @throws TakeoverRefused */
+/** Reconnects until the takeover is complete, or the cluster is found to be running. @throws TakeoverRejected */
 export async function followFounder(node: LocalNode, founder: Voter, lookout: Lookout): Promise<void> {
   const { clock, rpc } = node.world;
-  const refusals = node.builtBy === null ? await refusalsOf(node.survey()) : [];
+  const rejections = node.builtBy === null ? await rejectionsOf(node.survey()) : [];
   const tellUntilMs = clock.nowMs() + TELL_MS;
   while (lookout.found === null) {
-    if (clock.nowMs() > tellUntilMs) refuseIfAny(refusals);
+    if (clock.nowMs() > tellUntilMs) rejectIfAny(rejections);
     const line = Line.over(rpc.open(founder, METHOD));
     const ending = await takePart(node, line, founder.id, () => node.complete());
     if (ending === "founded") return;
@@ -35,7 +35,7 @@ export async function followFounder(node: LocalNode, founder: Voter, lookout: Lo
       );
     else if (node.builtBy !== null)
       node.sayWaiting(`waiting for ${absent}: run the takeover there, or start that node if its takeover is complete`);
-    else if (refusals.length === 0) node.sayWaiting(`waiting for the takeover on ${absent}${hint}`);
+    else if (rejections.length === 0) node.sayWaiting(`waiting for the takeover on ${absent}${hint}`);
     await clock.sleep(RETRY_MS);
   }
 }
@@ -43,7 +43,7 @@ export async function followFounder(node: LocalNode, founder: Voter, lookout: Lo
 /**
  * Runs one session with the coordinator, and then closes the connection.
  * @param onFounded runs before this node reports completion to the coordinator
- * @throws TakeoverRefused
+ * @throws TakeoverRejected
  */
 export async function takePart(
   node: LocalNode,
@@ -61,26 +61,26 @@ export async function takePart(
     const greeting = await within(clock, GREETING_MAX_MS, line.next(), null);
     if (greeting?.kind !== "greeting") return "broken";
     const ending = await converse(node, line, greeting, founder).catch(async (error: unknown) => {
-      if (error instanceof TakeoverRefused) await sayLast({ kind: "refused", nodeId, refusals: error.refusals });
+      if (error instanceof TakeoverRejected) await sayLast({ kind: "refused", nodeId, refusals: error.refusals });
       throw error;
     });
     if (ending === "late" || ending === "broken") return ending;
     if (ending === "founded") await onFounded();
     await sayLast({ kind: "done", nodeId });
     if (ending === "founded") return ending;
-    throw new TakeoverRefused(ending);
+    throw new TakeoverRejected(ending);
   } finally {
     line.close();
   }
 }
 
-/** @returns the coordinator's rejections, if any @throws TakeoverRefused with this node's own rejections */
+/** @returns the coordinator's rejections, if any @throws TakeoverRejected with this node's own rejections */
 async function converse(
   node: LocalNode,
   line: Line,
   greeting: Greeting,
   founder: NodeId,
-): Promise<Ending | readonly Refusal[]> {
+): Promise<Ending | readonly Rejection[]> {
   checkFounder(node, greeting, founder);
   if (greeting.founded !== null) return greeting.founded === node.builtBy?.id ? "founded" : "late";
   if (greeting.without.includes(node.setup.nodeId)) return "late";
@@ -106,7 +106,7 @@ async function converse(
       case "founded":
         return message.agreementId === node.builtBy?.id ? "founded" : "late";
       case "replaced":
-        return refuse(
+        return rejectTakeover(
           "duplicate-node",
           `another node with the id ${node.setup.nodeId} has connected from ${message.by}: run one takeover for each node, with the settings that Kafka used on that node`,
         );
@@ -125,18 +125,18 @@ async function checkLogStarts({ world, setup }: LocalNode, { folders }: NodeSurv
   if (folders.every((folder) => lostStarts(folder, ends).size === 0)) return;
   const message =
     'a failed start of Kafka has erased its log start offsets, so deleted records would reappear: run "kontiki takeover undo" on every node to restore the offsets, and repeat the takeover';
-  refuse("log-starts-lost", message);
+  rejectTakeover("log-starts-lost", message);
 }
 
 function checkFounder({ setup, options, source }: LocalNode, greeting: Greeting, founder: NodeId): void {
   if (greeting.nodeId !== founder) {
     const message = `node ${greeting.nodeId} responds at the address of node ${founder}: configure the same voters on all nodes`;
-    refuse("other-founder", message);
+    rejectTakeover("other-founder", message);
   }
   if (greeting.build !== options.build) {
     const message = `node ${founder} runs Kontiki ${greeting.build}, but node ${setup.nodeId} runs ${options.build}: use the same version on all nodes for the takeover`;
-    refuse("other-version", message);
+    rejectTakeover("other-version", message);
   }
   if (greeting.clusterId !== null && source.clusterId !== null && greeting.clusterId !== source.clusterId)
-    refuseOtherCluster(source.clusterId, founder, greeting.clusterId);
+    rejectOtherCluster(source.clusterId, founder, greeting.clusterId);
 }

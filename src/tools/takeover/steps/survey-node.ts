@@ -10,21 +10,21 @@ import { readKraft } from "../kraft/read-kraft.js";
 import { downtimeNote } from "../logs/downtime.js";
 import type { SurveyOptions } from "../logs/log-walk.js";
 import { expectedNeeds, spaceFindings } from "../logs/room.js";
-import { refusalsAcross, surveyFolder, type SurveyedFolder } from "../logs/survey-folder.js";
+import { rejectionsAcross, surveyFolder, type SurveyedFolder } from "../logs/survey-folder.js";
 import { brokersWithReplicas } from "../plan/metadata-copy.js";
 import { surveySettings } from "../plan/survey-settings.js";
 import { allFolders, readRecord, readText } from "../record.js";
 import { votersText } from "../settings/new-quorum.js";
 import { filesStamp, stillRunning } from "../still-running.js";
 import {
-  TakeoverRefused,
+  TakeoverRejected,
   type Findings,
   type KafkaCluster,
   type NodeSurvey,
-  type Refusal,
+  type Rejection,
   type TakeoverSetup,
 } from "../types.js";
-import { kontikiFolderRefusals } from "../zookeeper/kontiki-folder.js";
+import { kontikiDirectoryRejections } from "../zookeeper/kontiki-folder.js";
 import { readZooKeeper } from "../zookeeper/read-zookeeper.js";
 import { withoutChangedTopics } from "./changed-topics.js";
 import { pack } from "./line.js";
@@ -35,7 +35,7 @@ export interface Source {
   /** "ours" means that the directories belong to a Kontiki node that needs no takeover. */
   readonly kind: "kafka" | "empty" | "ours";
   readonly clusterId: string | null;
-  readonly refusals: readonly Refusal[];
+  readonly rejections: readonly Rejection[];
 }
 
 export interface LocalSurvey {
@@ -64,11 +64,11 @@ export async function lookAtSource(disk: Disk, setup: TakeoverSetup): Promise<So
   const clusterId = formatted.find((folder) => folder.clusterId !== null)?.clusterId ?? null;
   const hasQuorum = folders.some(({ names }) => names.includes("quorum"));
   const isOurs = hasQuorum || (formatted.length > 0 && setup.origin !== "kontiki-zookeeper");
-  if (isOurs && !folders.some(isKafkas)) return { kind: "ours", clusterId, refusals: [] };
+  if (isOurs && !folders.some(isKafkas)) return { kind: "ours", clusterId, rejections: [] };
   const hasLogs = folders.some(({ names }) => names.some((name) => /-\d+$/.test(name)));
-  if (formatted.length === 0 && !hasLogs) return { kind: "empty", clusterId, refusals: [] };
+  if (formatted.length === 0 && !hasLogs) return { kind: "empty", clusterId, rejections: [] };
 
-  const refusals = folders.flatMap(({ path, meta, owner, clusterId: its }): Refusal[] => {
+  const rejections = folders.flatMap(({ path, meta, owner, clusterId: its }): Rejection[] => {
     if (meta === null) {
       const message = `${path} has no ${META_PROPERTIES}: mount its disk, or restore that file. If the disk is lost or Kafka never used it, remove the directory from the settings`;
       return [{ code: "folder-missing", message }];
@@ -81,7 +81,7 @@ export async function lookAtSource(disk: Disk, setup: TakeoverSetup): Promise<So
     const message = `${path} belongs to cluster ${its}, but another directory of this node belongs to ${String(clusterId)}: use the settings that Kafka used with these directories`;
     return [{ code: "other-cluster", message }];
   });
-  return { kind: "kafka", clusterId, refusals };
+  return { kind: "kafka", clusterId, rejections };
 }
 
 /** Stops at the first node-level rejection, except in a dry run, which reports as much as possible. */
@@ -93,26 +93,26 @@ export async function surveyNode(
   const { source, isDryRun = false } = options;
   const hasData = source.kind === "kafka";
   const running = hasData ? await stillRunning(world, setup) : { refusals: [], notes: [] };
-  const refusals = [...running.refusals, ...source.refusals];
-  const goesOn = () => hasData && (isDryRun || refusals.length === 0);
+  const rejections = [...running.refusals, ...source.rejections];
+  const goesOn = () => hasData && (isDryRun || rejections.length === 0);
   const attempt = async <T>(read: () => Promise<T>): Promise<T | null> => {
     try {
       return goesOn() ? await read() : null;
     } catch (error) {
-      if (!(error instanceof TakeoverRefused)) throw error;
-      refusals.push(...error.refusals);
+      if (!(error instanceof TakeoverRejected)) throw error;
+      rejections.push(...error.refusals);
       return null;
     }
   };
 
   const stamp = await filesStamp(world.disk, setup);
   const cluster = await attempt(() => readCluster(world, setup, options));
-  if (cluster !== null) refusals.push(...unnamedVoters(setup, cluster, options.without));
+  if (cluster !== null) rejections.push(...unnamedVoters(setup, cluster, options.without));
   // The takeover is downtime for clients, so only a dry run reads every batch.
   const how: SurveyOptions = { depth: isDryRun ? "full" : "quick", isRunning: running.refusals.length > 0 };
   const folders = (await attempt(() => surveyFolders(world, setup, options, how))) ?? [];
   const disks = await folderFindings(world, setup, folders, how);
-  refusals.push(...disks.refusals);
+  rejections.push(...disks.refusals);
   const survey: NodeSurvey = {
     nodeId: setup.nodeId,
     roles: setup.roles,
@@ -123,7 +123,7 @@ export async function surveyNode(
     cluster,
     settings: surveySettings(setup.kafkaSettings, options.nodeSettings),
     folders: folders.map(({ found }) => found.survey),
-    refusals,
+    refusals: rejections,
     notes: [...running.notes, ...disks.notes],
   };
   const later =
@@ -148,7 +148,7 @@ function readCluster(
 }
 
 /** Without configured voters, each broker would bootstrap its own quorum and wait for the others. */
-function unnamedVoters(setup: TakeoverSetup, cluster: KafkaCluster, without: readonly NodeId[]): readonly Refusal[] {
+function unnamedVoters(setup: TakeoverSetup, cluster: KafkaCluster, without: readonly NodeId[]): readonly Rejection[] {
   const brokers = brokersWithReplicas(cluster).filter((id) => !without.includes(id));
   if (setup.isQuorumAssumed !== true || brokers.every((id) => id === setup.nodeId)) return [];
   const message = `the cluster has ${named("broker", brokers)}, so you must choose its new controllers: on every node, pass --voters id@host:port,... with three of the brokers and a free port on each (in a container: KAFKA_CONTROLLER_QUORUM_VOTERS)`;
@@ -176,20 +176,21 @@ async function folderFindings(
   { depth, isRunning = false }: SurveyOptions,
 ): Promise<Findings> {
   const directories = [];
-  const refusals = [...refusalsAcross(folders.map(({ found }) => found))];
+  const rejections = [...rejectionsAcross(folders.map(({ found }) => found))];
   // Files from an earlier run still use disk space. The build deletes them and then checks the space itself.
   const isBegun = (await readRecord(world.disk, setup)) !== null;
   for (const { found, into } of folders) {
     directories.push({ into, needs: await expectedNeeds(world.disk, found, into) });
-    if (setup.origin === "kontiki-zookeeper") refusals.push(...(await kontikiFolderRefusals(world, found.survey.path)));
+    if (setup.origin === "kontiki-zookeeper")
+      rejections.push(...(await kontikiDirectoryRejections(world, found.survey.path)));
   }
   const space = await spaceFindings(world.disk, directories);
-  if (!isBegun) refusals.push(...space.refusals);
+  if (!isBegun) rejections.push(...space.refusals);
   const notes = [...space.notes];
   const allNeeds = directories.map(({ needs }) => needs);
   const logs = folders.flatMap(({ found }) => found.logs);
   if (depth === "full" && folders.length > 0) notes.push(downtimeNote(logs, allNeeds, isRunning));
-  return { refusals, notes };
+  return { refusals: rejections, notes };
 }
 
 /** `stamp` represents the logs. `rank` is excluded, because each read of a running ZooKeeper raises the zxid. */

@@ -2,13 +2,13 @@
 import * as paths from "../../../controller/zookeeper/coordination/paths.js";
 import { counted } from "../../../platform/base/counted.js";
 import { nodeId } from "../../../platform/base/ids.js";
-import type { KafkaCluster, Origin, Refusal } from "../types.js";
+import type { KafkaCluster, Origin, Rejection } from "../types.js";
 import { WARNING } from "../warnings.js";
 import { JsonNode, unreadable } from "./json.js";
 import { ACL_TREES, CONFIG_FOLDERS, readKafkaKept } from "./kafka-kept.js";
 import { readFeatureLevel, readKontikiKept } from "./kontiki-kept.js";
 import { readTopics } from "./topics.js";
-import { childrenOf, find, refuse, type Znode, type ZnodeTree } from "./tree.js";
+import { childrenOf, find, rejectTakeover, type Znode, type ZnodeTree } from "./tree.js";
 
 const MIGRATION = "/migration";
 const REASSIGNMENTS = "/admin/reassign_partitions";
@@ -36,15 +36,15 @@ export interface Expected {
   readonly where: string;
 }
 
-/** @throws TakeoverRefused if the tree has no cluster of the expected kind, or cannot be parsed */
+/** @throws TakeoverRejected if the tree has no cluster of the expected kind, or cannot be parsed */
 export function clusterOf(tree: ZnodeTree, { origin, deletesTopics, where }: Expected): KafkaCluster {
   const { root } = tree;
   const id = root === null ? null : find(root, paths.CLUSTER_ID);
   if (root === null || id === null)
-    refuse("no-cluster", `no cluster was found in ${where}: check zookeeper.connect and its chroot`);
+    rejectTakeover("no-cluster", `no cluster was found in ${where}: check zookeeper.connect and its chroot`);
   const isKontiki = find(root, paths.REGISTRATIONS) !== null;
   if (isKontiki !== (origin === "kontiki-zookeeper"))
-    refuse(
+    rejectTakeover(
       "other-origin",
       isKontiki
         ? `the cluster in ${where} is a Kontiki cluster: use the settings that it ran with, which include kontiki.coordination=zookeeper`
@@ -100,7 +100,7 @@ function readNextProducerId(root: Znode): bigint {
   return BigInt(JsonNode.of(paths.PRODUCER_IDS, node).matching("block_end", /^\d+$/)) + 1n;
 }
 
-function running(root: Znode, isKontiki: boolean): Refusal[] {
+function running(root: Znode, isKontiki: boolean): Rejection[] {
   const ids = readBrokers(root, paths.BROKERS).map(({ id }) => id);
   if (ids.length === 0) return [];
   const who = ids.length === 1 ? `broker ${ids.join()} is` : `brokers ${ids.join(", ")} are`;
@@ -109,7 +109,7 @@ function running(root: Znode, isKontiki: boolean): Refusal[] {
 }
 
 /** The znodes are the same during and after a KRaft migration. Only the KRaft log shows whether it has finished. */
-function migration(root: Znode): Refusal[] {
+function migration(root: Znode): Rejection[] {
   const node = find(root, paths.CONTROLLER);
   const controller = node === null ? null : JsonNode.of(paths.CONTROLLER, node);
   const isClaimed = controller?.has("kraftControllerEpoch") === true && controller.int("kraftControllerEpoch") >= 0;
@@ -120,7 +120,7 @@ function migration(root: Znode): Refusal[] {
 }
 
 /** Detects a legacy reassignment request, which topic znodes do not show until the controller has started it. */
-function reassignment(root: Znode): Refusal[] {
+function reassignment(root: Znode): Rejection[] {
   const node = find(root, REASSIGNMENTS);
   const moves = node === null ? [] : JsonNode.of(REASSIGNMENTS, node).objects("partitions");
   if (moves.length === 0) return [];

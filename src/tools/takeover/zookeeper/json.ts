@@ -1,9 +1,9 @@
 /** Parses and validates the JSON in znodes. Messages never quote a znode, because some contain credentials. */
 import { type NodeId, nodeId } from "../../../platform/base/ids.js";
 import type { Values } from "../types.js";
-import { refuse, type Znode } from "./tree.js";
+import { rejectTakeover, type Znode } from "./tree.js";
 
-/** Each method throws TakeoverRefused if the znode does not have the expected form. */
+/** Each method throws TakeoverRejected if the znode does not have the expected form. */
 export class JsonNode {
   private constructor(
     readonly path: string,
@@ -69,7 +69,7 @@ export class JsonNode {
 }
 
 export function unreadable(path: string, what: string): never {
-  return refuse(
+  return rejectTakeover(
     "unknown-znode",
     `${path} in ZooKeeper is not in Apache Kafka's format (invalid ${what}): correct that znode, or migrate this cluster with kontiki copy`,
   );

@@ -23,7 +23,7 @@ interface Reading {
   readonly notes: string[];
 }
 
-/** @param topics the migrated topics; settings of other topics are leftovers @throws TakeoverRefused */
+/** @param topics the migrated topics; settings of other topics are leftovers @throws TakeoverRejected */
 export function readKafkaKept(
   root: Znode,
   topics: ReadonlySet<string>,

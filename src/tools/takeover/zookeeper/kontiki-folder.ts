@@ -5,12 +5,12 @@
 import { CLEAN_SHUTDOWN, JOURNAL_HALVES, SYNC_FAILED, UNSYNCED } from "../../../broker/log/files/file-names.js";
 import { logFolders } from "../../../broker/log/directory/unrecovered.js";
 import type { World } from "../../../platform/world/world.js";
-import type { Refusal } from "../types.js";
+import type { Rejection } from "../types.js";
 
 /** Files that indicate pending recovery. Startup deletes each once the segments are complete. */
 const UNSETTLED: readonly string[] = [...JOURNAL_HALVES, SYNC_FAILED, UNSYNCED];
 
-export async function kontikiFolderRefusals({ disk }: Pick<World, "disk">, path: string): Promise<Refusal[]> {
+export async function kontikiDirectoryRejections({ disk }: Pick<World, "disk">, path: string): Promise<Rejection[]> {
   const has = async (folder: string, names: readonly string[]) =>
     (await disk.list(folder, (name) => names.includes(name))).length > 0;
   let isSettled = (await has(path, [CLEAN_SHUTDOWN])) && !(await has(path, UNSETTLED));

@@ -3,9 +3,9 @@ import { FEATURE_LEVEL } from "../../../controller/metadata/records.js";
 import * as paths from "../../../controller/zookeeper/coordination/paths.js";
 import type { Kept } from "../types.js";
 import { JsonNode } from "./json.js";
-import { childrenOf, find, refuse, type Znode } from "./tree.js";
+import { childrenOf, find, rejectTakeover, type Znode } from "./tree.js";
 
-/** @param topics the migrated topics; settings of other topics are leftovers @throws TakeoverRefused */
+/** @param topics the migrated topics; settings of other topics are leftovers @throws TakeoverRejected */
 export function readKontikiKept(root: Znode, topics: ReadonlySet<string>): Kept[] {
   return paths.CONFIG_TYPES.flatMap((type) =>
     childrenOf(root, paths.configFolder(type)).flatMap(([nodeName, node]): Kept[] => {
@@ -17,17 +17,17 @@ export function readKontikiKept(root: Znode, topics: ReadonlySet<string>): Kept[
   );
 }
 
-/** @throws TakeoverRefused */
+/** @throws TakeoverRejected */
 export function readFeatureLevel(root: Znode): number {
   const node = find(root, paths.OWN);
   if (node === null)
-    refuse(
+    rejectTakeover(
       "no-cluster",
       "this cluster has never had a controller, so it has nothing to take over: start a new cluster",
     );
   const level = JsonNode.of(paths.OWN, node).int("feature_level");
   if (level > FEATURE_LEVEL)
-    refuse(
+    rejectTakeover(
       "feature-level",
       `the cluster is at feature level ${level}, but this version supports at most ${FEATURE_LEVEL}: run the takeover with the version that the cluster was running`,
     );

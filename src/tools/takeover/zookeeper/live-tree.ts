@@ -4,7 +4,7 @@ import type { ZooKeeperConfig } from "../../../controller/zookeeper/client/sessi
 import { BROKERS } from "../../../controller/zookeeper/coordination/paths.js";
 import { whileProgressing } from "../../../platform/world/while-progressing.js";
 import type { World } from "../../../platform/world/world.js";
-import { insert, refuse, znode, type Znode, type ZnodeTree } from "./tree.js";
+import { insert, rejectTakeover, znode, type Znode, type ZnodeTree } from "./tree.js";
 
 export const USE_FILES =
   "specify ZooKeeper's files with --zookeeper-data DIR (its dataDir, and its dataLogDir if it has one)";
@@ -22,7 +22,7 @@ export interface LiveReading extends Pick<ZooKeeperConfig, "servers" | "chroot">
   readonly waitMs: number;
 }
 
-/** @throws TakeoverRefused */
+/** @throws TakeoverRejected */
 export async function readLiveTree(world: World, reading: LiveReading): Promise<ZnodeTree> {
   const { servers, chroot } = reading;
   const client = connectZooKeeper(world, { servers, chroot, sessionMs: SESSION_MS, inFlightMax: AT_ONCE });
@@ -96,7 +96,7 @@ class TreeReader {
       });
       const answers = await whileProgressing(clock, ANSWER_MS, () => answeredMs, Promise.all(asked));
       if (answers === null)
-        refuse(
+        rejectTakeover(
           "zookeeper-unreachable",
           `${this.client.awaits ?? "ZooKeeper is not responding"}. Start ZooKeeper. Alternatively, or if it requires TLS or SASL, ${USE_FILES}`,
         );
@@ -105,9 +105,12 @@ class TreeReader {
           found.push({ path, value: answer.value });
           if (answer.zxid > this.zxid) this.zxid = answer.zxid;
         } else if (answer.error === "no-auth")
-          refuse("zookeeper-closed", `${this.chroot}${path} in ZooKeeper is readable only by Kafka: ${USE_FILES}`);
+          rejectTakeover(
+            "zookeeper-closed",
+            `${this.chroot}${path} in ZooKeeper is readable only by Kafka: ${USE_FILES}`,
+          );
         else if (answer.error !== "no-node")
-          refuse(
+          rejectTakeover(
             "zookeeper-unreachable",
             `ZooKeeper returned ${answer.error} for ${this.chroot}${path}. Try again. Alternatively, or if ZooKeeper requires SASL, ${USE_FILES}`,
           );

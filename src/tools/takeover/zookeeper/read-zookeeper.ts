@@ -11,7 +11,7 @@ import type { KafkaCluster, Origin, Values } from "../types.js";
 import { clusterOf, WANTED } from "./cluster.js";
 import { readLiveTree, USE_FILES } from "./live-tree.js";
 import { readStoredTree } from "./stored-tree.js";
-import { refuse } from "./tree.js";
+import { rejectTakeover } from "./tree.js";
 
 const KAFKA_SESSION_MS = 18_000;
 /** ZooKeeper rounds session expiry up to the next tick, and the minimum session timeout is two ticks. */
@@ -27,13 +27,14 @@ export interface ZooKeeperSource {
   readonly waitsForSessions?: boolean;
 }
 
-/** @throws TakeoverRefused if no cluster can be read; other rejections are in the result */
+/** @throws TakeoverRejected if no cluster can be read; other rejections are in the result */
 export async function readZooKeeper(world: World, source: ZooKeeperSource): Promise<KafkaCluster> {
   const { origin, settings, data = [] } = source;
   const flag = (name: string) => settings[name]?.trim().toLowerCase();
   const address = settings["zookeeper.connect"] ?? "";
   const connect = readConnectString(address);
-  if ("wrong" in connect) refuse("zookeeper-connect", `zookeeper.connect cannot be used, since ${connect.wrong}`);
+  if ("wrong" in connect)
+    rejectTakeover("zookeeper-connect", `zookeeper.connect cannot be used, since ${connect.wrong}`);
   const expected = { origin, deletesTopics: flag("delete.topic.enable") !== "false" };
 
   if (data.length > 0) {
@@ -44,7 +45,7 @@ export async function readZooKeeper(world: World, source: ZooKeeperSource): Prom
     });
   }
   if (flag("zookeeper.ssl.client.enable") === "true")
-    refuse(
+    rejectTakeover(
       "zookeeper-closed",
       `Kafka connects to ZooKeeper over TLS, which the takeover does not support: ${USE_FILES}`,
     );

@@ -8,7 +8,7 @@ import type { World } from "../../../platform/world/world.js";
 import { CodecError, decompress } from "../../../protocol/records/codecs.js";
 import { decodeLog, type TreeChange } from "./log-file.js";
 import { decodeSnapshot, type Snapshot } from "./snapshot-file.js";
-import { find, insert, refuse, remove, znode, type ZnodeTree } from "./tree.js";
+import { find, insert, rejectTakeover, remove, znode, type ZnodeTree } from "./tree.js";
 
 const FILE_NAME = /^(snapshot|log)\.([0-9a-f]{1,16})(\.gz|\.snappy)?$/;
 /** The subdirectories to search. Container images keep `data` and `log` or `datalog` in one volume. */
@@ -23,7 +23,7 @@ interface StoredFile {
   readonly zxid: bigint;
 }
 
-/** @param folders `dataDir` and `dataLogDir` of one server, in any order @throws TakeoverRefused */
+/** @param folders `dataDir` and `dataLogDir` of one server, in any order @throws TakeoverRejected */
 export async function readStoredTree(
   { disk, clock }: Pick<World, "disk" | "clock">,
   folders: readonly string[],
@@ -43,7 +43,7 @@ export async function readStoredTree(
         logged = transaction.zxid;
         if (logged <= start) continue;
         if (!follows(logged, zxid))
-          refuse(
+          rejectTakeover(
             "zookeeper-files",
             `${path} continues with transaction ${hex(logged)}, but the preceding files end with ${hex(zxid)}: pass both dataDir and dataLogDir of one server to --zookeeper-data. If the server has no other files, ${OTHER_WAY}`,
           );
@@ -52,14 +52,14 @@ export async function readStoredTree(
       }
     } catch (error) {
       if (error instanceof JuteError)
-        refuse("zookeeper-files", `${path} cannot be read (${error.message}): ${OTHER_WAY}`);
+        rejectTakeover("zookeeper-files", `${path} cannot be read (${error.message}): ${OTHER_WAY}`);
       throw error;
     }
     await clock.yield();
   }
   // Even an incomplete snapshot proves that the log reached its zxid.
   if (logged < (snapshots.at(-1)?.zxid ?? 0n))
-    refuse(
+    rejectTakeover(
       "zookeeper-files",
       `${folders.join(" and ")} ${folders.length === 1 ? "lacks" : "lack"} ZooKeeper's newest transaction logs: specify its dataLogDir too, as in --zookeeper-data DATA_DIR,DATA_LOG_DIR. If the server has no dataLogDir, ${OTHER_WAY}`,
     );
@@ -79,7 +79,7 @@ async function listFiles(disk: Disk, folders: readonly string[]): Promise<Stored
       }
     }
     if (count === 0)
-      refuse(
+      rejectTakeover(
         "zookeeper-files",
         `${folder} contains no Apache ZooKeeper files: set --zookeeper-data to the directory that contains version-2. The files of "kontiki zookeeper" are not supported: start that server, and omit the option`,
       );
@@ -110,7 +110,7 @@ function unpacked(path: string, bytes: Uint8Array): Uint8Array | null {
 async function read(disk: Disk, path: string): Promise<Uint8Array> {
   return (
     (await disk.readFile(path)) ??
-    refuse("zookeeper-files", `${path} was removed during the takeover: stop ZooKeeper first`)
+    rejectTakeover("zookeeper-files", `${path} was removed during the takeover: stop ZooKeeper first`)
   );
 }
 

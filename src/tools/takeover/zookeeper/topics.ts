@@ -14,7 +14,7 @@ const KNOWN: ReadonlySet<string> = new Set([
 ]);
 const NEWEST_VERSION = 3;
 
-/** @throws TakeoverRefused */
+/** @throws TakeoverRejected */
 export function readTopics(root: Znode, deleted: ReadonlySet<string>): KafkaTopic[] {
   return childrenOf(root, TOPICS)
     .filter(([name]) => !deleted.has(name))

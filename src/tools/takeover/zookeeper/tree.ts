@@ -1,5 +1,5 @@
 /** An in-memory copy of ZooKeeper's tree, from a running server or from its files. */
-import { TakeoverRefused } from "../types.js";
+import { TakeoverRejected } from "../types.js";
 
 export interface Znode {
   data: Uint8Array;
@@ -52,6 +52,6 @@ function placeOf(root: Znode, path: string) {
   return { siblings: find(root, path.slice(0, slash))?.children, name: path.slice(slash + 1) };
 }
 
-export function refuse(code: string, message: string): never {
-  throw new TakeoverRefused([{ code, message }]);
+export function rejectTakeover(code: string, message: string): never {
+  throw new TakeoverRejected([{ code, message }]);
 }

@@ -35,7 +35,7 @@ class Door {
 
   /** @returns how it leaves, or the setting that keeps it out */
   come(host: string, { listener = "CLIENT", name = host, busy = false } = {}): string | (() => void) {
-    const refusal = this.limits.refusal(listener, host);
+    const refusal = this.limits.checkNewConnection(listener, host);
     if (refusal !== null) return refusal;
     const connection: LimitedConnection = {
       busy,

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { AuthenticationCounts } from "../../../../src/broker/server/sasl/authentication-counts.js";
 import { Gate, PROOF_MS } from "../../../../src/broker/server/sasl/gate.js";
-import { NOTHING, refuse, type Exchange } from "../../../../src/protocol/security/sasl/exchange.js";
+import { NOTHING, reject, type Exchange } from "../../../../src/protocol/security/sasl/exchange.js";
 import type { Clock, Timer } from "../../../../src/platform/world/clock.js";
 
 const [PRODUCE, HANDSHAKE, API_VERSIONS, AUTHENTICATE] = [0, 17, 18, 36];
@@ -35,12 +35,12 @@ function named(untilMs: (text: string) => number | null): Exchange {
   return {
     take: (token) => {
       const [user = "", lifeMs = ""] = Buffer.from(token).toString().split("/");
-      if (user === "wrong") return refuse("wrong password", user);
+      if (user === "wrong") return reject("wrong password", user);
       if (user === "lost")
         return { do: "challenge", token: NOTHING, lost: { user: null, reason: "the token has expired" } };
       return { do: "accept", user, token: NOTHING, untilMs: untilMs(lifeMs) };
     },
-    judged: () => refuse("no check is pending"),
+    judged: () => reject("no check is pending"),
   };
 }
 
@@ -74,7 +74,7 @@ function gate({ maxReauthMs = 0 } = {}): Gate {
       return Promise.resolve(step);
     },
     opened: ({ name }) => void events.push(`opened ${name}`),
-    refused: (mechanism, { user, reason }) => void events.push(`${mechanism} ${user}: ${reason}`),
+    rejected: (mechanism, { user, reason }) => void events.push(`${mechanism} ${user}: ${reason}`),
     drop: () => void events.push("dropped"),
   });
 }
@@ -86,7 +86,7 @@ async function authenticate(at: Gate, text: string) {
 }
 
 const served = (at: Gate) =>
-  [PRODUCE, HANDSHAKE, API_VERSIONS, AUTHENTICATE].filter((key) => at.refusal(key ?? -1) === null);
+  [PRODUCE, HANDSHAKE, API_VERSIONS, AUTHENTICATE].filter((key) => at.checkRequest(key ?? -1) === null);
 
 test("only two APIs are served before the handshake, then only a SASL token, and all APIs after authentication", async () => {
   const at = gate();
@@ -169,12 +169,12 @@ describe("a session", () => {
     const at = gate({ maxReauthMs: 5_000 });
     await authenticate(at, "alice");
     clock.pass(4_999);
-    expect(at.refusal(PRODUCE ?? 0)).toBeNull();
+    expect(at.checkRequest(PRODUCE ?? 0)).toBeNull();
     clock.pass(1);
     expect(served(at)).toEqual([HANDSHAKE]);
     expect(counts.expired).toBe(3);
     expect(await authenticate(at, "alice")).toMatchObject({ error: "NONE", lifetimeMs: 5_000 });
-    expect(at.refusal(PRODUCE ?? 0)).toBeNull();
+    expect(at.checkRequest(PRODUCE ?? 0)).toBeNull();
     expect(counts).toMatchObject({ succeeded: 1, succeededAnew: 1, failed: 0 });
   });
 

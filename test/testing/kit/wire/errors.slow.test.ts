@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { codeOf, REFUSALS, type TransactionApi } from "../../../../src/broker/server/api/transactional.js";
+import { codeOf, ALLOWED_ERRORS, type TransactionApi } from "../../../../src/broker/server/api/transactional.js";
 import { ourErrors, possibleErrors } from "../../../../src/protocol/wire/api-errors.js";
 import { APIS, type ApiName } from "../../../../src/protocol/wire/apis.js";
 import { errorCode, errorName } from "../../../../src/protocol/wire/errors.js";
@@ -85,7 +85,7 @@ describe.each(APIS.map((api) => [api.name, api] as const))("%s", (api, { request
 });
 
 test("the table has what the handlers of transactions answer", () => {
-  for (const [name, errors] of Object.entries(REFUSALS)) {
+  for (const [name, errors] of Object.entries(ALLOWED_ERRORS)) {
     const api = APIS.find((one) => one.name.toLowerCase() === name.toLowerCase()) ?? expect.fail();
     for (const version of versionsOf(api.request.versions))
       for (const error of errors)

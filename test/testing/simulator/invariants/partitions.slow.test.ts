@@ -986,7 +986,7 @@ describe("volumes", () => {
   const refuse = (stage: Stage) => {
     const call = {};
     stage.probes.clients.onProduce.emit({ call });
-    stage.probes.clients.onRefused.emit({ ...refusal, call });
+    stage.probes.clients.onRejected.emit({ ...refusal, call });
   };
   /** Its nodes count as running for long. */
   const filling = (invariant: Invariant, configs: TopicPlan["configs"] = {}) => {

@@ -7,7 +7,7 @@ import { readBatchHeader, stampBase } from "../../../../src/protocol/records/bat
 import { buildBatch } from "../../../../src/protocol/records/builder.js";
 import { initCodecs } from "../../../../src/protocol/records/codecs.js";
 import { buildMarker } from "../../../../src/protocol/records/control.js";
-import { refusalsAcross } from "../../../../src/tools/takeover/logs/survey-folder.js";
+import { rejectionsAcross } from "../../../../src/tools/takeover/logs/survey-folder.js";
 import { NOW, readAll } from "../../../broker/log/world.js";
 import { goldenFile, goldenFolders, goldenList } from "../../../golden.js";
 import { batchAt, batches, checkpoint, flipped, logName, Stage, stoppedAt, type Files } from "./stage.js";
@@ -111,7 +111,7 @@ test("folders that Kafka has set aside are left out, unless a future one is the 
   );
   const found = await stage.survey();
   expect(found.survey).toMatchObject({ logs: [{ partition: 0 }], notes: [expect.stringContaining("t-2.")] });
-  expect(refusalsAcross([found])).toEqual([
+  expect(rejectionsAcross([found])).toEqual([
     { code: "unfinished-move", message: expect.stringContaining("t-3.") as string },
   ]);
 });

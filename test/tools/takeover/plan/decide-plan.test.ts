@@ -77,7 +77,7 @@ describe("the nodes", () => {
 
   test("are all stopped by a refusal in one folder, which is not repeated as a missing log", () => {
     const folder = { ...survey(2, WIDE).folders[0]!, logs: [], refusals: [{ code: "old-format", message: "old" }] };
-    const { plan, refusals } = decide(three(WIDE, { 2: { folders: [folder] } }));
+    const { plan, rejections: refusals } = decide(three(WIDE, { 2: { folders: [folder] } }));
     expect([plan, refusals]).toEqual([null, [{ code: "old-format", message: "node 2: old" }]]);
   });
 });
@@ -97,7 +97,7 @@ describe("topics", () => {
     const tiered = (value: string) => [
       survey(1, cluster({ kept: [kept("topic", "orders", { "remote.storage.enable": value })] })),
     ];
-    expect(decide(tiered("TRUE")).refusals).toEqual([
+    expect(decide(tiered("TRUE")).rejections).toEqual([
       { code: "tiered-topic", message: expect.stringMatching(/: orders\. Use "kontiki copy"/) as string },
     ]);
     expect(codesOf(tiered("false"))).toEqual([]);
@@ -138,7 +138,7 @@ describe("replicas that differ", () => {
       return tail === "left out" ? [] : [survey(i + 1, of, { voters: ids(1, 2, 3), logs, stoppedCleanly })];
     });
     const without = tails.flatMap((tail, i) => (tail === "left out" ? [nodeId(i + 1)] : []));
-    const { plan, refusals } = decide(surveys, { without });
+    const { plan, rejections: refusals } = decide(surveys, { without });
     return plan?.topics[0]?.partitions[0]?.isr ?? refusals.map(({ code }) => code);
   }
 

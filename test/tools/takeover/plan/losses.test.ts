@@ -30,7 +30,7 @@ function segment(base: number, ageMs = 0, fileAgeMs = ageMs) {
 
 /** The names that the errors ask for. It checks that exactly those let the takeover proceed. */
 function lossesOf(surveys: readonly NodeSurvey[]): readonly string[] {
-  const names = decide(surveys).refusals.flatMap(
+  const names = decide(surveys).rejections.flatMap(
     ({ message }) => /--accept-loss (\S+)/.exec(message)?.[1]?.split(",") ?? message,
   );
   const { notes } = planOf(surveys, { acceptLoss: names });
@@ -142,7 +142,7 @@ describe("replicas with different segments", () => {
     ["the leader lacks a committed tail", pair(SHORT, { ...WHOLE, highWatermark: 100 }, ONLY_1)],
   ])("are a loss if %s", (_, surveys) => {
     expect(lossesOf(surveys)).toEqual(["missing:orders"]);
-    expect(decide(surveys).refusals[0]?.message).toContain("orders-0 on broker 1 (up to 25 records)");
+    expect(decide(surveys).rejections[0]?.message).toContain("orders-0 on broker 1 (up to 25 records)");
   });
 });
 

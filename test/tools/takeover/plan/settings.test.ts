@@ -109,7 +109,7 @@ describe("trap 1: the brokers' settings are not on the volume", () => {
     ],
     [AUTHORIZER, { ...AUTHORIZER, "allow.everyone.if.no.acl.found": "true" }],
   ])("%j beside %j is refused, and the line that it names mends that", (kafka, node) => {
-    const { refusals } = decide(one(kafka, node));
+    const { rejections: refusals } = decide(one(kafka, node));
     const [, name = "", value = ""] = / add (\S+?)=(\S+)$/.exec(refusals[0]?.message ?? "") ?? [];
     expect(refusals).toHaveLength(1);
     expect(codesOf(one(kafka, { ...node, [name]: value }))).toEqual([]);
@@ -141,7 +141,7 @@ describe("trap 1: the brokers' settings are not on the volume", () => {
         { base: 0, bytes: 2048, newestMs: NOW_MS - ageMs },
         { base: 50, bytes: 1024, newestMs: NOW_MS },
       ];
-      const { refusals, report } = decide([
+      const { rejections: refusals, report } = decide([
         survey(1, cluster({ kept: entries }), { kafka, node, logs: [log("orders", { segments })] }),
       ]);
       return [...refusals.map(({ code }) => code), reportLines(report).at(-1)];

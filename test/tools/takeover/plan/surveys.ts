@@ -105,13 +105,13 @@ export function decide(surveys: readonly NodeSurvey[], options: Partial<PlanOpti
 }
 
 export function planOf(surveys: readonly NodeSurvey[], options: Partial<PlanOptions> = {}): TakeoverPlan {
-  const { plan, refusals } = decide(surveys, options);
+  const { plan, rejections: refusals } = decide(surveys, options);
   if (plan === null) throw new Error(refusals.map(({ message }) => message).join("\n"));
   return plan;
 }
 
 export function codesOf(surveys: readonly NodeSurvey[], options: Partial<PlanOptions> = {}): string[] {
-  return decide(surveys, options).refusals.map(({ code }) => code);
+  return decide(surveys, options).rejections.map(({ code }) => code);
 }
 
 export function kept(type: Kept["type"], name: string, values: Values): Kept {

@@ -10,7 +10,7 @@ import { BROKER_PORT, CONTROLLER_PORT, DATA, SimNode } from "../../../../src/tes
 import { fetchRecords } from "../../../../src/tools/records/fetch-records.js";
 import type { TakeoverOptions } from "../../../../src/tools/takeover/steps/options.js";
 import { takeOver, type TakeoverOutcome } from "../../../../src/tools/takeover/take-over.js";
-import { TakeoverRefused, type TakeoverSetup } from "../../../../src/tools/takeover/types.js";
+import { TakeoverRejected, type TakeoverSetup } from "../../../../src/tools/takeover/types.js";
 import { LiveStage } from "../../../testing/sim-host/live-stage.js";
 import { CLUSTER_ID, TOPIC, TOPIC_ID, valueAt, writeKafka, type KafkaNode } from "./stopped-kafka.js";
 
@@ -158,7 +158,7 @@ export class TakeoverStage extends LiveStage {
         const { did, notes } = await takeOver(world, this.setup(id), { ...this.options(id, options), onWaiting });
         [run.result, run.said] = [did, notes.join("\n")];
       } catch (error) {
-        if (!(error instanceof TakeoverRefused)) throw error;
+        if (!(error instanceof TakeoverRejected)) throw error;
         [run.result, run.said] = [error.refusals.map(({ code }) => code), error.message];
       }
       world.halt("done");

@@ -1,6 +1,6 @@
 /** A folder of Kontiki is taken over only where its segments have all that was acknowledged. */
 import { expect, test } from "vitest";
-import { kontikiFolderRefusals } from "../../../../src/tools/takeover/zookeeper/kontiki-folder.js";
+import { kontikiDirectoryRejections } from "../../../../src/tools/takeover/zookeeper/kontiki-folder.js";
 import { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
 
 const CLEAN = ".kafka_cleanshutdown";
@@ -17,6 +17,6 @@ test.each([
   const world = sim.world("broker");
   await world.disk.makeDirectory("data/orders-0");
   for (const name of names) world.disk.open(`data/${name}`, { create: true }).close();
-  expect(await kontikiFolderRefusals(world, "data")).toHaveLength(count);
+  expect(await kontikiDirectoryRejections(world, "data")).toHaveLength(count);
   await sim.close();
 });

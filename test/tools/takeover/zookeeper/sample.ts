@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import type { World } from "../../../../src/platform/world/world.js";
-import { type Refusal, TakeoverRefused } from "../../../../src/tools/takeover/types.js";
+import { type Rejection, TakeoverRejected } from "../../../../src/tools/takeover/types.js";
 import { insert, znode, type Znode } from "../../../../src/tools/takeover/zookeeper/tree.js";
 
 const FIXTURE = join(__dirname, "../../../fixtures/takeover/zookeeper-3.9.2.json.gz");
@@ -43,11 +43,11 @@ export function flatten(node: Znode, path = ""): (readonly [path: string, node: 
 }
 
 /** The one refusal that is thrown. */
-export async function refusalOf(read: () => unknown): Promise<Refusal | undefined> {
+export async function refusalOf(read: () => unknown): Promise<Rejection | undefined> {
   try {
     await read();
   } catch (error) {
-    if (error instanceof TakeoverRefused) return error.refusals[0];
+    if (error instanceof TakeoverRejected) return error.refusals[0];
     throw error;
   }
   return undefined;

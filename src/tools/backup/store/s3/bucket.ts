@@ -14,7 +14,7 @@ import {
   checkKey,
   getWhole,
   isKey,
-  isRefused,
+  isRejected,
   type Range,
   type Store,
   type StoredObject,
@@ -105,7 +105,7 @@ class BucketStore implements Store {
       await upload.run(content, this.partBytes);
     } catch (error) {
       // A write-once bucket rejects an existing object, which is rewritten after a lost response or with --full.
-      if (!isRefused(error) || Symbol.asyncIterator in content || !(await this.#has(key, content))) throw error;
+      if (!isRejected(error) || Symbol.asyncIterator in content || !(await this.#has(key, content))) throw error;
     }
   }
 

@@ -18,7 +18,7 @@ const BACKOFF = { firstMs: 200, maxMs: 20_000 };
 /** The limit if the server has never responded, which more likely means a wrong endpoint than an outage. */
 const ATTEMPTS_UNREACHED = 3;
 /** The statuses with which servers reject overwriting or deleting a locked object. */
-const REFUSALS: readonly number[] = [403, 409, 412];
+const REJECTION_STATUSES: readonly number[] = [403, 409, 412];
 const NO_BODY = new Uint8Array(0);
 
 export interface S3Request {
@@ -68,7 +68,7 @@ export class S3Client {
     if (failures >= most) {
       const mayBeTls = error.code === "ECONNRESET" && !this.#wasReached && this.#url.protocol === "http:";
       const tried = `${most > 1 ? ` (tried ${failures} times)` : ""}${mayBeTls ? "; if the server requires TLS, use https://" : ""}`;
-      const code = REFUSALS.includes(error.status) ? "refused" : "failed";
+      const code = REJECTION_STATUSES.includes(error.status) ? "refused" : "failed";
       throw new StoreError(code, `cannot ${what}: ${error.message}${tried}`);
     }
     if (failures === ATTEMPTS_UNREACHED || error.code === "ESTALLED")

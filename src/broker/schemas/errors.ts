@@ -32,7 +32,7 @@ const CODES = {
 } as const;
 
 /** Aborts a call. The leader converts the exception to an error response. */
-export class RegistryRefusal extends Error {
+export class RegistryRejection extends Error {
   override readonly name = "RegistryRefusal";
   readonly code: number;
 
@@ -45,6 +45,6 @@ export class RegistryRefusal extends Error {
   }
 }
 
-export function refuse(kind: keyof typeof CODES, message: string): never {
-  throw new RegistryRefusal(kind, message);
+export function rejectCall(kind: keyof typeof CODES, message: string): never {
+  throw new RegistryRejection(kind, message);
 }

@@ -42,17 +42,17 @@ const isRetried = (error: ErrorName, { lastOffsetDelta }: BatchHeader): boolean 
 /** A longer name can never become a topic, and would only use memory. */
 const TOPIC_NAME_MAX = 249;
 
-interface Refused {
+interface RejectedBatch {
   readonly sequence: number;
   readonly atMs: number;
   /** When the batch's connection was accepted. */
   readonly connectedMs: number;
 }
 
-export class RefusedSequences {
+export class RejectedSequences {
   /** The rejected sequences by producer and partition, oldest first. */
-  readonly #refused = new Map<string, Refused>();
-  /** The time of the latest rejection that is missing from `#refused` because the map was full. */
+  readonly #rejected = new Map<string, RejectedBatch>();
+  /** The time of the latest rejection that is missing from `#rejected` because the map was full. */
   #untrackedMs = -Infinity;
 
   constructor(readonly clock: Pick<Clock, "nowMs">) {}
@@ -60,9 +60,9 @@ export class RefusedSequences {
   /** The first sequence of the batch's producer that was rejected within `withinMs`; null if there is none. */
   before({ ref, records }: ProduceItem, topicId: Uuid | null, withinMs = REMEMBERED_MS): number | null {
     this.#forgetOld();
-    if (this.#refused.size === 0) return null;
+    if (this.#rejected.size === 0) return null;
     return this.#keysOf(ref, topicId, records).reduce<number | null>((first, key) => {
-      const entry = this.#refused.get(key);
+      const entry = this.#rejected.get(key);
       if (entry === undefined || this.clock.nowMs() - entry.atMs >= withinMs) return first;
       return first !== null && precedes(first, entry.sequence) ? first : entry.sequence;
     }, null);
@@ -104,7 +104,7 @@ export class RefusedSequences {
     const { ref, records } = item;
     this.#forgetOld();
     if (error === "NONE") {
-      if (this.#refused.size > 0) for (const key of this.#keysOf(ref, topicId, records)) this.#refused.delete(key);
+      if (this.#rejected.size > 0) for (const key of this.#keysOf(ref, topicId, records)) this.#rejected.delete(key);
       return;
     }
     const header = idempotentHeader(records);
@@ -113,27 +113,27 @@ export class RefusedSequences {
     if (keys[0] === undefined || this.#isAbandoned(keys, connectedMs)) return;
     const before = this.before(item, topicId);
     const sequence = before === null || precedes(header.baseSequence, before) ? header.baseSequence : before;
-    const limit = keys.some((key) => this.#refused.has(key)) ? Infinity : REMEMBERED_MAX;
-    for (const key of keys) this.#refused.delete(key); // reinsertion makes the entry the newest
+    const limit = keys.some((key) => this.#rejected.has(key)) ? Infinity : REMEMBERED_MAX;
+    for (const key of keys) this.#rejected.delete(key); // reinsertion makes the entry the newest
     this.#add(keys[0], { sequence, atMs: this.clock.nowMs(), connectedMs }, limit);
   }
 
   /** A late batch from a connection that the client has replaced says nothing about the order of its retries. */
   #isAbandoned(keys: readonly string[], connectedMs: number): boolean {
-    return keys.some((key) => connectedMs < (this.#refused.get(key)?.connectedMs ?? -Infinity));
+    return keys.some((key) => connectedMs < (this.#rejected.get(key)?.connectedMs ?? -Infinity));
   }
 
   /** Recent entries are never evicted: producers that retry in turn would otherwise evict each other forever. */
-  #add(key: string, entry: Refused, limit: number): void {
-    const [oldest] = this.#refused.size < limit ? [] : this.#refused;
+  #add(key: string, entry: RejectedBatch, limit: number): void {
+    const [oldest] = this.#rejected.size < limit ? [] : this.#rejected;
     if (oldest !== undefined) {
       const [oldestKey, { atMs }] = oldest;
       const isRecent = entry.atMs - atMs < REMEMBERED_MS;
       this.#untrackedMs = Math.max(this.#untrackedMs, isRecent ? entry.atMs : atMs);
       if (isRecent) return;
-      this.#refused.delete(oldestKey);
+      this.#rejected.delete(oldestKey);
     }
-    this.#refused.set(key, entry);
+    this.#rejected.set(key, entry);
   }
 
   /** Returns the batch's map keys. The topic id is preferred, because a recreated topic has the same name. */
@@ -148,11 +148,11 @@ export class RefusedSequences {
   }
 
   #forgetOld(): void {
-    if (this.#refused.size === 0) return;
+    if (this.#rejected.size === 0) return;
     const oldestMs = this.clock.nowMs() - IN_FLIGHT_MS;
-    for (const [key, { atMs }] of this.#refused) {
+    for (const [key, { atMs }] of this.#rejected) {
       if (atMs > oldestMs) return;
-      this.#refused.delete(key);
+      this.#rejected.delete(key);
     }
   }
 }

@@ -7,7 +7,7 @@ const REMEMBERED_MAX = 1_000;
 /** The minimum time between clears of a full map. Without it, too many clients would cause every retry to be logged. */
 const CLEAR_INTERVAL_MS = 600_000;
 
-export class RefusalLog {
+export class RejectionLog {
   /** When each client and reason was logged last, on the monotonic clock. */
   readonly #loggedMs = new Map<string, number>();
   #clearedMs = -Infinity;

@@ -5,7 +5,7 @@ import type { ApiName } from "../../protocol/wire/apis.js";
 import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
 import { isRetriable } from "../connection/retriable.js";
 import { Retriable, UserError } from "./errors.js";
-import type { RefusalFault, Permission } from "./faults.js";
+import type { RejectionFault, Permission } from "./faults.js";
 import { type CommandFormatter, unchangedCommand } from "./fault-text.js";
 
 /**
@@ -85,38 +85,40 @@ function withGrantCommand(
 export const grantAdvice = (right: Permission): string => `; an administrator can allow it with "${right.command}"`;
 
 /** The error fields of a response. */
-export interface Refusal {
+export interface Rejection {
   readonly errorCode: number;
   readonly errorMessage?: string | null;
 }
 
 /** The error fields of a response, or of a result from client/admin. */
-type AnyRefusal = Refusal | { readonly error: ErrorName; readonly message?: string | null };
+type AnyRejection = Rejection | { readonly error: ErrorName; readonly message?: string | null };
 
 /**
  * Builds a non-retriable error from an error response.
  * @param permissions the permissions that the request requires; the message suggests the one that was denied
  */
-export function refusalOf(what: string, refusal: AnyRefusal, ...permissions: readonly Permission[]): UserError {
-  const fault = faultOf(refusal, permissions);
+export function rejectionOf(what: string, rejection: AnyRejection, ...permissions: readonly Permission[]): UserError {
+  const fault = faultOf(rejection, permissions);
   return new UserError(textOf(what, fault), fault);
 }
 
 /** Builds an error from an error response. The error is Retriable if its code is transient. */
-export function errorOf(what: string, refusal: AnyRefusal, ...permissions: readonly Permission[]): UserError {
-  const fault = faultOf(refusal, permissions);
+export function errorOf(what: string, rejection: AnyRejection, ...permissions: readonly Permission[]): UserError {
+  const fault = faultOf(rejection, permissions);
   // CORRUPT_MESSAGE is retriable for Kafka's producers, but a consumer would fetch the same batch forever.
   const isTransient = isRetriable(fault.error) && fault.error !== "CORRUPT_MESSAGE";
   return new (isTransient ? Retriable : UserError)(textOf(what, fault), fault);
 }
 
-function faultOf(refusal: AnyRefusal, permissions: readonly Permission[]): RefusalFault {
+function faultOf(rejection: AnyRejection, permissions: readonly Permission[]): RejectionFault {
   const [error, detail] =
-    "errorCode" in refusal ? [errorName(refusal.errorCode), refusal.errorMessage] : [refusal.error, refusal.message];
+    "errorCode" in rejection
+      ? [errorName(rejection.errorCode), rejection.errorMessage]
+      : [rejection.error, rejection.message];
   const right = permissions.find(({ resource }) => error === `${resource.toUpperCase()}_AUTHORIZATION_FAILED`) ?? null;
   return { code: "refused", error, detail: detail || null, right };
 }
 
-function textOf(what: string, { error, detail, right }: RefusalFault): string {
+function textOf(what: string, { error, detail, right }: RejectionFault): string {
   return `${what}: ${error}${detail === null ? "" : `: ${detail}`}${right === null ? "" : grantAdvice(right)}`;
 }

@@ -26,7 +26,7 @@ const SCOPES: { readonly [kind in Change["kind"]]?: Scope } = {
  * @param check validates changes against the cluster
  * @returns a problem for each rejected setting, and the changes with those settings removed
  */
-export async function refusedSettings(
+export async function rejectedSettings(
   file: ClusterFile,
   changes: readonly Change[],
   check: (batch: readonly Change[]) => Promise<ReadonlyMap<Change, Result>>,
@@ -38,7 +38,7 @@ export async function refusedSettings(
   const suspects = unknownIn(file).filter((one) => changeOf(one)?.config.some(({ name }) => name === one.name));
   const alike = [...groupBy(suspects, ({ scope, name }) => `${scope} ${name}`).values()];
   const unknown: Problem[] = [];
-  const refused = new Set<string>();
+  const rejected = new Set<string>();
   for (const same of alike.slice(0, ASKED_MAX)) {
     const [first] = same;
     const change = first && changeOf(first);
@@ -49,12 +49,12 @@ export async function refusedSettings(
     if (result?.error !== "INVALID_CONFIG" || !isAbout(first.name, result.message ?? "")) continue;
     for (const one of same) {
       unknown.push(unknownProblem(one));
-      refused.add(`${one.scope} ${one.owner} ${one.name}`);
+      rejected.add(`${one.scope} ${one.owner} ${one.name}`);
     }
   }
   const rest = changes.flatMap((one): readonly Change[] => {
     if (!("config" in one)) return [one];
-    const config = one.config.filter(({ name }) => !refused.has(`${SCOPES[one.kind]} ${one.name} ${name}`));
+    const config = one.config.filter(({ name }) => !rejected.has(`${SCOPES[one.kind]} ${one.name} ${name}`));
     return config.length === 0 && one.kind !== "create-topic" ? [] : [{ ...one, config }];
   });
   return { unknown, rest };
@@ -64,4 +64,5 @@ export async function refusedSettings(
  * Whether the error says that the setting's name is unknown. Other errors depend on the value or on other settings, so
  * they are left to the validation of the whole change.
  */
-const isAbout = (name: string, refusal: string): boolean => refusal.includes(name) && UNKNOWN_SETTING.test(refusal);
+const isAbout = (name: string, rejection: string): boolean =>
+  rejection.includes(name) && UNKNOWN_SETTING.test(rejection);

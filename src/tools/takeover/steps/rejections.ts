@@ -1,37 +1,37 @@
 /** Takeover errors that several steps share. */
 import type { NodeId } from "../../../platform/base/ids.js";
-import { TakeoverRefused, type Refusal, type TakeoverSetup } from "../types.js";
+import { TakeoverRejected, type Rejection, type TakeoverSetup } from "../types.js";
 
-export function refuse(code: string, message: string): never {
-  throw new TakeoverRefused([{ code, message }]);
+export function rejectTakeover(code: string, message: string): never {
+  throw new TakeoverRejected([{ code, message }]);
 }
 
-export function refuseIfAny(refusals: readonly Refusal[]): void {
-  if (refusals.length > 0) throw new TakeoverRefused(refusals);
+export function rejectIfAny(rejections: readonly Rejection[]): void {
+  if (rejections.length > 0) throw new TakeoverRejected(rejections);
 }
 
 /** Returns the rejections that `work` fails with, or an empty list if it succeeds. */
-export async function refusalsOf(work: Promise<unknown>): Promise<readonly Refusal[]> {
+export async function rejectionsOf(work: Promise<unknown>): Promise<readonly Rejection[]> {
   try {
     await work;
     return [];
   } catch (error) {
-    if (error instanceof TakeoverRefused) return error.refusals;
+    if (error instanceof TakeoverRejected) return error.refusals;
     throw error;
   }
 }
 
-export function refuseOtherCluster(own: string, voter: NodeId, theirs: string): never {
+export function rejectOtherCluster(own: string, voter: NodeId, theirs: string): never {
   const message = `this node's log directories belong to cluster ${own}, but node ${voter} belongs to cluster ${theirs}: check the voters' addresses, and the volumes of both nodes`;
-  return refuse("other-cluster", message);
+  return rejectTakeover("other-cluster", message);
 }
 
 /** Prefixes the messages with the node id, for display on other nodes. */
-export function ofNode(id: NodeId, refusals: readonly Refusal[]): readonly Refusal[] {
-  return refusals.map(({ code, message }) => ({ code, message: `node ${id}: ${message}` }));
+export function ofNode(id: NodeId, rejections: readonly Rejection[]): readonly Rejection[] {
+  return rejections.map(({ code, message }) => ({ code, message: `node ${id}: ${message}` }));
 }
 
-export function noData({ folders, metadata }: TakeoverSetup): Refusal {
+export function noData({ folders, metadata }: TakeoverSetup): Rejection {
   const paths = (folders.length > 0 ? folders : [metadata]).map(({ from }) => from).join(", ");
   return {
     code: "no-kafka-data",

@@ -24,7 +24,7 @@ export function notANodeReason(subject: string | null, own: string | undefined):
   return `${subject ?? "a peer without a certificate"} is not a node of this cluster: use the same subject for all nodes${ours}, or add each subject to super.users`;
 }
 
-export function refusalFrame(reason: string): Buffer {
+export function rejectionFrame(reason: string): Buffer {
   const text = Buffer.from(reason, "utf8").subarray(0, REASON_MAX_BYTES);
   const frame = Buffer.alloc(HEADER_BYTES + FIXED_BYTES);
   frame.writeUIntBE(FIXED_BYTES + text.length, 0, 3);
