@@ -1,7 +1,7 @@
 /** A cluster inside the caller's process, for tests and embedding. */
 import { openLog, type LogSink } from "../platform/host/logging/logger.js";
 import { freePorts } from "../platform/host/network/free-ports.js";
-import { makeTemporaryFolder, removeFolder, removeIfKilled } from "../platform/host/disk/temporary.js";
+import { makeTemporaryDirectory, removeDirectory, removeIfKilled } from "../platform/host/disk/temporary.js";
 import { RpcHub } from "../platform/host/rpc/hub.js";
 import { makeWorld, type HostWorld } from "../platform/host/world.js";
 import { addressText } from "../platform/world/address.js";
@@ -9,7 +9,7 @@ import { NetworkFault } from "../platform/world/network.js";
 import { startBroker, type BrokerRole } from "./broker-role.js";
 import { brokerCoordination } from "./coordination.js";
 import { COORDINATION, coordinatorIn } from "./coordinator-settings.js";
-import { checkFolders, coordinatorBelow } from "./folders.js";
+import { checkDirectories, coordinatorBelow } from "./data-directory-checks.js";
 import { startController, type ControllerRole } from "./controller-role.js";
 import { jobs } from "./thread-jobs.js";
 import { nodeSettings } from "./dev-settings.js";
@@ -103,8 +103,8 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
 }
 
 async function startOnce(options: ClusterOptions, count: number): Promise<Cluster> {
-  const folder = options.data ?? (await makeTemporaryFolder("kontiki-"));
-  const endWatch = options.data === undefined ? removeIfKilled(folder) : null;
+  const directory = options.data ?? (await makeTemporaryDirectory("kontiki-"));
+  const endWatch = options.data === undefined ? removeIfKilled(directory) : null;
   const faults: unknown[] = [];
   let failStart: (fault: unknown) => void = () => undefined;
   const halted = new Promise<never>((_, reject) => (failStart = reject)); // a halted role's promises never settle
@@ -121,10 +121,10 @@ async function startOnce(options: ClusterOptions, count: number): Promise<Cluste
     for (const hub of shared.hubs) hub.close();
     await shared.registry?.close();
     await shared.zookeeper?.close();
-    if (options.data === undefined) await removeFolder(folder);
+    if (options.data === undefined) await removeDirectory(directory);
     await endWatch?.();
   };
-  const nodes = await Promise.race([startNodes(options, count, folder, shared), halted]).catch(
+  const nodes = await Promise.race([startNodes(options, count, directory, shared), halted]).catch(
     async (error: unknown) => {
       await release();
       throw error;
@@ -149,21 +149,21 @@ async function startOnce(options: ClusterOptions, count: number): Promise<Cluste
 async function startNodes(
   options: ClusterOptions,
   count: number,
-  folder: string,
+  directory: string,
   shared: Surroundings,
 ): Promise<readonly RunningNode[]> {
   const more = Object.entries(options.settings ?? {}).map(([name, value]) => [name, String(value)] as const);
   const coordination = options.coordination ?? coordinatorIn(String(options.settings?.[COORDINATION]));
-  const before = coordinatorBelow(folder);
+  const before = coordinatorBelow(directory);
   if (before !== null && before !== coordination)
     throw new SettingsError(
-      `data: ${folder} belongs to a cluster that is coordinated by ${before}: set coordination: "${before}", or use another directory`,
+      `data: ${directory} belongs to a cluster that is coordinated by ${before}: set coordination: "${before}", or use another directory`,
     );
   const ports =
     options.port === undefined
       ? await freePorts(2 * count)
       : Array.from({ length: 2 * count }, (_, i) => (options.port as number) + (i < count ? i : 10_000 + i - count));
-  const zookeeper = coordination === "zookeeper" ? await ownZooKeeper(options, folder, shared) : null;
+  const zookeeper = coordination === "zookeeper" ? await ownZooKeeper(options, directory, shared) : null;
   shared.zookeeper = zookeeper;
   const configs = Array.from({ length: count }, (_, index) => {
     const given = nodeSettings({
@@ -171,7 +171,7 @@ async function startNodes(
       count,
       ports: ports.slice(0, count),
       controllerPorts: ports.slice(count),
-      data: folder,
+      data: directory,
       zookeeper: coordination === "zookeeper" ? (zookeeper === null ? "" : addressText(zookeeper)) : null,
     });
     // The default refers to the listeners that were overridden.
@@ -180,7 +180,7 @@ async function startNodes(
     const config = processConfig(readSettings(new Map([...given, ...more])).settings);
     return { ...config, exposure: null }; // an embedded cluster does not warn about unauthenticated controllers
   });
-  for (const config of configs) checkFolders(config);
+  for (const config of configs) checkDirectories(config);
   let first: BrokerRole | null = null;
   for (const config of configs.slice(0, 1).filter(hasRegistry))
     shared.registry = await startRegistry(config, () => first, shared);
@@ -213,12 +213,12 @@ async function startRegistry(
 
 async function ownZooKeeper(
   { settings }: ClusterOptions,
-  folder: string,
+  directory: string,
   { log, onFault }: Surroundings,
 ): Promise<OwnZooKeeper | null> {
   if (settings?.["zookeeper.connect"] !== undefined) return null;
   const { startOwnZooKeeper } = await import("./own-zookeeper.js");
-  return startOwnZooKeeper({ root: folder, log, onFault });
+  return startOwnZooKeeper({ root: directory, log, onFault });
 }
 
 async function startNode(config: ProcessConfig, hub: RpcHub, shared: Surroundings): Promise<RunningNode> {

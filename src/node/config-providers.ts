@@ -116,9 +116,9 @@ function valueIn(text: string, key: string): string | Wrong {
 /** Resolves `PATH:FILE` to the file's content, as for a mounted Kubernetes Secret. */
 function directoryProvider(limit: string | null): Provider | Wrong {
   const missing = "the directory path must be followed by a colon and the name of a file in that directory";
-  return pathProvider(limit, missing, (folder, file) => {
+  return pathProvider(limit, missing, (directory, file) => {
     if (/[/\\]|^\.*$/.test(file)) return { wrong: "the file name must not contain a directory" };
-    const bytes = readInputFile(absolutePath(`${folder}/${file}`));
+    const bytes = readInputFile(absolutePath(`${directory}/${file}`));
     return "wrong" in bytes ? bytes : withoutLineEnd(decodeText(bytes).text);
   });
 }

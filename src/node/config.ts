@@ -256,9 +256,9 @@ function readDirectories(
   const directories = [...new Set(settings.list(settings.has("log.dirs") ? "log.dirs" : "log.dir"))];
   const dataDirectory = directories[0] ?? "";
   const metadataDirectory = settings.text("metadata.log.dir") || dataDirectory;
-  for (const path of [dataDirectory, ...directories.slice(1)]) checkFolder("log.dirs", path);
+  for (const path of [dataDirectory, ...directories.slice(1)]) checkDirectory("log.dirs", path);
   checkApart(directories);
-  checkFolder("metadata.log.dir", metadataDirectory);
+  checkDirectory("metadata.log.dir", metadataDirectory);
   checkAmong(settings, "cordoned.log.dirs", "log.dirs", [...directories, ALL_DIRECTORIES]);
   return { dataDirectory, dataDirectories: directories, metadataDirectory };
 }
@@ -274,7 +274,7 @@ function checkApart(directories: readonly string[]): void {
 }
 
 /** Rejects paths that show typical properties file mistakes, such as quotes or unescaped backslashes. */
-function checkFolder(setting: string, path: string): void {
+function checkDirectory(setting: string, path: string): void {
   if (path === "") throw new SettingsError(`${setting} is required: the directory for this node's data`);
   if (/[\u0000-\u001f]/.test(path))
     throw new SettingsError(

@@ -57,15 +57,15 @@ function judge(settings: Settings, others: readonly EnvironmentSetting[]): reado
  * this configuration and an upgrade must not stop the node.
  */
 function hasRun(settings: Settings): boolean {
-  const folders = settings.list(settings.has("log.dirs") ? "log.dirs" : "log.dir");
-  const clusterOf = (folder: string) => {
+  const directories = settings.list(settings.has("log.dirs") ? "log.dirs" : "log.dir");
+  const clusterOf = (directory: string) => {
     try {
-      return metaValues(readTextFile(`${folder}/${META_PROPERTIES}`) ?? "").get("cluster.id");
+      return metaValues(readTextFile(`${directory}/${META_PROPERTIES}`) ?? "").get("cluster.id");
     } catch {
       return undefined; // a failed disk is reported later during startup
     }
   };
-  return folders.some((folder) => (clusterOf(folder) ?? "") !== "");
+  return directories.some((directory) => (clusterOf(directory) ?? "") !== "");
 }
 
 /** Whether any SSL client listener, without SASL, does not ask for client certificates. */

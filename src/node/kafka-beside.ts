@@ -3,7 +3,7 @@
  * topics, so an empty cluster serving Kafka's clients would look like total data loss. General-purpose file systems
  * such as / and /tmp are skipped, because neighboring directories there are unrelated.
  */
-import { type FolderView, isKafkas, ownerOf } from "../broker/log/directory/folder-owner.js";
+import { type DirectoryView, isKafkas, ownerOf } from "../broker/log/directory/directory-owner.js";
 import { META_PROPERTIES } from "../broker/log/directory/meta-properties.js";
 import { DiskFault, type Disk } from "../platform/world/disk.js";
 import { parseTakenOver, TAKEOVER_FILE, type TakenOver } from "./taken-over.js";
@@ -20,7 +20,7 @@ const SHARED = /^(\/|\/(tmp|var|var\/tmp|dev\/shm|opt|srv|usr|root)|(\/var)?\/ho
 export interface Volumes {
   readonly mounts: readonly string[];
   /** Lists a directory. An unreadable directory appears empty. */
-  look(path: string): FolderView;
+  look(path: string): DirectoryView;
 }
 
 export interface KafkaBeside {
@@ -30,14 +30,16 @@ export interface KafkaBeside {
 }
 
 /** @param folders the absolute paths of the node's directories */
-export function kafkaBeside(folders: readonly string[], volumes: Volumes): KafkaBeside | null {
-  const kafkas = folders.flatMap((folder) => neighbours(folder, volumes)).filter((path) => !folders.includes(path));
+export function kafkaBeside(directories: readonly string[], volumes: Volumes): KafkaBeside | null {
+  const kafkas = directories
+    .flatMap((directory) => neighbours(directory, volumes))
+    .filter((path) => !directories.includes(path));
   const found = kafkas.map((path) => volumes.look(path)).find(isKafkas);
   if (found === undefined) return null;
   const { nodeId, clusterId } = ownerOf(found);
   const what = `${found.path} contains Apache Kafka data (node ${nodeId ?? "unknown"} of cluster ${clusterId ?? "unknown"})`;
-  const hasOwn = folders
-    .flatMap((folder) => [folder, `${folder}/quorum`])
+  const hasOwn = directories
+    .flatMap((directory) => [directory, `${directory}/quorum`])
     .some((path) => volumes.look(path).names.includes(META_PROPERTIES));
   if (hasOwn)
     return {
@@ -46,13 +48,13 @@ export function kafkaBeside(folders: readonly string[], volumes: Volumes): Kafka
     };
   return {
     isRejected: true,
-    message: `${what}, but this node would start in ${folders[0]} without any of Kafka's topics. To keep Kafka's records, run a takeover: set the Helm value takeover.settings, or KONTIKI_TAKEOVER=true in other containers (docs/start/takeover.md). To start an empty node, set ${IGNORE_KAFKA}=true. Nothing was written, so Kafka can still start on this data`,
+    message: `${what}, but this node would start in ${directories[0]} without any of Kafka's topics. To keep Kafka's records, run a takeover: set the Helm value takeover.settings, or KONTIKI_TAKEOVER=true in other containers (docs/start/takeover.md). To start an empty node, set ${IGNORE_KAFKA}=true. Nothing was written, so Kafka can still start on this data`,
   };
 }
 
 /** Returns candidate paths for Kafka's data, if the directory is a volume's root or a direct child of it. */
-function neighbours(folder: string, { mounts, look }: Volumes): readonly string[] {
-  const root = [folder, folder.replace(/\/[^/]*$/, "")].find((path) => mounts.includes(path));
+function neighbours(directory: string, { mounts, look }: Volumes): readonly string[] {
+  const root = [directory, directory.replace(/\/[^/]*$/, "")].find((path) => mounts.includes(path));
   if (root === undefined || SHARED.test(root)) return [];
   return [...look(root).names.filter((name) => KAFKAS_NAMES.test(name)), BELOW].map((name) => `${root}/${name}`);
 }
@@ -66,9 +68,9 @@ const areKept = (record: TakenOver | null) => record !== null && record.state !=
  * @param atStart the takeover record at node startup
  */
 export function keptKafkaFiles(disk: Pick<Disk, "readFile">, atStart: TakenOver | null) {
-  return async (folder: string): Promise<boolean> => {
-    if (!areKept(atStart) || !atStart?.folders.some(({ into }) => into === folder)) return false;
-    const path = `${folder}/${TAKEOVER_FILE}`;
+  return async (directory: string): Promise<boolean> => {
+    if (!areKept(atStart) || !atStart?.folders.some(({ into }) => into === directory)) return false;
+    const path = `${directory}/${TAKEOVER_FILE}`;
     try {
       const bytes = await disk.readFile(path);
       return bytes !== null && areKept(parseTakenOver(Buffer.from(bytes).toString(), path));

@@ -141,12 +141,12 @@ function settingsOf(
   rejectUnresolved(resolved, (name) => places.get(name));
   fillIn(values, environment);
   const { settings, warnings, warningCodes } = readSettings(values, places, resolved.secret);
-  const folders = (["log.dirs", "log.dir", "metadata.log.dir", "cordoned.log.dirs"] as const).filter(
+  const directories = (["log.dirs", "log.dir", "metadata.log.dir", "cordoned.log.dirs"] as const).filter(
     (name) => settings.has(name) && settings.text(name) !== "",
   );
   return {
     settings: settings.with(
-      folders.map((name) => [
+      directories.map((name) => [
         name,
         settings
           .list(name)

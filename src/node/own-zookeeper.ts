@@ -5,7 +5,7 @@ import { NO_RPC } from "../platform/host/rpc/none.js";
 import { makeWorld } from "../platform/host/world.js";
 import { startZooKeeperServer } from "../controller/zookeeper/server/server.js";
 import { OWN_TICK_MS } from "./dev-settings.js";
-import { OWN_ZOOKEEPER } from "./folders.js";
+import { OWN_ZOOKEEPER } from "./data-directory-checks.js";
 
 export interface OwnZooKeeper {
   readonly host: string;

@@ -38,10 +38,10 @@ export async function openQuorumData(world: World, where: Where): Promise<Quorum
       `${place.quorum} does not exist: specify the directory in the node's log.dirs or metadata.log.dir`,
     );
   // A running node locks the quorum directory. Older versions lock only the other directories.
-  for (const folder of new Set([place.quorum, ...place.folders])) {
-    if (!(await world.disk.exists(folder)) || (await world.disk.lock(`${folder}/.lock`)) !== null) continue;
+  for (const directory of new Set([place.quorum, ...place.directories])) {
+    if (!(await world.disk.exists(directory)) || (await world.disk.lock(`${directory}/.lock`)) !== null) continue;
     throw new IdentityError(
-      `a node is running on ${folder}: nothing was changed. If a majority of the voters is permanently lost, stop this node first; otherwise start the other voters instead`,
+      `a node is running on ${directory}: nothing was changed. If a majority of the voters is permanently lost, stop this node first; otherwise start the other voters instead`,
     );
   }
   const survivor = await readSurvivor(world, place.quorum);
@@ -58,7 +58,7 @@ export async function openQuorumData(world: World, where: Where): Promise<Quorum
 interface Place {
   readonly quorum: string;
   /** The directories that a running node locks. */
-  readonly folders: readonly string[];
+  readonly directories: readonly string[];
   readonly at: Address | null;
   readonly segmentBytes: number;
 }
@@ -68,8 +68,8 @@ function placeOf({ config, data }: Where): Place {
     throw new SettingsError("use either --config (the node's configuration file) or --data (its data directory)");
   if (data !== null) {
     const given = absolutePath(data);
-    const folder = findTakenOver([given])?.folders[0]?.into ?? given;
-    return { quorum: `${folder}/quorum`, folders: [folder], at: null, segmentBytes: SEGMENT_BYTES };
+    const directory = findTakenOver([given])?.folders[0]?.into ?? given;
+    return { quorum: `${directory}/quorum`, directories: [directory], at: null, segmentBytes: SEGMENT_BYTES };
   }
   const { settings } = loadSettings(config, environment());
   if (settings.coordinator === "zookeeper")
@@ -79,7 +79,7 @@ function placeOf({ config, data }: Where): Place {
     throw new SettingsError(`node ${node.nodeId} is not a controller, and has no quorum data`);
   return {
     quorum: `${node.metadataDirectory}/quorum`,
-    folders: [node.metadataDirectory, ...node.dataDirectories],
+    directories: [node.metadataDirectory, ...node.dataDirectories],
     at: node.controllerAt(node.nodeId),
     segmentBytes: node.settings.number("kontiki.quorum.segment.bytes"),
   };

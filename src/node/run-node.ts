@@ -8,7 +8,7 @@ import { startThread } from "../platform/host/threads/thread.js";
 import type { LogLevel } from "../platform/host/logging/logger.js";
 import { isLoopback } from "./addresses.js";
 import { consoleConfig } from "./console/config.js";
-import { checkFolders, checkVolumes, checkWritable, countLogs, fewFiles } from "./folders.js";
+import { checkDirectories, checkVolumes, checkWritable, countLogs, fewFiles } from "./data-directory-checks.js";
 import type { Roles } from "./node-process.js";
 import { processConfig, type ProcessConfig } from "./process-config.js";
 import { hasRegistry } from "./schemas/setting.js";
@@ -23,7 +23,7 @@ export async function runNode(
   const config = processConfig(settings);
   const web = consoleConfig(config);
   const registry = hasRegistry(config) ? (await import("./schemas/config.js")).registryConfig(config) : null;
-  checkFolders(config);
+  checkDirectories(config);
   const beside = checkVolumes(config);
   checkWritable(config);
   const thread = config.roles.controller

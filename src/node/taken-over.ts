@@ -10,7 +10,7 @@ import { HIGH_WATERMARKS } from "../broker/log/directory/checkpoint-file.js";
 import { META_PROPERTIES } from "../broker/log/directory/meta-properties.js";
 import { listOf } from "../controller/metadata/setting-value.js";
 import { crc32c } from "../platform/base/crc32c.js";
-import { listFolder } from "../platform/host/disk/temporary.js";
+import { listDirectory } from "../platform/host/disk/temporary.js";
 import { absolutePath, readTextFile } from "../platform/host/process/process.js";
 import type { BrokerListName } from "../controller/metadata/broker-settings.js";
 import { resolveValues } from "./config-providers.js";
@@ -18,12 +18,12 @@ import { Settings, SettingsError } from "./settings.js";
 
 export const TAKEOVER_FILE = "takeover.json";
 /** Kontiki's subdirectory in each Kafka log directory. Kafka fails to start while it exists. */
-export const OUR_FOLDER = "kontiki";
+export const OUR_DIRECTORY = "kontiki";
 
 const STATES = ["begun", "built", "done", "finishing", "finished", "undoing"] as const;
 export type TakeoverState = (typeof STATES)[number];
 
-export interface TakenFolder {
+export interface TakenDirectory {
   /** Kafka's log directory. */
   readonly from: string;
   /** Kontiki's directory: `<from>/kontiki`, or an entry of `log.dirs` if `kontiki.takeover.from` is set. */
@@ -46,7 +46,7 @@ export interface TakenOver {
   /** The wall-clock time at which the takeover began. */
   readonly atMs: number;
   /** The directories in `log.dirs`, followed by the metadata directory if it is separate. */
-  readonly folders: readonly TakenFolder[];
+  readonly folders: readonly TakenDirectory[];
   readonly overlay: Overlay;
   /** Set if no other node took part in the takeover. */
   readonly isAlone?: true;
@@ -86,18 +86,19 @@ export function kafkaMark(highWatermarks: string | null): number {
  * Returns false if the checkpoint file is missing. Kafka never deletes it, so a user did and may also have deleted
  * Kafka's logs, in which case suggesting an undo would be harmful.
  */
-export function hasKafkaRun({ mark }: TakenFolder, highWatermarks: string | null): boolean {
+export function hasKafkaRun({ mark }: TakenDirectory, highWatermarks: string | null): boolean {
   return highWatermarks !== null && kafkaMark(highWatermarks) !== mark;
 }
 
-export const ourFolderIn = (from: string): string => `${from}/${OUR_FOLDER}`;
+export const ourDirectoryIn = (from: string): string => `${from}/${OUR_DIRECTORY}`;
 
 /** @param folders the directories in a node's settings, which may be Kafka's or Kontiki's @throws SettingsError */
-export function findTakenOver(folders: readonly string[]): TakenOver | null {
-  for (const folder of folders.flatMap((path) => [path, ourFolderIn(path)])) {
-    const path = `${folder}/${TAKEOVER_FILE}`;
+export function findTakenOver(directories: readonly string[]): TakenOver | null {
+  for (const directory of directories.flatMap((path) => [path, ourDirectoryIn(path)])) {
+    const path = `${directory}/${TAKEOVER_FILE}`;
     const text = readIfPossible(path);
-    if (text !== null) return relocated(parseTakenOver(text, path), folders, (into) => listFolder(into) !== null);
+    if (text !== null)
+      return relocated(parseTakenOver(text, path), directories, (into) => listDirectory(into) !== null);
   }
   return null;
 }
@@ -106,27 +107,31 @@ export function findTakenOver(folders: readonly string[]): TakenOver | null {
  * Updates the record's paths to their current locations, since a volume may have been remounted or copied. Directories
  * that the settings no longer reference are dropped, because they may now belong to another node.
  */
-export function relocated(record: TakenOver, folders: readonly string[], exists: (path: string) => boolean): TakenOver {
-  const isAt = (path: string, { from, into }: TakenFolder) =>
-    absolutePath(into) === absolutePath(path) || (into === ourFolderIn(from) && from === path);
-  const moved = record.folders.filter((one) => !folders.some((path) => isAt(path, one)));
-  const found = [...new Set(folders)].flatMap((path): TakenFolder[] => {
+export function relocated(
+  record: TakenOver,
+  directories: readonly string[],
+  exists: (path: string) => boolean,
+): TakenOver {
+  const isAt = (path: string, { from, into }: TakenDirectory) =>
+    absolutePath(into) === absolutePath(path) || (into === ourDirectoryIn(from) && from === path);
+  const moved = record.folders.filter((one) => !directories.some((path) => isAt(path, one)));
+  const found = [...new Set(directories)].flatMap((path): TakenDirectory[] => {
     const same = record.folders.filter((one) => isAt(path, one));
     if (same.length > 0) return same;
     const from = /^(.+)[/\\]kontiki$/.exec(path)?.[1];
-    const now = [path, from].find((one) => one !== undefined && exists(ourFolderIn(one)));
+    const now = [path, from].find((one) => one !== undefined && exists(ourDirectoryIn(one)));
     const before = now === undefined ? undefined : moved.shift();
-    return now === undefined || before === undefined ? [] : [{ ...before, from: now, into: ourFolderIn(now) }];
+    return now === undefined || before === undefined ? [] : [{ ...before, from: now, into: ourDirectoryIn(now) }];
   });
   return { ...record, folders: found };
 }
 
-const FOLDER_SETTINGS = ["log.dirs", "log.dir", "metadata.log.dir", "cordoned.log.dirs"] as const;
+const DIRECTORY_SETTINGS = ["log.dirs", "log.dir", "metadata.log.dir", "cordoned.log.dirs"] as const;
 
 /** Returns the absolute paths of `log.dirs` and of the metadata directory. */
-export function foldersIn(given: ReadonlyMap<string, string>, environment: Environment) {
+export function directoriesIn(given: ReadonlyMap<string, string>, environment: Environment) {
   const values = new Map(given);
-  resolveValues(values, environment, (name) => FOLDER_SETTINGS.some((one) => one === name));
+  resolveValues(values, environment, (name) => DIRECTORY_SETTINGS.some((one) => one === name));
   const settings = new Settings(values);
   const paths = (name: BrokerListName) => settings.list(name).map((path) => absolutePath(path));
   const data = [...new Set(paths(settings.has("log.dirs") ? "log.dirs" : "log.dir"))];
@@ -135,7 +140,7 @@ export function foldersIn(given: ReadonlyMap<string, string>, environment: Envir
 
 /** Converts Kafka's settings to the node's settings if its directories were taken over. @throws SettingsError */
 export function applyTakeover(values: Values, environment: Environment): TakenOver | null {
-  const { data, metadata } = foldersIn(values, environment);
+  const { data, metadata } = directoriesIn(values, environment);
   const record = findTakenOver(metadata === null ? data : [...data, metadata]);
   if (record === null) return null;
   redirect(values, environment, record.folders);
@@ -147,11 +152,11 @@ export function applyTakeover(values: Values, environment: Environment): TakenOv
 export function redirect(
   values: Values,
   environment: Environment,
-  folders: readonly Pick<TakenFolder, "from" | "into">[],
+  directories: readonly Pick<TakenDirectory, "from" | "into">[],
 ): void {
-  const { data, metadata, cordoned } = foldersIn(values, environment);
+  const { data, metadata, cordoned } = directoriesIn(values, environment);
   const ours = (path: string) =>
-    folders.find(({ from, into }) => into === ourFolderIn(from) && from === absolutePath(path))?.into ?? path;
+    directories.find(({ from, into }) => into === ourDirectoryIn(from) && from === absolutePath(path))?.into ?? path;
   values.set("log.dirs", data.map(ours).join(","));
   if (metadata !== null) values.set("metadata.log.dir", ours(metadata));
   if (cordoned.length > 0) values.set("cordoned.log.dirs", cordoned.map(ours).join(","));
@@ -191,20 +196,20 @@ export function applyOverlay(values: Values, overlay: Overlay): void {
 }
 
 /** Returns why the node must not start on these directories and how to fix it, or null if it may start. */
-export function takeoverProblem({ state, folders }: TakenOver): string | null {
-  const place = folders[0]?.from ?? "this node's log directory";
+export function takeoverProblem({ state, folders: directories }: TakenOver): string | null {
+  const place = directories[0]?.from ?? "this node's log directory";
   if (state === "begun" || state === "built")
     return `the takeover of ${place} is not complete: run "kontiki takeover" again on every node, or roll back to Kafka with "kontiki takeover undo"`;
   if (state === "undoing")
     return `the rollback of ${place} to Kafka is not complete: run "kontiki takeover undo" again`;
   if (state !== "done") return null;
-  for (const folder of folders) {
-    const { from } = folder;
+  for (const directory of directories) {
+    const { from } = directory;
     if (readIfPossible(`${from}/${META_PROPERTIES}`) === null) continue; // the disk has failed or is not mounted
-    if (hasKafkaRun(folder, readIfPossible(`${from}/${HIGH_WATERMARKS}`)))
+    if (hasKafkaRun(directory, readIfPossible(`${from}/${HIGH_WATERMARKS}`)))
       return `Kafka has run on ${from} since the takeover, and may have records that this node lacks. Run "kontiki takeover undo" to keep Kafka's records and delete this node's, or "kontiki takeover finish" to keep this node's records and delete Kafka's`;
-    if (listFolder(ourFolderIn(from)) === null)
-      return `${ourFolderIn(from)} is missing, so nothing prevents Kafka from starting on this data: restore that directory, or roll back with "kontiki takeover undo"`;
+    if (listDirectory(ourDirectoryIn(from)) === null)
+      return `${ourDirectoryIn(from)} is missing, so nothing prevents Kafka from starting on this data: restore that directory, or roll back with "kontiki takeover undo"`;
   }
   return null;
 }

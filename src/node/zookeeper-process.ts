@@ -17,7 +17,7 @@ import { addressText } from "../platform/world/address.js";
 import type { Carrier } from "../platform/world/rpc-carrier.js";
 import { startZooKeeperServer } from "../controller/zookeeper/server/server.js";
 import { isLoopback } from "./addresses.js";
-import { OWN_ZOOKEEPER } from "./folders.js";
+import { OWN_ZOOKEEPER } from "./data-directory-checks.js";
 
 export interface EnsembleMember {
   readonly id: number;

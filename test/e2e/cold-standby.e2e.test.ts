@@ -31,7 +31,7 @@ async function start(contender: Contender | undefined, ports: readonly number[])
   if (contender === undefined) throw new Error("the comparison has no such contender");
   const [client, control] = ports.map((port) => ({ port, advertised: port })) as [Port, Port];
   const profile = PROFILES.equal;
-  const plan = { contender, profile, nodes: [{ client, control }], zookeeper: [], name: "cold", folder };
+  const plan = { contender, profile, nodes: [{ client, control }], zookeeper: [], name: "cold", directory: folder };
   const node = startNodeProcess({ script: SCRIPT, arguments: [JSON.stringify([...clusterSettings(plan, 0)])] });
   running.add(node);
   const lines: string[] = [];

@@ -11,7 +11,7 @@ import { processConfig } from "../../src/node/process-config.js";
 import { readScramUser } from "../../src/cli/image/start-scripts.js";
 import { insteadOfZooKeeper, ToolArguments } from "../../src/cli/image/tool-arguments.js";
 import { containerBroker } from "../../src/cli/connect/container-broker.js";
-import { checkWritable } from "../../src/node/folders.js";
+import { checkWritable } from "../../src/node/data-directory-checks.js";
 import type { ShellOutput } from "../../src/platform/host/process/shell-output.js";
 import { exists } from "../../src/platform/host/process/container.js";
 import { defaultReplicationFactor } from "../../src/controller/metadata/default-replication-factor.js";

@@ -3,7 +3,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { checkVolumes } from "../../src/node/folders.js";
+import { checkVolumes } from "../../src/node/data-directory-checks.js";
 import { kafkaBeside, keptKafkaFiles } from "../../src/node/kafka-beside.js";
 import { loadSettings } from "../../src/node/load-settings.js";
 import { processConfig } from "../../src/node/process-config.js";

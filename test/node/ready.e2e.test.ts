@@ -11,7 +11,7 @@ import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { openLog } from "../../src/platform/host/logging/logger.js";
 import { NameResolver } from "../../src/platform/host/network/name-resolver.js";
 import { RpcHub } from "../../src/platform/host/rpc/hub.js";
-import { makeTemporaryFolder, removeFolder } from "../../src/platform/host/disk/temporary.js";
+import { makeTemporaryDirectory, removeDirectory } from "../../src/platform/host/disk/temporary.js";
 import { makeWorld } from "../../src/platform/host/world.js";
 import { until } from "../e2e/cluster.js";
 
@@ -58,8 +58,8 @@ afterAll(async () => {
 });
 
 test("a node is ready before anybody can dial it by its name", async () => {
-  const folder = await makeTemporaryFolder("kontiki-ready-");
-  ends.push(() => removeFolder(folder));
+  const folder = await makeTemporaryDirectory("kontiki-ready-");
+  ends.push(() => removeDirectory(folder));
   const ports = await freePorts(6);
   const voters = [1, 2, 3].map((id) => `${id}@node-${id}:${ports[id + 2]}`).join(",");
   const published = new Set(["node-1", "node-2"]);

@@ -33,7 +33,7 @@ import type { DirectoryServices } from "./directory/directory-services.js";
 import type { CheckpointedLog } from "./directory/checkpoints.js";
 import type { Room } from "./directory/room.js";
 import { DerivedFiles } from "./files/derived-files.js";
-import { folderName } from "./files/file-names.js";
+import { partitionDirName } from "./files/file-names.js";
 import { LogSaver } from "./files/log-saver.js";
 import { LogCloser } from "./log-closer.js";
 import { LogLane } from "./log-lane.js";
@@ -59,7 +59,7 @@ export interface PartitionLogOptions {
   readonly partition: number;
   readonly topicId: Uuid;
   readonly settings: LogSettings;
-  readonly folder: string;
+  readonly directory: string;
 }
 
 export class PartitionLog implements CheckpointedLog {
@@ -89,12 +89,12 @@ export class PartitionLog implements CheckpointedLog {
     this.topic = options.topic;
     this.partition = options.partition;
     this.topicId = options.topicId;
-    this.key = folderName(options.topic, options.partition);
+    this.key = partitionDirName(options.topic, options.partition);
     this.recovery = recovered.report;
     // A private copy, because a move to another log directory replaces its properties.
     const services = (this.#services = { ...shared });
     const state = (this.#state = new LogState(this.key, services, options.settings, recovered));
-    const files = new DerivedFiles(services, options.folder, recovered.snapshots);
+    const files = new DerivedFiles(services, options.directory, recovered.snapshots);
     const writer = (this.#writer = new LogWriter(services, state, files, this, recovered.lostMarker));
     const lane = (this.#lane = new LogLane(state, () => this.#closer.giveUp()));
     const appender = (this.#appender = new LogAppender(services, state, files, writer, this));

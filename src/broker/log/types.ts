@@ -216,6 +216,6 @@ export class LogError extends Error {
 }
 
 /** On a case-insensitive file system, another log uses this directory name until that log is deleted. */
-export class FolderTaken extends Error {
+export class DirectoryTaken extends Error {
   override readonly name = "FolderTaken";
 }

@@ -9,12 +9,12 @@ import { effectiveTopicSettings } from "../../controller/metadata/topic-settings
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { expiryOf } from "../../platform/world/expiry.js";
 import type { World } from "../../platform/world/world.js";
-import { folderName } from "../log/files/file-names.js";
+import { partitionDirName } from "../log/files/file-names.js";
 import type { PartitionLog } from "../log/partition-log.js";
 import type { LogDirectory } from "../log/directory/log-directory.js";
 import { DeferredTask } from "./deferred-task.js";
 import type { DirectorySlot } from "./disks/directory-slot.js";
-import { FoldersWithoutId } from "./disks/folders-without-id.js";
+import { DirectoriesWithoutTopicId } from "./disks/directories-without-topic-id.js";
 import { Lanes } from "./lanes.js";
 import { NonDurableReplicas } from "./non-durable-replicas.js";
 import { openLogs, openWithRetries } from "./open-logs.js";
@@ -60,7 +60,7 @@ export class LocalReplicas {
   readonly #found = new Map<string, PartitionLog>();
   /** Older copies of logs in `#found`, from other log directories. */
   readonly #duplicates: PartitionLog[] = [];
-  readonly #withoutId: FoldersWithoutId;
+  readonly #withoutId: DirectoriesWithoutTopicId;
   /** Keys of replicas whose log cannot be created for lack of disk space. */
   readonly #waitingForRoom = new Set<string>();
   /** Checkpoints the high watermarks some time after a replica's offsets change. */
@@ -81,7 +81,7 @@ export class LocalReplicas {
     this.traffic = new Traffic(world.clock.wallMs());
     this.lanes = new Lanes(world);
     this.nonDurable = new NonDurableReplicas(directories);
-    this.#withoutId = new FoldersWithoutId(directories, world.logger);
+    this.#withoutId = new DirectoriesWithoutTopicId(directories, world.logger);
     this.#checkpointLater = new DeferredTask(
       world,
       "checkpoint of high watermarks",
@@ -281,7 +281,7 @@ export class LocalReplicas {
   /** Creates a log. If the chosen disk fails, it retries on another, which is safe because the log has no records. */
   async #create(key: string, which: NewLog, isWanted: () => boolean): Promise<PartitionLog | null> {
     const { directories } = this.parts;
-    const slot = await directories.place(folderName(which.topic, which.partition));
+    const slot = await directories.place(partitionDirName(which.topic, which.partition));
     const onFull = () => {
       this.#waitingForRoom.add(key);
       this.onWaitForRoom(which);

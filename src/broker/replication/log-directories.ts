@@ -14,7 +14,7 @@ import { DiskFault } from "../../platform/world/disk.js";
 import { ifRoom } from "../../platform/world/full-disk.js";
 import type { World } from "../../platform/world/world.js";
 import { nodeCaches } from "../log/directory/directory-services.js";
-import { UnusableLogDirectory } from "../log/directory/folder-owner.js";
+import { UnusableLogDirectory } from "../log/directory/directory-owner.js";
 import { readMetaProperties } from "../log/directory/meta-properties.js";
 import type { Room } from "../log/directory/room.js";
 import type { PartitionLog } from "../log/partition-log.js";

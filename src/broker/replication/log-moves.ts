@@ -8,7 +8,7 @@ import { lacksAwaitedDirectory } from "../../controller/metadata/replica-conditi
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { DiskFault } from "../../platform/world/disk.js";
 import type { World } from "../../platform/world/world.js";
-import { folderName } from "../log/files/file-names.js";
+import { partitionDirName } from "../log/files/file-names.js";
 import { finishMoves } from "../log/move/finish-moves.js";
 import { LogMove } from "../log/move/log-move.js";
 import { MoveEnded, Side } from "../log/move/side.js";
@@ -97,7 +97,7 @@ export class LogMoves {
     const sides = directories.online.map((directory) => this.#side(directory));
     try {
       for (const { topic, partition, target } of await finishMoves(sides, directories.isComplete))
-        directories.preferred.set(folderName(topic, partition), target.path);
+        directories.preferred.set(partitionDirName(topic, partition), target.path);
     } catch (error) {
       if (sides.every(({ isOnline }) => isOnline)) throw error;
       await this.start();
@@ -137,9 +137,9 @@ export class LogMoves {
       return errorOutcome("KAFKA_STORAGE_ERROR", 'the log may be outdated: see "kontiki explain partition"');
     if (source !== target && directories.isCordoned(path))
       return errorOutcome("INVALID_REPLICA_ASSIGNMENT", `${path} is in cordoned.log.dirs`);
-    directories.preferred.delete(folderName(topic, partition));
+    directories.preferred.delete(partitionDirName(topic, partition));
     if (replica === undefined || source === null) {
-      this.#prefer(folderName(topic, partition), path);
+      this.#prefer(partitionDirName(topic, partition), path);
       const error = exists ? "REPLICA_NOT_AVAILABLE" : "UNKNOWN_TOPIC_OR_PARTITION";
       return errorOutcome(
         error,

@@ -2,7 +2,7 @@
 import type { Uuid } from "../../platform/base/ids.js";
 import { isCrowded, isFull } from "../../platform/world/disk.js";
 import type { World } from "../../platform/world/world.js";
-import { FolderTaken, type LogSettings, type PartitionLog } from "../log/partition-log.js";
+import { DirectoryTaken, type LogSettings, type PartitionLog } from "../log/partition-log.js";
 import type { LogDirectory } from "../log/directory/log-directory.js";
 
 const PARALLEL = 16;
@@ -49,7 +49,7 @@ export async function openWithRetries(
         await world.clock.sleep(FULL_RETRY_MS);
         continue;
       }
-      if (!isCrowded(error) && !(error instanceof FolderTaken)) throw error;
+      if (!isCrowded(error) && !(error instanceof DirectoryTaken)) throw error;
       if (!logged)
         world.logger.error(
           { topic: which.topic, partition: which.partition, detail: error.message },

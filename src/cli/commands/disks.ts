@@ -23,8 +23,8 @@ export function disksCommands(program: Command): void {
     .argument("<dir>", "Log directory on the disk, as listed in the broker's log.dirs")
     .option("--no-wait", "Do not wait until the replicas are in sync")
     .examples("kontiki disks replace 2 /mnt/disk-b")
-    .onCluster("write", async (client, broker: number, folder: string, { wait }: { wait: boolean }) => {
+    .onCluster("write", async (client, broker: number, directory: string, { wait }: { wait: boolean }) => {
       const { replaceDisk } = await import("../../tools/disks/replace.js");
-      return withProgress((line) => replaceDisk(client, { ...line, broker, folder, wait }));
+      return withProgress((line) => replaceDisk(client, { ...line, broker, directory, wait }));
     });
 }

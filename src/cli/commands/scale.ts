@@ -5,7 +5,7 @@ import type { ClusterOptions } from "../run-command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { addresses, nodeIds } from "../../tools/common/input-values.js";
 import { printLine } from "../output/note.js";
-import type { WantedFolders } from "../../tools/scale/dropped-folders.js";
+import type { WantedLogDirs } from "../../tools/scale/removed-log-dirs.js";
 
 interface Given extends ClusterOptions {
   readonly before?: boolean;
@@ -19,7 +19,7 @@ interface Given extends ClusterOptions {
   readonly revision?: string;
   readonly currentRevision?: string;
   readonly votersAt?: string;
-  readonly folders?: WantedFolders;
+  readonly folders?: WantedLogDirs;
 }
 
 export function scaleCommand(program: Command): void {
@@ -67,7 +67,7 @@ export function scaleCommand(program: Command): void {
         "With --before: log.dirs of brokers after the change, such as 0-2=/a,/b;100-102=/a. The change is rejected if an unlisted directory holds the only replica of a partition",
       )
         .env("KONTIKI_FOLDERS")
-        .argParser(parsed(wantedFolders)),
+        .argParser(parsed(wantedDirectories)),
     )
     .option(
       "--force",
@@ -105,13 +105,13 @@ function votersAt({ voters, votersAt }: Given): readonly Address[] {
 }
 
 /** @throws UsageError */
-export function wantedFolders(text: string): WantedFolders {
+export function wantedDirectories(text: string): WantedLogDirs {
   return new Map(
     text.split(";").flatMap((list) => {
-      const [, ids, folders] = /^([^=]+)=([^,]+(?:,[^,]+)*)$/.exec(list) ?? [];
-      if (ids === undefined || folders === undefined)
+      const [, ids, directories] = /^([^=]+)=([^,]+(?:,[^,]+)*)$/.exec(list) ?? [];
+      if (ids === undefined || directories === undefined)
         throw new UsageError("must be broker ids with their log directories, such as 0-2=/a,/b;100-102=/a");
-      return nodeIds(ids).map((id) => [id, folders.split(",")] as const);
+      return nodeIds(ids).map((id) => [id, directories.split(",")] as const);
     }),
   );
 }

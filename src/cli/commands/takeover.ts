@@ -2,7 +2,7 @@
 import { commaList } from "../../platform/format/lists.js";
 import { nodeIds } from "../../tools/common/input-values.js";
 import { type Command, parsed, repeatable } from "../command-line.js";
-import type { FolderOptions, TakeoverFlags } from "../takeover/flags.js";
+import type { DirectoryOptions, TakeoverFlags } from "../takeover/flags.js";
 
 const HOW = `
 Stop Kafka on every node. If Kafka uses ZooKeeper, leave ZooKeeper running.
@@ -66,7 +66,7 @@ export function takeoverCommands(program: Command): void {
     .option("--yes", "Do not ask for confirmation")
     .json()
     .examples("kontiki takeover undo --config server.properties")
-    .action(async (given: FolderOptions) => (await import("../takeover/ending.js")).runEnding("undo", given));
+    .action(async (given: DirectoryOptions) => (await import("../takeover/ending.js")).runEnding("undo", given));
   withConfig(takeover.command("finish"))
     .summary("Remove Kafka's files, making rollback impossible")
     .description(
@@ -77,5 +77,5 @@ export function takeoverCommands(program: Command): void {
     .option("--yes", "Do not ask for confirmation")
     .json()
     .examples("kontiki takeover finish --config server.properties")
-    .action(async (given: FolderOptions) => (await import("../takeover/ending.js")).runEnding("finish", given));
+    .action(async (given: DirectoryOptions) => (await import("../takeover/ending.js")).runEnding("finish", given));
 }

@@ -160,16 +160,16 @@ export function topicsCommands(program: Command): void {
     )
     .preparedOnCluster("write", (name: string, options: ClusterOptions & MoveGiven) => {
       const { to = null, replicas = null, throttle = null, cancel = false, wait } = options;
-      const { disk: folder = null, broker: brokers = null, partition: partitions = null } = options;
-      if (folder === null && brokers !== null) throw new UsageError("--broker requires --disk");
+      const { disk: directory = null, broker: brokers = null, partition: partitions = null } = options;
+      if (directory === null && brokers !== null) throw new UsageError("--broker requires --disk");
       if (cancel && partitions !== null) throw new UsageError("--partition cannot be used with --cancel");
-      if (folder !== null && (to !== null || replicas !== null || cancel))
+      if (directory !== null && (to !== null || replicas !== null || cancel))
         throw new UsageError("--disk cannot be used with --to, --replicas or --cancel");
-      if (folder !== null)
+      if (directory !== null)
         return async (client) => {
           const { moveToDisk } = await import("../../tools/disks/move.js");
           return withProgress((line) =>
-            moveToDisk(client, name, { ...line, folder, brokers, partitions, throttle, wait }),
+            moveToDisk(client, name, { ...line, directory, brokers, partitions, throttle, wait }),
           );
         };
       if ((to === null) !== cancel)

@@ -2,7 +2,7 @@
 
 import type { Coordinator } from "../../node/coordinator-settings.js";
 import { nodeSettings } from "../../node/dev-settings.js";
-import { coordinatorBelow, OWN_ZOOKEEPER } from "../../node/folders.js";
+import { coordinatorBelow, OWN_ZOOKEEPER } from "../../node/data-directory-checks.js";
 import { REGISTRY_PORT, SCHEMAS_LISTENER } from "../../node/schemas/setting.js";
 import { lockFile } from "../../platform/host/disk/lock.js";
 import { isPortFree } from "../../platform/host/network/free-ports.js";
@@ -20,7 +20,7 @@ import {
   uptimeMs,
 } from "../../platform/host/process/process.js";
 import { NodeEvents } from "../../platform/host/process/node-events.js";
-import { listFolder, makeTemporaryFolder, removeFolder } from "../../platform/host/disk/temporary.js";
+import { listDirectory, makeTemporaryDirectory, removeDirectory } from "../../platform/host/disk/temporary.js";
 import { counted } from "../../platform/base/counted.js";
 import { addressText } from "../../platform/world/address.js";
 import { DevProcesses } from "./processes.js";
@@ -69,7 +69,7 @@ export async function runDev(options: DevOptions): Promise<void> {
   const startsZooKeeper = coordination === "zookeeper" && options.zookeeper === undefined;
   await checkPorts(ports, coordination === "raft" ? above : startsZooKeeper ? [own.port] : [], options.data);
   if (options.zookeeper !== undefined) await checkZooKeeper(options.zookeeper);
-  const data = options.ephemeral ? await makeTemporaryFolder("kontiki-dev-") : absolutePath(options.data);
+  const data = options.ephemeral ? await makeTemporaryDirectory("kontiki-dev-") : absolutePath(options.data);
   const zookeeper = coordination === "raft" ? null : (options.zookeeper ?? addressText(own));
 
   let stopRequestedMs = 0;
@@ -192,12 +192,12 @@ async function checkZooKeeper(connect: string): Promise<void> {
  * @throws UserError
  */
 async function checkDataDirectory({ data: given, nodes, coordination, zookeeper }: DevOptions): Promise<void> {
-  const folder = absolutePath(given);
-  const names = listFolder(folder) ?? [];
+  const directory = absolutePath(given);
+  const names = listDirectory(directory) ?? [];
   const present = names.filter((name) => /^node-\d+$/.test(name));
   const clusters = new Set(
     present.flatMap(
-      (name) => /^cluster\.id=(.+)$/m.exec(readTextFile(`${folder}/${name}/meta.properties`) ?? "")?.[1] ?? [],
+      (name) => /^cluster\.id=(.+)$/m.exec(readTextFile(`${directory}/${name}/meta.properties`) ?? "")?.[1] ?? [],
     ),
   );
   const isFounded = clusters.size > 0; // an interrupted first start can leave empty directories for some nodes
@@ -211,14 +211,14 @@ async function checkDataDirectory({ data: given, nodes, coordination, zookeeper 
     );
   // Check every node's lock, because a killed node's directory is unlocked while the rest of its cluster runs.
   for (const name of present) {
-    const lock = await lockFile(`${folder}/${name}/.lock`);
+    const lock = await lockFile(`${directory}/${name}/.lock`);
     if (lock === null)
       throw new UserError(
         `${given} is in use by a running cluster: stop it, or choose another directory with --data or --ephemeral`,
       );
     lock.release();
   }
-  const before = coordinatorBelow(folder);
+  const before = coordinatorBelow(directory);
   if (before !== null && before !== coordination)
     throw new UserError(
       `${given} belongs to a cluster that is coordinated by ${before}: start it with --coordination ${before}, or choose another directory with --data`,
@@ -232,7 +232,7 @@ async function checkDataDirectory({ data: given, nodes, coordination, zookeeper 
 
 /** @param temporary a temporary directory to remove before exiting */
 async function end(temporary: string | null, code: number): Promise<void> {
-  if (temporary !== null) await removeFolder(temporary);
+  if (temporary !== null) await removeDirectory(temporary);
   exit(code);
 }
 

@@ -3,7 +3,7 @@
  * restart after a crash. ZooKeeper stops last.
  */
 import { OWN_TICK_MS } from "../../node/dev-settings.js";
-import { OWN_ZOOKEEPER } from "../../node/folders.js";
+import { OWN_ZOOKEEPER } from "../../node/data-directory-checks.js";
 import { hideFromGit } from "../../platform/host/disk/hide-from-git.js";
 import { startNodeProcess, type Child } from "../../platform/host/process/child.js";
 import type { NodeEvents } from "../../platform/host/process/node-events.js";
@@ -92,9 +92,9 @@ export class DevProcesses {
       const environment = Object.fromEntries(
         [...own].map(([name, value]) => [`KAFKA_${name.toUpperCase().replaceAll(".", "_")}`, value]),
       );
-      const folder = own.get("log.dirs");
+      const directory = own.get("log.dirs");
       this.#add(id, () => {
-        if (folder !== undefined) hideFromGit(folder); // not the parent directory, which may contain project files
+        if (directory !== undefined) hideFromGit(directory); // not the parent directory, which may contain project files
         const child = startNodeProcess({ script: MAIN, arguments: ["node"], environment });
         child.onLine((line) => this.events.line(id, line));
         child.onErrorLine((line) => print(`node ${id}: ${line}\n`));

@@ -15,7 +15,7 @@ import {
   writeTextFile,
 } from "../../platform/host/process/process.js";
 import { NO_RPC } from "../../platform/host/rpc/none.js";
-import { makeTemporaryFolder, removeFolder } from "../../platform/host/disk/temporary.js";
+import { makeTemporaryDirectory, removeDirectory } from "../../platform/host/disk/temporary.js";
 import { makeWorld } from "../../platform/host/world.js";
 import { Comparison, type CompareOptions } from "../../testing/lab/compare/compare.js";
 import { reportPage } from "../../testing/lab/compare/report/page.js";
@@ -60,9 +60,9 @@ function show(results: Results, { json, report, out }: Outputs): void {
 
 /** Runs the benchmarks. On Ctrl-C, prints the partial results. @returns null if there are no results */
 async function measure(options: CompareOptions, outputs: Outputs): Promise<Results | null> {
-  const folder = await makeTemporaryFolder("kontiki-compare-");
+  const directory = await makeTemporaryDirectory("kontiki-compare-");
   const world = makeWorld({
-    root: folder,
+    root: directory,
     syncClass: "data",
     rpc: NO_RPC,
     log: openLog({ level: "silent", write: () => undefined }),
@@ -73,7 +73,7 @@ async function measure(options: CompareOptions, outputs: Outputs): Promise<Resul
   let results: Results | null = null;
   let text = "";
   let untilMs = 0;
-  const comparison = new Comparison(world, folder, options, {
+  const comparison = new Comparison(world, directory, options, {
     onProgress({ what, done, steps, leftMs }) {
       text = `${done + 1} of ${steps}: ${what}`;
       untilMs = world.clock.nowMs() + leftMs;
@@ -93,7 +93,7 @@ async function measure(options: CompareOptions, outputs: Outputs): Promise<Resul
     isEnding = true;
     try {
       await comparison.stop();
-      await removeFolder(folder);
+      await removeDirectory(directory);
       if (comparison.results !== null) show(comparison.results, outputs);
     } catch (error) {
       printError(`kontiki: ${String(error)}\n`); // the process ends in any case
@@ -116,7 +116,7 @@ async function measure(options: CompareOptions, outputs: Outputs): Promise<Resul
     await comparison.stop();
     results = comparison.results; // must be read before `halt` stops the clock
     world.halt("done");
-    await removeFolder(folder);
+    await removeDirectory(directory);
   }
   return results;
 }

@@ -11,7 +11,7 @@ import type { CommandResult } from "../../tools/common/result.js";
 import { type Finished, finishTakeover, removalLines } from "../../tools/takeover/ending/finish.js";
 import { lossLines } from "../../tools/takeover/ending/loss-lines.js";
 import { type Undone, undoTakeover } from "../../tools/takeover/ending/undo.js";
-import type { FolderOptions } from "./flags.js";
+import type { DirectoryOptions } from "./flags.js";
 import { typedYes } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
 import { printLine } from "../output/note.js";
@@ -22,7 +22,7 @@ import { lossNames, progressText } from "./words.js";
 
 const NAMES_SHOWN = 20;
 
-export async function runEnding(which: "undo" | "finish", given: FolderOptions): Promise<void> {
+export async function runEnding(which: "undo" | "finish", given: DirectoryOptions): Promise<void> {
   const source = sourceOf(fromOption(given.config));
   const result = await withProgress(async (line) => {
     let hasBegun = false;
@@ -74,13 +74,13 @@ async function connect(
 }
 
 function undoneResult(data: Undone): CommandResult {
-  const { folders, loss, origin, changed } = data;
-  if (folders.length === 0) return { text: "no takeover was found in this node's log directories", data };
-  const found = loss === null ? [`the takeover of ${folders.join(", ")} would be rolled back`] : lossLines(loss);
+  const { folders: directories, loss, origin, changed } = data;
+  if (directories.length === 0) return { text: "no takeover was found in this node's log directories", data };
+  const found = loss === null ? [`the takeover of ${directories.join(", ")} would be rolled back`] : lossLines(loss);
   if (!changed) return { text: [...found, "nothing was changed"].join("\n"), data };
   const before = origin === "kontiki-zookeeper" ? "Kontiki" : "Kafka";
   const first = origin === null || origin === "kraft" ? "" : "ZooKeeper with its original data, and then ";
-  const text = `rolled back the takeover of ${folders.join(", ")}. After the rollback has completed on every node, start ${first}${before}, without kontiki.takeover. Restart its clients too`;
+  const text = `rolled back the takeover of ${directories.join(", ")}. After the rollback has completed on every node, start ${first}${before}, without kontiki.takeover. Restart its clients too`;
   return { text, data };
 }
 

@@ -1,6 +1,6 @@
 /** The parsed options of `kontiki takeover`. */
 
-export interface FolderOptions {
+export interface DirectoryOptions {
   readonly config?: readonly string[];
   readonly dryRun?: boolean;
   readonly acceptLoss?: readonly string[];
@@ -8,7 +8,7 @@ export interface FolderOptions {
   readonly json?: boolean;
 }
 
-export interface TakeoverFlags extends FolderOptions {
+export interface TakeoverFlags extends DirectoryOptions {
   readonly voters?: string;
   readonly without?: readonly number[];
   readonly zookeeperData?: readonly string[];

@@ -2,7 +2,7 @@
 import { VERSION } from "../../client/connection/version.js";
 import type { NodeConfig } from "../../node/config.js";
 import { SettingsError } from "../../node/settings.js";
-import { ourFolderIn } from "../../node/taken-over.js";
+import { ourDirectoryIn } from "../../node/taken-over.js";
 import { nodeId } from "../../platform/base/ids.js";
 import { numberRanges } from "../../platform/format/lists.js";
 import { openLog } from "../../platform/host/logging/logger.js";
@@ -14,7 +14,7 @@ import { makeWorld } from "../../platform/host/world.js";
 import type { Carrier } from "../../platform/world/rpc-carrier.js";
 import type { World } from "../../platform/world/world.js";
 import type { TakeoverReport } from "../../tools/takeover/plan/report.js";
-import { allFolders } from "../../tools/takeover/record.js";
+import { allDirectories } from "../../tools/takeover/record.js";
 import { checkCertificates } from "../../tools/takeover/settings/certificates.js";
 import { checkNetwork } from "../../tools/takeover/settings/network-checks.js";
 import { oldClientNotes } from "../../tools/takeover/settings/old-clients.js";
@@ -39,7 +39,7 @@ export function takeOverHere(from: From, options: HostOptions): Promise<Takeover
     const { setup, notes } = found;
     const certificates = await certificateFindings(world, found, null);
     const rejections = [
-      ...readOnlyFolders(allFolders(setup)),
+      ...readOnlyDirectories(allDirectories(setup)),
       ...found.refusals,
       ...(found.isNew ? certificates.refusals : []),
     ];
@@ -58,7 +58,7 @@ export function dryRunHere(from: From, options: HostOptions): Promise<TakeoverRe
     const { setup, config } = found;
     const report = await dryRun(world, setup, steps);
     // A dry run requires write access only to the directories that will contain Kontiki's data directory.
-    const closed = readOnlyFolders(allFolders(setup).filter(({ from, into }) => into === ourFolderIn(from)));
+    const closed = readOnlyDirectories(allDirectories(setup).filter(({ from, into }) => into === ourDirectoryIn(from)));
     const isKafkaRunning = report.refusals.some(({ code }) => code === "kafka-running");
     const check = { config, setup, without: steps.without, isKafkaRunning };
     const network = found.hasOwnSettings ? [] : [await checkNetwork(world.network, check)];
@@ -135,8 +135,8 @@ function withoutIn({ settings }: NodeConfig): readonly number[] {
 }
 
 /** Reports unwritable directories. They are common in containers, because each image runs as a different user. */
-function readOnlyFolders(folders: Prepared["setup"]["folders"]): readonly Rejection[] {
-  return [...new Set(folders.map(({ from }) => from))].flatMap((from) => {
+function readOnlyDirectories(directories: Prepared["setup"]["folders"]): readonly Rejection[] {
+  return [...new Set(directories.map(({ from }) => from))].flatMap((from) => {
     const owner = ownerIfReadOnly(from);
     const message = `this user cannot write to ${from}: run the takeover and the node as the directory's owner, ${owner}. In a Compose file, set user: "${owner}"`;
     return owner === null ? [] : [{ code: "read-only-folder", message }];

@@ -39,19 +39,19 @@ export interface Survivor {
 export async function readSurvivor(world: World, directory: string): Promise<Survivor | null> {
   const identity = await readIdentity(world, directory);
   if (identity === null || identity.clusterId === "") return null;
-  const folder = `${directory}/log`;
-  const snapshot = await new SnapshotFiles(world, folder).newest();
+  const logDirectory = `${directory}/log`;
+  const snapshot = await new SnapshotFiles(world, logDirectory).newest();
   let last: LogPoint = snapshot ?? ORIGIN;
   let members = snapshot?.members ?? NO_MEMBERS;
-  let damage: string | null = (await world.disk.exists(`${folder}/repairing`))
+  let damage: string | null = (await world.disk.exists(`${logDirectory}/repairing`))
     ? "earlier corruption of the metadata log has not been repaired yet"
     : null;
   let chain: number | null = null;
-  for (const { name } of (await world.disk.list(folder)).filter((one) => /^\d{20}\.log$/.test(one.name))) {
-    const bytes = Buffer.from((await world.disk.readFile(`${folder}/${name}`)) ?? []);
+  for (const { name } of (await world.disk.list(logDirectory)).filter((one) => /^\d{20}\.log$/.test(one.name))) {
+    const bytes = Buffer.from((await world.disk.readFile(`${logDirectory}/${name}`)) ?? []);
     const head = decodeSegmentHead(bytes);
     if (head === null || (chain !== null && head.chain !== chain) || head.first > last.index + 1) {
-      damage = `${folder}/${name} is not contiguous with the preceding entry ${last.index}`;
+      damage = `${logDirectory}/${name} is not contiguous with the preceding entry ${last.index}`;
       break;
     }
     let end = SEGMENT_HEAD_BYTES;
@@ -63,9 +63,9 @@ export async function readSurvivor(world: World, directory: string): Promise<Sur
       last = { index, term };
       if (kind === "members") members = decodeMembership(payload);
     }
-    if (end < bytes.length) damage = `${folder}/${name} cannot be read after entry ${last.index}`;
+    if (end < bytes.length) damage = `${logDirectory}/${name} cannot be read after entry ${last.index}`;
   }
-  const vote = await readVote(world, folder).catch(() => null);
+  const vote = await readVote(world, logDirectory).catch(() => null);
   return {
     directory,
     identity,
@@ -94,13 +94,13 @@ export async function becomeOnlyVoter(
   segmentBytes: number,
 ): Promise<string> {
   const { directory, identity, last } = survivor;
-  const folder = `${directory}/log`;
-  const copy = await copyFolder(world, folder);
+  const logDirectory = `${directory}/log`;
+  const copy = await copyDirectory(world, logDirectory);
   const term = Math.max(survivor.term ?? 0, last.term) + TERM_LEAP;
   const self: Member = { id: identity.nodeId, directoryId: identity.directoryId, host: at.host, port: at.port };
   const payload = encodeMembership({ voters: [self], learners: [] });
-  await writeVote(world, folder, { term, votedFor: null }); // a term must be durable before its entries
-  const { store, restored } = await RaftStore.open(world, { folder, segmentBytes });
+  await writeVote(world, logDirectory, { term, votedFor: null }); // a term must be durable before its entries
+  const { store, restored } = await RaftStore.open(world, { logDirectory, segmentBytes });
   const index = restored.log.last.index + 1;
   await store.write([{ do: "append", entries: [{ index, term, kind: "members", payload }] }]);
   await store.repaired(); // no other voter is left to fetch missing entries from
@@ -108,14 +108,14 @@ export async function becomeOnlyVoter(
   return copy;
 }
 
-async function copyFolder(world: World, folder: string): Promise<string> {
+async function copyDirectory(world: World, logDirectory: string): Promise<string> {
   const { disk } = world;
   let n = 1;
-  while (await disk.exists(`${folder}.before-recover-${n}`)) n++;
-  const copy = `${folder}.before-recover-${n}`;
+  while (await disk.exists(`${logDirectory}.before-recover-${n}`)) n++;
+  const copy = `${logDirectory}.before-recover-${n}`;
   await makeDirectoryDurably(disk, copy);
-  for (const { name, kind } of await disk.list(folder)) {
-    const bytes = kind === "file" ? await disk.readFile(`${folder}/${name}`) : null;
+  for (const { name, kind } of await disk.list(logDirectory)) {
+    const bytes = kind === "file" ? await disk.readFile(`${logDirectory}/${name}`) : null;
     if (bytes !== null) await writeFileAtomically(disk, `${copy}/${name}`, bytes);
   }
   return copy;

@@ -36,7 +36,7 @@ export interface ConsoleOptions extends Omit<Site, "hasTls"> {
   /** Called for each request of the API. Null while the node starts. */
   readonly cluster: () => ClusterAccess | null;
   /** The directory with the page's static files. Defaults to this build's dist/page. */
-  readonly pageFolder?: string;
+  readonly pageDirectory?: string;
 }
 
 const POLICY: readonly string[] = [
@@ -70,9 +70,9 @@ const NO_PAGE =
 
 /** Closing the returned server also closes the API. @throws NetworkFault "address-in-use", "failed" */
 export async function serveConsole(options: ConsoleOptions): Promise<HttpServer> {
-  const { at, tls, api, pageFolder = pathBeside(__dirname, "../../page") } = options;
+  const { at, tls, api, pageDirectory = pathBeside(__dirname, "../../page") } = options;
   const site = { ...options, hasTls: tls !== null };
-  const files = new WebFiles(pageFolder);
+  const files = new WebFiles(pageDirectory);
   const handler: WebHandler = async (request, gone) => {
     const response = await respond(site, files, request, gone);
     return { ...response, headers: { ...HEADERS, ...response.headers } };

@@ -10,7 +10,7 @@ import type { InitialUser } from "./initial-users.js";
 /** The variables handled here, which must not trigger an "ignored" warning. */
 export const BITNAMI_VARIABLES = /^KAFKA_(CLIENT_(USERS|PASSWORDS)|CERTIFICATE_PASSWORD|TLS_(TYPE|CLIENT_AUTH))$/;
 
-const FOLDERS: readonly string[] = ["/opt/bitnami/kafka/config/certs", "/bitnami/kafka/config/certs"];
+const DIRECTORIES: readonly string[] = ["/opt/bitnami/kafka/config/certs", "/bitnami/kafka/config/certs"];
 const MECHANISMS = "sasl.enabled.mechanisms";
 
 /** Returns the name and protocol of each listener, in lower case. */
@@ -61,7 +61,7 @@ export function addBitnamiStores(values: Values, environment: Environment, exist
   const fill = (name: string, value = "") => void (value === "" || values.has(name) || values.set(name, value));
   const listeners = listenersOf(values).filter(([, protocol]) => protocol.endsWith("ssl"));
   if (listeners.length === 0) return;
-  const find = (file: string) => FOLDERS.map((folder) => `${folder}/${file}`).find(exists);
+  const find = (file: string) => DIRECTORIES.map((directory) => `${directory}/${file}`).find(exists);
   const ending = environment["KAFKA_TLS_TYPE"]?.trim().toLowerCase() === "pem" ? "pem" : "jks";
   const [keys, key] = [find(`kafka.keystore.${ending}`), ending === "pem" ? find("kafka.keystore.key") : undefined];
   // As in Bitnami's image, client certificates are required unless a variable overrides that.

@@ -14,7 +14,7 @@ const CONTROLLERS = "controller.listener.names";
 const INTERNAL_FACTORS = ["offsets.topic.replication.factor", "transaction.state.log.replication.factor"] as const;
 
 /** The volume mount points of other Kafka images, each with the corresponding data directory. */
-const DATA_FOLDERS: readonly (readonly [mount: string, data: string])[] = [
+const DATA_DIRECTORIES: readonly (readonly [mount: string, data: string])[] = [
   ["/data", "/data"],
   ["/bitnami/kafka/data", "/bitnami/kafka/data"],
   ["/bitnami/kafka", "/bitnami/kafka/data"],
@@ -32,7 +32,7 @@ const DATA_FOLDERS: readonly (readonly [mount: string, data: string])[] = [
  * @throws SettingsError
  */
 export function addPlaces(values: Values, environment: Environment, mounts: readonly string[]): void {
-  if (!values.has("log.dir") && !values.has("log.dirs")) values.set("log.dirs", dataFolder(mounts));
+  if (!values.has("log.dir") && !values.has("log.dirs")) values.set("log.dirs", dataDirectory(mounts));
   addClientListeners(values, environment);
 }
 
@@ -55,13 +55,15 @@ export function addDefaults(values: Values, environment: Environment): void {
 }
 
 /** Fails instead of guessing between two volumes, because the wrong choice would look like data loss. */
-function dataFolder(mounts: readonly string[]): string {
-  const folders = [...new Set(DATA_FOLDERS.filter(([mount]) => mounts.includes(mount)).map(([, data]) => data))];
-  if (folders.length > 1)
+function dataDirectory(mounts: readonly string[]): string {
+  const directories = [
+    ...new Set(DATA_DIRECTORIES.filter(([mount]) => mounts.includes(mount)).map(([, data]) => data)),
+  ];
+  if (directories.length > 1)
     throw new SettingsError(
-      `volumes are mounted for ${folders.join(" and ")}: set KAFKA_LOG_DIRS to the directory to use`,
+      `volumes are mounted for ${directories.join(" and ")}: set KAFKA_LOG_DIRS to the directory to use`,
     );
-  return folders[0] ?? "/data";
+  return directories[0] ?? "/data";
 }
 
 /** Confluent's image derives the listeners from the advertised ones; wurstmeister's has variables for host and port. */

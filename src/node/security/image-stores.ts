@@ -11,7 +11,7 @@ import { ownProtocols } from "./listener-security.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-const FOLDER = "/etc/kafka/secrets";
+const DIRECTORY = "/etc/kafka/secrets";
 
 interface Store {
   readonly setting: "ssl.keystore" | "ssl.truststore";
@@ -35,14 +35,14 @@ const TRUSTED: Store = {
 };
 
 /** As in those images, the variables are ignored unless a listener uses TLS. @throws SettingsError */
-export function withImageStores(settings: Settings, environment: Environment, folder = FOLDER): SettingsReport {
+export function withImageStores(settings: Settings, environment: Environment, directory = DIRECTORY): SettingsReport {
   const protocols = [...ownProtocols(settings).values()];
   if (!protocols.some((one) => one.endsWith("SSL"))) return { settings, warnings: [] };
-  const keys = read(settings, KEYS, environment, folder);
+  const keys = read(settings, KEYS, environment, directory);
   // Use the truststore only with client authentication. Otherwise the node may rely on the system's default CAs.
   const asksClients =
     settings.text("ssl.client.auth") !== "none" && (protocols.includes("SSL") || keys.found.length > 0);
-  const trusted = asksClients ? read(settings, TRUSTED, environment, folder) : NOTHING;
+  const trusted = asksClients ? read(settings, TRUSTED, environment, directory) : NOTHING;
   return {
     settings: settings.with([...keys.found, ...trusted.found]),
     warnings: [...keys.warnings, ...trusted.warnings],
@@ -55,13 +55,18 @@ interface Read {
 }
 const NOTHING: Read = { found: [], warnings: [] };
 
-function read(settings: Settings, { setting, file, passwords }: Store, environment: Environment, folder: string): Read {
+function read(
+  settings: Settings,
+  { setting, file, passwords }: Store,
+  environment: Environment,
+  directory: string,
+): Read {
   const given = [file, ...Object.values(passwords)].filter((name) => (environment[name]?.trim() ?? "") !== "");
   if (given.length === 0) return NOTHING;
   const own = settings.given().find(([name]) => IN_SETTINGS[setting].test(name))?.[0];
   if (own !== undefined) return { found: [], warnings: [`${given.join(", ")}: not used, because ${own} is set`] };
   if (!given.includes(file)) return { found: [], warnings: [`${given.join(", ")}: not used without ${file}`] };
-  const pathOf = (variable: string) => `${folder}/${environment[variable]?.trim() ?? ""}`;
+  const pathOf = (variable: string) => `${directory}/${environment[variable]?.trim() ?? ""}`;
   const contentOf = (variable: string, instead: string) => {
     const bytes = readInputFile(pathOf(variable));
     if (!("wrong" in bytes)) return decodeText(bytes).text.replace(/[\r\n]+$/, "");

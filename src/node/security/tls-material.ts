@@ -126,11 +126,11 @@ function given(value: SettingText, name: BrokerSettingName): string | null {
 function readLocation(
   value: SettingText,
   store: "ssl.keystore" | "ssl.truststore",
-  inFolder: readonly string[],
+  fileNames: readonly string[],
 ): Source | null {
   const path = given(value, `${store}.location`);
   if (path === null) return null;
-  const bytes = readStoreFile(path, inFolder);
+  const bytes = readStoreFile(path, fileNames);
   if ("wrong" in bytes) throw new SettingsError(`${store}.location: ${bytes.wrong}`);
   const own = store === "ssl.keystore" ? given(value, "ssl.key.password") : null;
   return {

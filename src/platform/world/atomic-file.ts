@@ -11,7 +11,7 @@ export async function writeFileAtomically(disk: Disk, path: string, bytes: Uint8
   // Fsync before the rename, or a crash could leave an empty file.
   await withDescriptor(disk, () => writeAndClose(disk.open(temporary, { create: true }), bytes));
   await disk.rename(temporary, path);
-  await disk.syncDirectory(parentFolder(path));
+  await disk.syncDirectory(parentDirectory(path));
 }
 
 async function writeAndClose(file: DiskFile, bytes: Uint8Array): Promise<void> {
@@ -27,17 +27,17 @@ async function writeAndClose(file: DiskFile, bytes: Uint8Array): Promise<void> {
 /** Removes a file durably: it does not come back after a crash. */
 export async function unlinkDurably(disk: Disk, path: string): Promise<void> {
   await disk.unlink(path);
-  await disk.syncDirectory(parentFolder(path));
+  await disk.syncDirectory(parentDirectory(path));
 }
 
 /** Durably creates one directory inside an existing directory. */
 export async function makeDirectoryDurably(disk: Disk, path: string): Promise<void> {
   await disk.makeDirectory(path);
-  await disk.syncDirectory(parentFolder(path));
+  await disk.syncDirectory(parentDirectory(path));
 }
 
 /** "." is the Disk's root. */
-export function parentFolder(path: string): string {
+export function parentDirectory(path: string): string {
   const slash = path.lastIndexOf("/");
   if (slash < 0) return ".";
   return slash === 0 ? "/" : path.slice(0, slash);

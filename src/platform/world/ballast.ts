@@ -16,11 +16,11 @@ export class Ballast {
 
   constructor(
     readonly disk: Disk,
-    folder: string,
+    directory: string,
     { name, bytes } = { name: BALLAST, bytes: disk.ballastBytes ?? 0 },
   ) {
     this.wantedBytes = bytes;
-    this.#path = `${folder}/${name}`;
+    this.#path = `${directory}/${name}`;
     if (this.wantedBytes > 0) this.#try(() => this.#use(this.#path, false, (file) => (this.#bytes = file.size())));
   }
 

@@ -143,7 +143,7 @@ export interface DiskFile {
 
 /**
  * "crowded" means that the process or system has too many open files. "immovable" means that the path cannot be renamed
- * (move-folder.ts). In both cases the disk itself is healthy.
+ * (move-directory.ts). In both cases the disk itself is healthy.
  */
 export type DiskFaultCode = "missing" | "full" | "failed" | "closed" | "crowded" | "immovable";
 

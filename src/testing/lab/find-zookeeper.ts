@@ -2,7 +2,7 @@
  * Locates Apache ZooKeeper: the Debian package, or jars that Maven downloads once into the user's cache. Nothing else
  * in the lab requires Java.
  */
-import { cacheFolder } from "../../platform/host/disk/cache-folder.js";
+import { cacheDirectory } from "../../platform/host/disk/cache-directory.js";
 import { runProgram } from "../../platform/host/process/program.js";
 import { writeFileAtomically } from "../../platform/world/atomic-file.js";
 import type { World } from "../../platform/world/world.js";
@@ -39,7 +39,7 @@ export async function findZooKeeper(world: World): Promise<FoundZooKeeper | { re
   const packaged = await Promise.all(DEBIAN.map((jar) => world.disk.exists(jar)));
   if (packaged.every(Boolean)) return { classPath: DEBIAN.join(":") };
 
-  const cache = cacheFolder("kontiki-zookeeper");
+  const cache = cacheDirectory("kontiki-zookeeper");
   const jars = `${cache}/jars-${VERSION}`;
   if (await world.disk.exists(jars)) return { classPath: `${jars}/*` };
   const downloaded = `${jars}.${world.random.uuid()}`; // another process may download them, too

@@ -14,7 +14,7 @@ export interface RealZooKeeperOptions {
   /** 1, or 3 for an ensemble. */
   readonly servers: number;
   /** The directory for the servers' files, which the caller removes. */
-  readonly folder: string;
+  readonly directory: string;
   /** ZooKeeper limits session timeouts to between 2 and 20 ticks. */
   readonly tickMs?: number;
   /** Additional lines of zoo.cfg, or overrides. */
@@ -47,9 +47,9 @@ export async function startRealZooKeeper(world: World, options: RealZooKeeperOpt
       ...(count === 1 ? {} : Object.fromEntries(peers)),
       ...options.settings,
     };
-    const folder = `${options.folder}/${id}`;
+    const directory = `${options.directory}/${id}`;
     return new ZooKeeperServerProcess(world, `ZooKeeper server ${id}`, ports[i] ?? 0, () =>
-      launch(world, options.program, { id, folder, settings }),
+      launch(world, options.program, { id, directory, settings }),
     );
   });
   const close = async (): Promise<void> => void (await Promise.all(servers.map((server) => server.kill())));
@@ -69,19 +69,19 @@ async function launch(
   { classPath }: FoundZooKeeper,
   config: {
     readonly id: number;
-    readonly folder: string;
+    readonly directory: string;
     readonly settings: { readonly [name: string]: string | number };
   },
 ): Promise<RunningServer> {
-  const { id, folder, settings } = config;
-  const data = `${folder}/data`;
+  const { id, directory, settings } = config;
+  const data = `${directory}/data`;
   const text = Object.entries({ ...settings, dataDir: data }).map(([name, value]) => `${name}=${value}\n`);
   await disk.makeDirectory(data);
   await writeFileAtomically(disk, `${data}/myid`, Buffer.from(`${id}\n`));
-  await writeFileAtomically(disk, `${folder}/zoo.cfg`, Buffer.from(text.join("")));
+  await writeFileAtomically(disk, `${directory}/zoo.cfg`, Buffer.from(text.join("")));
   const program = startProgram("java", [
     ...["-Xmx256m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", classPath],
-    ...["org.apache.zookeeper.server.quorum.QuorumPeerMain", `${folder}/zoo.cfg`],
+    ...["org.apache.zookeeper.server.quorum.QuorumPeerMain", `${directory}/zoo.cfg`],
   ]);
   const lines: string[] = [];
   program.onLine((line) => {

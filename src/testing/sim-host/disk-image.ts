@@ -1,11 +1,11 @@
 /** A copy of all files on a disk, including unsynced data. Any number of disks can be restored from one image. */
 import type { FileContent } from "./file-content.js";
-import type { FileTree, Folder } from "./file-tree.js";
+import type { FileTree, DirectoryNode } from "./file-tree.js";
 
 export interface DiskImage {
   /** How many times the machine had lost power. */
   readonly boots: number;
-  readonly folders: readonly string[];
+  readonly directories: readonly string[];
   readonly files: readonly { readonly path: string; readonly bytes: Uint8Array; readonly modifiedMs: number }[];
   /** Hard links: maps each additional path of a file to its first path. */
   readonly links?: ReadonlyMap<string, string>;
@@ -20,12 +20,12 @@ export function imageOf(tree: FileTree, boots: number): DiskImage {
     if (other === undefined) first.set(file, path);
     else links.set(path, other);
   }
-  return { boots, folders: [...foldersBelow(tree.root, "")], files, links };
+  return { boots, directories: [...directoriesBelow(tree.root, "")], files, links };
 }
 
 /** Restores the image into an empty tree, and makes it durable. */
-export function restore(tree: FileTree, { folders, files, links }: DiskImage): void {
-  for (const path of folders) tree.makeDirectory(path);
+export function restore(tree: FileTree, { directories, files, links }: DiskImage): void {
+  for (const path of directories) tree.makeDirectory(path);
   for (const { path, bytes, modifiedMs } of files) {
     const first = links?.get(path);
     if (first !== undefined && tree.link(first, path)) continue;
@@ -38,10 +38,10 @@ export function restore(tree: FileTree, { folders, files, links }: DiskImage): v
   tree.makeDurable();
 }
 
-function* foldersBelow(folder: Folder, path: string): Generator<string, void, void> {
-  for (const [name, node] of folder.entries) {
+function* directoriesBelow(directory: DirectoryNode, path: string): Generator<string, void, void> {
+  for (const [name, node] of directory.entries) {
     if (node.kind !== "directory") continue;
     yield `${path}/${name}`;
-    yield* foldersBelow(node, `${path}/${name}`);
+    yield* directoriesBelow(node, `${path}/${name}`);
   }
 }

@@ -83,9 +83,9 @@ export class SimDisk implements Disk {
 
   list(name: string, isWanted: (name: string) => boolean = () => true): Promise<readonly DiskEntry[]> {
     return this.#later("read", name, () => {
-      const folder = this.machine.tree.find(this.#at(name));
-      if (folder?.kind !== "directory") return [];
-      return [...folder.entries]
+      const directory = this.machine.tree.find(this.#at(name));
+      if (directory?.kind !== "directory") return [];
+      return [...directory.entries]
         .filter(([entry]) => isWanted(entry))
         .map(([entry, node]): DiskEntry => {
           if (node.kind === "directory") return { name: entry, kind: node.kind, bytes: 0, modifiedMs: 0 };
@@ -155,13 +155,13 @@ export class SimDisk implements Disk {
   syncDirectory(name: string): Promise<void> {
     const machine = this.machine;
     const path = resolvePath(this.#root, name);
-    const folder = machine.tree.find(path ?? "/");
-    const covered = folder?.kind === "directory" ? machine.tree.beginSync(folder) : [];
+    const directory = machine.tree.find(path ?? "/");
+    const covered = directory?.kind === "directory" ? machine.tree.beginSync(directory) : [];
     return machine.later(this.life, "sync", path ?? "/", () => {
-      if (path === null || folder?.kind !== "directory") throw new DiskFault("missing", name, "no such folder");
-      const outcome = machine.syncOutcome(folder.volume);
+      if (path === null || directory?.kind !== "directory") throw new DiskFault("missing", name, "no such folder");
+      const outcome = machine.syncOutcome(directory.volume);
       if (outcome === "fail") {
-        machine.syncFailed(this.life, folder.volume, path);
+        machine.syncFailed(this.life, directory.volume, path);
         throw new DiskFault("failed", path, "input/output error");
       }
       if (outcome === "ok") {

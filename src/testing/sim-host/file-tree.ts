@@ -9,9 +9,9 @@ import { FileContent } from "./file-content.js";
 import type { SeededRandom } from "./seeded-random.js";
 import { Volume } from "./volume.js";
 
-export type TreeNode = Folder | FileContent;
+export type TreeNode = DirectoryNode | FileContent;
 
-export class Folder {
+export class DirectoryNode {
   readonly kind = "directory";
   readonly entries = new Map<string, TreeNode>();
   readonly durable = new Map<string, TreeNode>();
@@ -26,7 +26,7 @@ export class Folder {
 export type NameOrder = "journal" | "any";
 
 interface NameChange {
-  readonly folder: Folder;
+  readonly directory: DirectoryNode;
   readonly name: string;
   readonly node: TreeNode | null;
 }
@@ -34,7 +34,7 @@ interface NameChange {
 export type NameOperation = readonly NameChange[];
 
 export class FileTree {
-  readonly root: Folder;
+  readonly root: DirectoryNode;
   /** The volumes other than the root volume, innermost mount point first. */
   #mounted: readonly Volume[] = [];
   #pending: NameOperation[] = [];
@@ -43,7 +43,7 @@ export class FileTree {
     readonly order: NameOrder,
     capacityBytes: number,
   ) {
-    this.root = new Folder(new Volume("", capacityBytes));
+    this.root = new DirectoryNode(new Volume("", capacityBytes));
   }
 
   get mounted(): readonly Volume[] {
@@ -59,8 +59,8 @@ export class FileTree {
     const volume = new Volume(path, capacityBytes);
     this.makeDirectory(path.slice(0, path.lastIndexOf("/")));
     const place = this.#place(path);
-    this.#change([{ ...place, node: new Folder(volume) }]);
-    this.completeSync(this.#pendingOn(place.folder.volume));
+    this.#change([{ ...place, node: new DirectoryNode(volume) }]);
+    this.completeSync(this.#pendingOn(place.directory.volume));
     this.#mounted = [volume, ...this.#mounted.filter((other) => !volume.holds(other.path))];
     return volume;
   }
@@ -82,22 +82,22 @@ export class FileTree {
   }
 
   createFile(path: string): FileContent {
-    const { folder, name } = this.#place(path);
-    const file = new FileContent(folder.volume);
-    this.#change([{ folder, name, node: file }]);
+    const { directory, name } = this.#place(path);
+    const file = new FileContent(directory.volume);
+    this.#change([{ directory, name, node: file }]);
     return file;
   }
 
   makeDirectory(path: string): void {
-    let folder = this.root;
+    let directory = this.root;
     for (const name of partsOf(path)) {
-      let next = folder.entries.get(name);
+      let next = directory.entries.get(name);
       if (next?.kind === "file") throw new DiskFault("failed", path, "not a directory");
       if (next === undefined) {
-        next = new Folder(folder.volume);
-        this.#change([{ folder, name, node: next }]);
+        next = new DirectoryNode(directory.volume);
+        this.#change([{ directory, name, node: next }]);
       }
-      folder = next;
+      directory = next;
     }
   }
 
@@ -105,9 +105,9 @@ export class FileTree {
     const node = this.find(from);
     if (node === null) throw new DiskFault("missing", from, "no such file");
     const [source, target] = [this.#place(from), this.#place(to)];
-    if (source.folder === target.folder && source.name === target.name) return;
-    if (node.volume !== target.folder.volume) throw new DiskFault("failed", to, "it is on another file system");
-    const replaced = target.folder.entries.get(target.name);
+    if (source.directory === target.directory && source.name === target.name) return;
+    if (node.volume !== target.directory.volume) throw new DiskFault("failed", to, "it is on another file system");
+    const replaced = target.directory.entries.get(target.name);
     if (replaced !== undefined && replaced.kind !== node.kind)
       throw new DiskFault("failed", to, "a file cannot replace a directory, nor a directory a file");
     if (replaced?.kind === "directory" && replaced.entries.size > 0)
@@ -130,8 +130,8 @@ export class FileTree {
     const node = this.findFile(from);
     if (node === null) throw new DiskFault("missing", from, "no such file");
     const target = this.#place(to);
-    if (target.folder.entries.has(target.name)) throw new DiskFault("failed", to, "the name is taken");
-    if (node.volume !== target.folder.volume) return false;
+    if (target.directory.entries.has(target.name)) throw new DiskFault("failed", to, "the name is taken");
+    if (node.volume !== target.directory.volume) return false;
     this.#change([{ ...target, node }]);
     return true;
   }
@@ -154,16 +154,20 @@ export class FileTree {
    * Returns the operations that a sync of this directory makes durable, including earlier operations on the same
    * entries.
    */
-  beginSync(folder: Folder): readonly NameOperation[] {
-    if (this.order === "journal") return this.#pendingOn(folder.volume);
+  beginSync(directory: DirectoryNode): readonly NameOperation[] {
+    if (this.order === "journal") return this.#pendingOn(directory.volume);
     const covered: NameOperation[] = [];
-    const names = new Map<Folder, Set<string>>();
+    const names = new Map<DirectoryNode, Set<string>>();
     for (let i = this.#pending.length - 1; i >= 0; i--) {
       const operation = this.#pending[i] ?? [];
-      if (!operation.some((change) => change.folder === folder || names.get(change.folder)?.has(change.name) === true))
+      if (
+        !operation.some(
+          (change) => change.directory === directory || names.get(change.directory)?.has(change.name) === true,
+        )
+      )
         continue;
       for (const change of operation)
-        names.set(change.folder, (names.get(change.folder) ?? new Set()).add(change.name));
+        names.set(change.directory, (names.get(change.directory) ?? new Set()).add(change.name));
       covered.unshift(operation);
     }
     return covered;
@@ -195,7 +199,7 @@ export class FileTree {
   /** @returns how many operations are lost */
   losePower(seeded: SeededRandom, survives: "none" | "all" | "mixed", volume: Volume): number {
     const pending = this.#pendingOn(volume);
-    this.#pending = this.#pending.filter((operation) => operation[0]?.folder.volume !== volume);
+    this.#pending = this.#pending.filter((operation) => operation[0]?.directory.volume !== volume);
     const prefix = survives === "none" ? 0 : survives === "all" ? pending.length : seeded.below(pending.length + 1);
     const kept = pending.filter((_, i) =>
       this.order === "journal" || survives !== "mixed" ? i < prefix : seeded.chance(0.5),
@@ -210,9 +214,9 @@ export class FileTree {
   /** All reachable files, by path. */
   files(view: "entries" | "durable" = "entries"): readonly { readonly path: string; readonly file: FileContent }[] {
     const found: { path: string; file: FileContent }[] = [];
-    const visit = (folder: Folder, path: string) => {
-      for (const name of [...folder[view].keys()].sort()) {
-        const node = folder[view].get(name);
+    const visit = (directory: DirectoryNode, path: string) => {
+      for (const name of [...directory[view].keys()].sort()) {
+        const node = directory[view].get(name);
         if (node?.kind === "file") found.push({ path: `${path}/${name}`, file: node });
         else if (node !== undefined) visit(node, `${path}/${name}`);
       }
@@ -233,15 +237,15 @@ export class FileTree {
   }
 
   #pendingOn(volume: Volume): readonly NameOperation[] {
-    return this.#pending.filter((operation) => operation[0]?.folder.volume === volume);
+    return this.#pending.filter((operation) => operation[0]?.directory.volume === volume);
   }
 
   #change(operation: NameOperation): void {
-    for (const { folder, name, node } of operation) {
-      const before = folder.entries.get(name);
-      if (node === null) folder.entries.delete(name);
-      else folder.entries.set(name, node);
-      folder.entriesVersion++;
+    for (const { directory, name, node } of operation) {
+      const before = directory.entries.get(name);
+      if (node === null) directory.entries.delete(name);
+      else directory.entries.set(name, node);
+      directory.entriesVersion++;
       if (node?.kind === "file") node.links++;
       if (before?.kind === "file") {
         before.links--;
@@ -251,40 +255,40 @@ export class FileTree {
     this.#pending.push(operation);
   }
 
-  #reread(folder: Folder, seen: Set<TreeNode>): void {
-    folder.entries.clear();
-    folder.entriesVersion++;
-    for (const [name, node] of folder.durable) {
-      folder.entries.set(name, node);
+  #reread(directory: DirectoryNode, seen: Set<TreeNode>): void {
+    directory.entries.clear();
+    directory.entriesVersion++;
+    for (const [name, node] of directory.durable) {
+      directory.entries.set(name, node);
       if (node.kind === "file") {
         if (!seen.has(node)) node.links = 0;
         node.links++;
       }
       if (seen.has(node)) continue;
       seen.add(node);
-      if (node.kind === "directory" && node.volume === folder.volume) this.#reread(node, seen);
+      if (node.kind === "directory" && node.volume === directory.volume) this.#reread(node, seen);
     }
   }
 
-  #place(path: string): { readonly folder: Folder; readonly name: string } {
+  #place(path: string): { readonly directory: DirectoryNode; readonly name: string } {
     const slash = path.lastIndexOf("/");
     const name = path.slice(slash + 1);
-    const folder = this.find(path.slice(0, slash));
+    const directory = this.find(path.slice(0, slash));
     if (name === "") throw new DiskFault("failed", path, "the root has no name");
-    if (folder?.kind !== "directory") throw new DiskFault("missing", path, "no such folder");
-    return { folder, name };
+    if (directory?.kind !== "directory") throw new DiskFault("missing", path, "no such folder");
+    return { directory, name };
   }
 }
 
-function hasOpenFile(folder: Folder): boolean {
-  return [...folder.entries.values()].some((node) => (node.kind === "file" ? node.open > 0 : hasOpenFile(node)));
+function hasOpenFile(directory: DirectoryNode): boolean {
+  return [...directory.entries.values()].some((node) => (node.kind === "file" ? node.open > 0 : hasOpenFile(node)));
 }
 
 function keep(operation: NameOperation): void {
-  for (const { folder, name, node } of operation) {
-    if (node === null) folder.durable.delete(name);
-    else folder.durable.set(name, node);
-    folder.durableVersion++;
+  for (const { directory, name, node } of operation) {
+    if (node === null) directory.durable.delete(name);
+    else directory.durable.set(name, node);
+    directory.durableVersion++;
   }
 }
 

@@ -21,9 +21,9 @@ const MIN_ISR = "min.insync.replicas";
 
 /** @returns a description of the first node that is not ready, or null if all are ready */
 export function notReadyReason(cluster: SimCluster, ids: readonly number[]): string | null {
-  for (const { id, isUp, isReady, offlineFolders } of ids.map((one) => cluster.node(one))) {
+  for (const { id, isUp, isReady, offlineLogDirs } of ids.map((one) => cluster.node(one))) {
     if (!isReady) return `node ${id} is ${isUp ? "not ready" : "down"}`;
-    if (offlineFolders.length > 0) return `${offlineFolders.join(", ")} of node ${id} is offline`;
+    if (offlineLogDirs.length > 0) return `${offlineLogDirs.join(", ")} of node ${id} is offline`;
   }
   return null;
 }

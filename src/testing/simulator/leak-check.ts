@@ -2,7 +2,7 @@
  * Finds leaks: after a run, once the clients are gone, each node must have no more open timers, connections and streams
  * than an idle one.
  */
-import { parseFolderName } from "../../broker/log/files/file-names.js";
+import { parsePartitionDirName } from "../../broker/log/files/file-names.js";
 import { isFuture, MOVING_IN, MOVING_OUT } from "../../broker/log/move/move-names.js";
 import type { SimCluster } from "./cluster/cluster.js";
 import type { SimNode } from "./cluster/node.js";
@@ -90,14 +90,14 @@ function waitingRemovals({ current }: SimNode): number {
  * Finds leftovers of a replica move between log directories: a partial copy, a marker file or a duplicate partition
  * directory. An empty `-future` directory only records a move for the next start.
  */
-function leftOfMove({ folders, machine }: SimNode): string | null {
+function leftOfMove({ logDirs, machine }: SimNode): string | null {
   const seen = new Set<string>();
-  for (const path of folders) {
+  for (const path of logDirs) {
     const root = machine.disk.tree.find(path);
     for (const [name, node] of root?.kind === "directory" ? root.entries : []) {
       const isCopy = isFuture(name) && node.kind === "directory" && node.entries.size > 0;
       if (isCopy || seen.has(name)) return `${path}/${name}`;
-      if (node.kind !== "directory" || parseFolderName(name) === null) continue;
+      if (node.kind !== "directory" || parsePartitionDirName(name) === null) continue;
       seen.add(name);
       const marker = [MOVING_IN, MOVING_OUT].find((one) => node.entries.has(one));
       if (marker !== undefined) return `${path}/${name}/${marker}`;

@@ -94,9 +94,9 @@ const isAmong = (paths: ReadonlySet<string>, name: string): boolean => paths.has
 function leftOutNotes(names: readonly string[]): readonly string[] {
   const about = (some: readonly string[], why: string) =>
     some.length === 0 ? [] : `skipped ${someNames(some)}: ${why}`;
-  const [folders, files] = [names.filter((one) => one.endsWith("/")), names.filter((one) => !one.endsWith("/"))];
+  const [directories, files] = [names.filter((one) => one.endsWith("/")), names.filter((one) => !one.endsWith("/"))];
   return [
-    about(folders, "subdirectories are read only if they are specified explicitly, or with apply --recursive"),
+    about(directories, "subdirectories are read only if they are specified explicitly, or with apply --recursive"),
     about(files, "only .yaml, .yml and .json files are read from a directory"),
   ].flat();
 }

@@ -1,6 +1,6 @@
 /** Expands input paths, which may be files or directories, into the files to parse. */
 import { sizeText } from "../../platform/format/sizes.js";
-import { type FolderEntry, readInputFile, readInputFolder } from "../../platform/host/disk/input-file.js";
+import { type DirectoryEntry, readInputFile, readInputDirectory } from "../../platform/host/disk/input-file.js";
 import { absolutePath, pathBeside } from "../../platform/host/process/process.js";
 import type { Source } from "./documents.js";
 
@@ -30,7 +30,7 @@ export function findSources(inputs: readonly Input[], { recursive }: { readonly 
   const isFull = () => bytes > FILE_MAX_BYTES || entries > ENTRIES_MAX;
   const reject = (name: string, wrong: string) => void sources.push({ name, content: { wrong } });
 
-  const add = (name: string, content: Source["content"], folder: string, at?: string) => {
+  const add = (name: string, content: Source["content"], directory: string, at?: string) => {
     bytes += "wrong" in content ? 0 : content.length;
     if (isFull()) reject(name, `with this file, the total size exceeds the limit of ${sizeText(FILE_MAX_BYTES)}`);
     else
@@ -38,11 +38,11 @@ export function findSources(inputs: readonly Input[], { recursive }: { readonly 
         name,
         content,
         ...(at !== undefined && { path: at }),
-        resolve: (path) => pathBeside(folder, path),
+        resolve: (path) => pathBeside(directory, path),
       });
   };
   const visit = (name: string, path: string, depth: number): void => {
-    const inside = readInputFolder(path);
+    const inside = readInputDirectory(path);
     if (inside === null) return add(name, readInputFile(path, FILE_MAX_BYTES), pathBeside(path, ".."), path);
     if ("wrong" in inside) return reject(name, inside.wrong);
     entries += inside.length;
@@ -53,9 +53,9 @@ export function findSources(inputs: readonly Input[], { recursive }: { readonly 
     }
     for (const entry of inside) if (!isFull()) visitEntry(`${name.replace(/[\\/]+$/, "")}/${entry.name}`, entry, depth);
   };
-  const visitEntry = (name: string, entry: FolderEntry, depth: number): void => {
-    if (entry.isFolder ? recursive : DESCRIPTION.test(entry.name)) visit(name, entry.path, depth + 1);
-    else if (entry.isFolder) leftOut.push(`${name}/`);
+  const visitEntry = (name: string, entry: DirectoryEntry, depth: number): void => {
+    if (entry.isDirectory ? recursive : DESCRIPTION.test(entry.name)) visit(name, entry.path, depth + 1);
+    else if (entry.isDirectory) leftOut.push(`${name}/`);
     else if (!DOCUMENTATION.test(entry.name) && !SCHEMA.test(entry.name)) leftOut.push(name);
   };
 

@@ -76,8 +76,8 @@ function compactionIn({ replicas }: LogDir, { name, bytes }: TopicOnDisk): Pick<
 const stateOf = ({ error, level }: LogDir): DiskStatus["state"] => (error === "KAFKA_STORAGE_ERROR" ? "failed" : level);
 
 export function diskProblems(disks: readonly DiskStatus[]): readonly string[] {
-  return disks.flatMap(({ broker, folder, state, failure, reserveBytes }) => {
-    const disk = `disk ${folder} of broker ${broker}`;
+  return disks.flatMap(({ broker, folder: directory, state, failure, reserveBytes }) => {
+    const disk = `disk ${directory} of broker ${broker}`;
     if (state === "failed")
       return [`${disk} has failed${failure === null ? "" : ` (${failure.replace(/^failed: /, "")})`}`];
     if (state === "none") return [`${disk} is full and rejects writes, including offset commits`];
@@ -88,13 +88,13 @@ export function diskProblems(disks: readonly DiskStatus[]): readonly string[] {
 
 /** Formats a table of the unhealthy disks. Empty if there are none. */
 export function disksText(disks: readonly DiskStatus[]): readonly string[] {
-  const rows = disks.flatMap(({ broker, folder, state, freeBytes, totalBytes, logBytes, topics }) => {
+  const rows = disks.flatMap(({ broker, folder: directory, state, freeBytes, totalBytes, logBytes, topics }) => {
     if (state === "ample" || state === "unknown") return [];
     const sizes = [totalBytes, logBytes, freeBytes].map((bytes) =>
       state === "failed" ? "-" : { figure: sizeText(bytes) },
     );
     const largest = topics.filter(({ bytes }) => bytes > 0).map(({ name, bytes }) => `${name} ${sizeText(bytes)}`);
-    return [[broker, folder, STATE_TEXTS[state], ...sizes, largest.join(", ") || "-"]];
+    return [[broker, directory, STATE_TEXTS[state], ...sizes, largest.join(", ") || "-"]];
   });
   return rows.length === 0
     ? []
@@ -102,8 +102,8 @@ export function disksText(disks: readonly DiskStatus[]): readonly string[] {
 }
 
 export function diskAdvice(disks: readonly DiskStatus[], adviser = adviserFor(null)): readonly string[] {
-  const replace = ({ broker, folder }: DiskStatus) =>
-    `mount or repair the disk at ${folder} and restart broker ${broker}; if the disk is lost, mount an empty disk and run ${adviser.offer(`kontiki disks replace ${broker} ${quoted(folder)}`)} to rebuild it from the other replicas`;
+  const replace = ({ broker, folder: directory }: DiskStatus) =>
+    `mount or repair the disk at ${directory} and restart broker ${broker}; if the disk is lost, mount an empty disk and run ${adviser.offer(`kontiki disks replace ${broker} ${quoted(directory)}`)} to rebuild it from the other replicas`;
   const failed = disks.filter(({ state }) => state === "failed");
   const short = disks.filter(({ state }) => state === "near" || state === "reserve" || state === "none");
   const room = new Set(short.map((disk) => howToMakeRoom(disk, adviser)));
@@ -119,16 +119,16 @@ function takeoverReminder(disks: readonly DiskStatus[]): readonly string[] {
 }
 
 function howToMakeRoom(
-  { broker, folder, freeBytes, totalBytes, logBytes, topics, keepsKafkaFiles }: DiskStatus,
+  { broker, folder: directory, freeBytes, totalBytes, logBytes, topics, keepsKafkaFiles }: DiskStatus,
   adviser: Adviser,
 ): string {
   if (keepsKafkaFiles) return `to free disk space on broker ${broker}, finish the takeover, or enlarge the disk`;
   const otherBytes = totalBytes - freeBytes - logBytes;
   const largest = topics.find(({ name, bytes }) => bytes > 0 && !name.startsWith("__")) ?? topics[0];
   if (otherBytes > logBytes || largest === undefined)
-    return `${sizeText(Math.max(0, otherBytes))} of disk ${folder} of broker ${broker} are used by files other than partition logs: delete files that do not belong to Kontiki, or enlarge the disk`;
+    return `${sizeText(Math.max(0, otherBytes))} of disk ${directory} of broker ${broker} are used by files other than partition logs: delete files that do not belong to Kontiki, or enlarge the disk`;
   if (largest.name.endsWith("-stray"))
-    return `to free disk space on broker ${broker}, delete the directory ${largest.name} in ${folder}, or enlarge the disk`;
+    return `to free disk space on broker ${broker}, delete the directory ${largest.name} in ${directory}, or enlarge the disk`;
   return `to free disk space, enlarge the disk, or ${howToShrink(largest, adviser)}; ${adviser.offer("kontiki topics list --size")} shows all topics`;
 }
 

@@ -81,14 +81,14 @@ async function disksAt(client: KafkaClient, broker: number, bytes: number): Prom
   const described = await describeLogDirs(client);
   if (hasFailed(described)) return { unknown: errorOf(`the disks of broker ${broker}`, described).message };
   const disks: TargetDisk[] = [];
-  for (const { error, path: folder, freeBytes, reserveBytes, isCordoned, replicas: logs } of described.dirs) {
+  for (const { error, path: logDir, freeBytes, reserveBytes, isCordoned, replicas: logs } of described.dirs) {
     if (error !== "NONE") continue; // a failed disk receives no records
     if (freeBytes < 0 || reserveBytes < 0) return unreported;
     const own = logs.filter((log) => !isStray(log));
     const replicas = own.map((log) => [partitionKey(log), { topic: log.topic, bytes: log.bytes }] as const);
     const names = [...new Set(own.map(({ topic }) => topic))].filter((name) => !isOfCoordinator(name));
     const atRisk = freeBytes - bytes >= nearBytesOf(reserveBytes) ? null : await atRiskOf(client, names);
-    disks.push({ broker, folder, freeBytes, reserveBytes, isCordoned, replicas: new Map(replicas), atRisk });
+    disks.push({ broker, folder: logDir, freeBytes, reserveBytes, isCordoned, replicas: new Map(replicas), atRisk });
   }
   return { disks };
 }

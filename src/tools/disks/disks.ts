@@ -59,16 +59,16 @@ export async function disksOf(
  * @param folder a path from the broker's `log.dirs`, possibly with a trailing slash from shell completion
  * @throws UserError
  */
-export function diskNamed(disks: readonly BrokerDisk[], broker: number, folder: string): BrokerDisk {
+export function diskNamed(disks: readonly BrokerDisk[], broker: number, directory: string): BrokerDisk {
   const plain = (path: string) =>
     path
       .trim()
       .replace(/[\\/]+/g, "/")
       .replace(/(.)\/$/, "$1");
-  const disk = disks.find((disk) => plain(disk.folder) === plain(folder));
+  const disk = disks.find((disk) => plain(disk.folder) === plain(directory));
   if (disk !== undefined) return disk;
   throw new UserError(
-    `broker ${broker} has no directory ${folder} in log.dirs; it has ${disks.map((disk) => disk.folder).join(", ")}`,
+    `broker ${broker} has no directory ${directory} in log.dirs; it has ${disks.map((disk) => disk.folder).join(", ")}`,
   );
 }
 

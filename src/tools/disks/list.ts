@@ -49,10 +49,10 @@ function disksReport(client: KafkaClient, disks: readonly BrokerDisk[]): Command
     one.replicas ?? "-",
     ...[one.replicaBytes, one.freeBytes, one.totalBytes].map(size),
   ]);
-  const moves = data.flatMap(({ broker, folder, arriving }) =>
+  const moves = data.flatMap(({ broker, folder: directory, arriving }) =>
     arriving.map(
       (one) =>
-        `broker ${broker} is moving ${partitionKey(one)} to ${folder}: ${sizeText(one.copiedBytes)} of ${sizeText(one.bytes)}`,
+        `broker ${broker} is moving ${partitionKey(one)} to ${directory}: ${sizeText(one.copiedBytes)} of ${sizeText(one.bytes)}`,
     ),
   );
   const notes = [
@@ -80,10 +80,10 @@ function arrivals({ broker, arriving }: BrokerDisk, disks: readonly BrokerDisk[]
   }));
 }
 
-function troubles({ broker, folder, failure, replicas }: BrokerDisk): readonly string[] {
+function troubles({ broker, folder: directory, failure, replicas }: BrokerDisk): readonly string[] {
   if (failure !== null)
     return [
-      `broker ${broker} cannot use ${folder} (${failure}): mount or repair its disk and restart the broker, or mount an empty one and run "kontiki disks replace ${broker} ${quoted(folder)}"`,
+      `broker ${broker} cannot use ${directory} (${failure}): mount or repair its disk and restart the broker, or mount an empty one and run "kontiki disks replace ${broker} ${quoted(directory)}"`,
     ];
   return replicas
     .filter(({ moveFailure }) => moveFailure !== null)

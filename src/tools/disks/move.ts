@@ -24,7 +24,7 @@ import { CopyProgress } from "./progress.js";
 const LOOK_MS = 250;
 
 export interface DiskMoveOptions extends Pick<ProgressLine, "everyMs" | "note" | "warn"> {
-  readonly folder: string;
+  readonly directory: string;
   /** Null selects all brokers that host the topic. */
   readonly brokers: readonly number[] | null;
   /** Null selects all partitions. */
@@ -37,7 +37,7 @@ export interface DiskMoveOptions extends Pick<ProgressLine, "everyMs" | "note" |
 /** The replicas of a topic that one broker should move to one log directory. */
 interface BrokerMove {
   readonly broker: number;
-  readonly folder: string;
+  readonly directory: string;
   readonly topic: string;
   readonly partitions: readonly number[];
 }
@@ -48,11 +48,11 @@ const partitionsOf = ({ topic, partitions }: Pick<BrokerMove, "topic" | "partiti
 export async function moveToDisk(client: KafkaClient, name: string, options: DiskMoveOptions): Promise<CommandResult> {
   await existingTopic(client, name, `cannot move topic ${name}`);
   return withClusterClient(client, async (cluster) => {
-    const { folder, wait, throttle } = options;
+    const { directory, wait, throttle } = options;
     await cluster.lookUp([]); // discovers the brokers' addresses
     const held = chosen(await partitionsByBroker(cluster, name), name, options);
     const moves = await gather(held, async ([broker, partitions]) => {
-      const move = { broker, folder, topic: name, partitions };
+      const move = { broker, directory, topic: name, partitions };
       return [
         checked(move, await mustAnswer(cluster, broker, (client) => disksOf(client, broker, partitionsOf(move)))),
       ];
@@ -63,13 +63,13 @@ export async function moveToDisk(client: KafkaClient, name: string, options: Dis
     const brokers = named("broker", [...held.keys()]);
     return {
       text: wait
-        ? `${counted(count, "replica")} of ${name} ${count === 1 ? "is" : "are"} in ${folder} on ${brokers}`
-        : `${name} is moving to ${folder} on ${brokers}: "kontiki disks list" shows the progress, "kontiki topics move ${quoted(name)} --cancel" cancels the remaining moves`,
+        ? `${counted(count, "replica")} of ${name} ${count === 1 ? "is" : "are"} in ${directory} on ${brokers}`
+        : `${name} is moving to ${directory} on ${brokers}: "kontiki disks list" shows the progress, "kontiki topics move ${quoted(name)} --cancel" cancels the remaining moves`,
       data: {
         name,
         done: wait,
         replicas: moves.flatMap((one) =>
-          one.partitions.map((partition) => ({ partition, broker: one.broker, folder: one.folder })),
+          one.partitions.map((partition) => ({ partition, broker: one.broker, folder: one.directory })),
         ),
       },
     };
@@ -83,10 +83,10 @@ export async function cancelDiskMoves(cluster: ClusterClient, topic: string) {
     const cancel = async (client: KafkaClient) => {
       const disks = await disksOf(client, broker, partitionsOf({ topic, partitions: all }));
       const moving = new Set(disks.flatMap(({ arriving }) => arriving.map(({ partition }) => partition)));
-      return gather(disks, async ({ folder, replicas }) => {
+      return gather(disks, async ({ folder: directory, replicas }) => {
         const partitions = replicas.map(({ partition }) => partition).filter((partition) => moving.has(partition));
-        if (partitions.length > 0) await submit(client, { broker, folder, topic, partitions }, null);
-        return partitions.map((partition) => ({ partition, broker, folder }));
+        if (partitions.length > 0) await submit(client, { broker, directory, topic, partitions }, null);
+        return partitions.map((partition) => ({ partition, broker, folder: directory }));
       });
     };
     return (await cluster.tryBroker(broker, cancel)) ?? [];
@@ -135,18 +135,18 @@ function chosen(
  */
 function checked(move: BrokerMove, disks: readonly BrokerDisk[]): BrokerMove {
   const { broker, topic } = move;
-  const target = diskNamed(disks, broker, move.folder);
-  const { folder, failure, cordoned, freeBytes } = target;
+  const target = diskNamed(disks, broker, move.directory);
+  const { folder: directory, failure, cordoned, freeBytes } = target;
   const elsewhere = disks.flatMap((disk) => (disk === target ? [] : disk.replicas));
   const bytes = bytesOf(elsewhere) - bytesOf(target.arriving);
-  const moveError = (why: string) => new UserError(`cannot move ${topic} to ${folder} on broker ${broker}: ${why}`);
+  const moveError = (why: string) => new UserError(`cannot move ${topic} to ${directory} on broker ${broker}: ${why}`);
   if (failure !== null) throw moveError(`that disk has failed (${failure})`);
   if (cordoned && elsewhere.length > 0) throw moveError("the directory is in cordoned.log.dirs");
   if (bytes > (freeBytes ?? Infinity))
     throw moveError(
       `${sizeText(bytes)} do not fit into ${sizeText(freeBytes ?? 0)} of free disk space; move fewer partitions with --partition`,
     );
-  return { ...move, folder };
+  return { ...move, directory };
 }
 
 async function mustAnswer<T>(cluster: ClusterClient, id: number, ask: (client: KafkaClient) => Promise<T>): Promise<T> {
@@ -160,7 +160,7 @@ async function mustAnswer<T>(cluster: ClusterClient, id: number, ask: (client: K
 const IGNORED: readonly string[] = ["NONE", "REPLICA_NOT_AVAILABLE"];
 
 async function submit(client: KafkaClient, move: BrokerMove, bytesPerSecond: number | null): Promise<void> {
-  const results = await alterReplicaLogDirs(client, partitionsOf(move), { path: move.folder, bytesPerSecond });
+  const results = await alterReplicaLogDirs(client, partitionsOf(move), { path: move.directory, bytesPerSecond });
   const failure = results.find(({ error }) => !IGNORED.includes(error));
   if (failure === undefined) return;
   const what = `cannot move ${partitionKey(failure)} on broker ${move.broker}`;
@@ -203,15 +203,15 @@ async function waitForMoves(cluster: ClusterClient, moves: readonly BrokerMove[]
   }
 }
 
-function statesOf({ broker, folder, topic, partitions }: BrokerMove, disks: readonly BrokerDisk[]) {
+function statesOf({ broker, directory, topic, partitions }: BrokerMove, disks: readonly BrokerDisk[]) {
   const originals = new Map(disks.flatMap((disk) => disk.replicas.map((one) => [one.partition, { ...one, disk }])));
-  const copies = new Map(disks.find((disk) => disk.folder === folder)?.arriving.map((one) => [one.partition, one]));
+  const copies = new Map(disks.find((disk) => disk.folder === directory)?.arriving.map((one) => [one.partition, one]));
   const broken = disks.find(({ failure }) => failure !== null);
   return partitions.map((partition) => {
     const [original, copy] = [originals.get(partition), copies.get(partition)];
     const bytes = original?.bytes ?? 0;
     const known = { partition, bytes, copiedBytes: copy?.bytes ?? 0, failure: null };
-    if (original?.disk.folder === folder) return { ...known, state: "moved", copiedBytes: bytes } as const;
+    if (original?.disk.folder === directory) return { ...known, state: "moved", copiedBytes: bytes } as const;
     if (copy !== undefined) return { ...known, state: "moving" } as const;
     if (original === undefined && broken === undefined) return { ...known, state: "not open" } as const;
     const why =

@@ -22,7 +22,7 @@ const LOOK_MS = 500;
 
 export interface ReplaceOptions extends Pick<ProgressLine, "everyMs" | "note" | "warn"> {
   readonly broker: number;
-  readonly folder: string;
+  readonly directory: string;
   readonly wait: boolean;
 }
 
@@ -33,12 +33,12 @@ export function replaceDisk(client: KafkaClient, options: ReplaceOptions): Promi
     const replaced = await cluster.tryBroker(broker, (client) => replace(client, options));
     if (replaced === null)
       throw new UserError(`broker ${broker} is down, does not respond or does not exist: see "kontiki brokers list"`);
-    const { folder, replicas, leaderless } = replaced;
-    const stuck = wait ? await waitUntilInSync(cluster, replicas, { ...options, folder }) : [];
+    const { directory, replicas, leaderless } = replaced;
+    const stuck = wait ? await waitUntilInSync(cluster, replicas, { ...options, directory }) : [];
     const waiting = [...leaderless, ...stuck];
     const count = replicas.length - stuck.length;
     const lines = [
-      `broker ${broker} uses the new disk in ${folder}: ${counted(count, "replica")} ${count === 1 ? "is" : "are"} ${wait ? "in sync again" : 'being fetched again; "kontiki status" shows when all are in sync'}`,
+      `broker ${broker} uses the new disk in ${directory}: ${counted(count, "replica")} ${count === 1 ? "is" : "are"} ${wait ? "in sync again" : 'being fetched again; "kontiki status" shows when all are in sync'}`,
     ];
     if (waiting.length > 0)
       lines.push(
@@ -46,20 +46,20 @@ export function replaceDisk(client: KafkaClient, options: ReplaceOptions): Promi
       );
     return {
       text: lines.join("\n"),
-      data: { broker, folder, done: wait && waiting.length === 0, replicas, leaderless: waiting },
+      data: { broker, folder: directory, done: wait && waiting.length === 0, replicas, leaderless: waiting },
       exitCode: waiting.length === 0 ? 0 : UNHEALTHY,
     };
   });
 }
 
-async function replace(client: KafkaClient, { broker, folder: given }: ReplaceOptions) {
-  const { folder } = diskNamed(await disksOf(client, broker, []), broker, given);
-  const answer = await replaceLogDir(client, folder);
-  const what = `cannot replace ${folder} of broker ${broker}`;
+async function replace(client: KafkaClient, { broker, directory: given }: ReplaceOptions) {
+  const { folder: directory } = diskNamed(await disksOf(client, broker, []), broker, given);
+  const answer = await replaceLogDir(client, directory);
+  const what = `cannot replace ${directory} of broker ${broker}`;
   if (answer === null)
     throw new UserError(`${what}: the broker runs an older build or Apache Kafka; restart it to use the new disk`);
   if (hasFailed(answer)) throw rejectionOf(what, answer, permissionOn(client, "cluster", "alter"));
-  return { folder, replicas: answer.replicas, leaderless: answer.leaderless };
+  return { directory, replicas: answer.replicas, leaderless: answer.leaderless };
 }
 
 /** @returns the partitions that lost their leader during the wait @throws UserError if the new disk also fails */
@@ -68,14 +68,14 @@ async function waitUntilInSync(
   replicas: readonly TopicPartition[],
   options: ReplaceOptions,
 ): Promise<readonly TopicPartition[]> {
-  const { broker, folder } = options;
+  const { broker, directory } = options;
   const ours = new Set(replicas.map(partitionKey));
   const progress = new CopyProgress(cluster.clock, options);
   for (; ; await cluster.clock.sleep(LOOK_MS)) {
     await cluster.lookUp([]); // a re-registering broker is briefly missing from the metadata
     const disks = await cluster.tryBroker(broker, (client) => disksOf(client, broker));
-    const disk = disks?.find((one) => one.folder === folder);
-    if (disk?.state === "failed") throw new UserError(`the new disk in ${folder} has failed too: ${disk.failure}`);
+    const disk = disks?.find((one) => one.folder === directory);
+    if (disk?.state === "failed") throw new UserError(`the new disk in ${directory} has failed too: ${disk.failure}`);
     const held = new Map(disks?.flatMap((one) => one.replicas).map((one) => [partitionKey(one), one.bytes]));
     // Prefer this broker's metadata. Another broker's may predate the replicas' removal from the ISR.
     const describe = (client: KafkaClient) => describeTopics(client, null);
@@ -87,7 +87,7 @@ async function waitUntilInSync(
     if (behind.every(({ leader }) => leader < 0) && (disks !== null || behind.length === 0))
       return behind.map(({ topic, partition }) => ({ topic, partition }));
     if (disks === null) progress.blocked(`waiting for broker ${broker}, which does not respond`);
-    else if (disk?.state === "full") progress.blocked(`waiting for disk space in ${folder}, which is full`);
+    else if (disk?.state === "full") progress.blocked(`waiting for disk space in ${directory}, which is full`);
     if (!progress.isDue) continue;
     const leaders = [...new Set(behind.map(({ leader }) => leader))];
     const sizes = partitionSizes((await Promise.all(leaders.map((id) => logDirectories(cluster, id)))).flat());

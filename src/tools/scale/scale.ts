@@ -18,7 +18,7 @@ import type { CommandResult } from "../common/result.js";
 import { drainBrokers, uncordon } from "../reassign/drain.js";
 import { askQuorum } from "../voters/election.js";
 import { setVoters } from "../voters/set-voters.js";
-import { checkDroppedFolders, type WantedFolders } from "./dropped-folders.js";
+import { checkRemovedLogDirs, type WantedLogDirs } from "./removed-log-dirs.js";
 import { isQuorumDown, lastingPresence } from "./presence.js";
 import { raiseInternalFactors } from "./replication-factor.js";
 import { isUnfinishedRestore } from "../cluster/restore-marker.js";
@@ -36,7 +36,7 @@ export interface ScaleOptions extends TargetNodes {
   /** The health endpoints of the voters after the change, if known. */
   readonly votersAt?: readonly Address[];
   /** Each broker's log directories after the change, if known. */
-  readonly folders?: WantedFolders;
+  readonly folders?: WantedLogDirs;
   readonly note: (text: string) => void;
 }
 
@@ -108,7 +108,7 @@ async function before(cluster: ClusterClient, options: ScaleOptions, deadline: D
   await uncordonListed(cluster, brokers, options);
   if (leaving.length > 0) await cluster.anyBroker((client) => drainBrokers(client, leaving, { throttle, note }));
   // This follows the drain, which may move a replica into a log directory that is being removed.
-  if (!options.force && options.folders !== undefined) await checkDroppedFolders(cluster, options.folders);
+  if (!options.force && options.folders !== undefined) await checkRemovedLogDirs(cluster, options.folders);
   const voters = await cluster.anyBroker(votersNow);
   const left = voters.filter((id) => options.voters.includes(id));
   const removed = voters.filter((id) => !left.includes(id));

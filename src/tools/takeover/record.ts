@@ -6,7 +6,7 @@ import {
   kafkaMark,
   parseTakenOver,
   TAKEOVER_FILE,
-  type TakenFolder,
+  type TakenDirectory,
   type TakenOver,
 } from "../../node/taken-over.js";
 import { writeFileAtomically } from "../../platform/world/atomic-file.js";
@@ -17,10 +17,10 @@ import type { TakeoverSetup } from "./types.js";
 type Where = Pick<TakeoverSetup, "folders" | "metadata">;
 
 /** The log directories, followed by the metadata directory if it is separate. */
-export function allFolders({ folders, metadata }: Where): TakeoverSetup["folders"] {
-  return folders.some(({ from, into }) => from === metadata.from && into === metadata.into)
-    ? folders
-    : [...folders, metadata];
+export function allDirectories({ folders: directories, metadata }: Where): TakeoverSetup["folders"] {
+  return directories.some(({ from, into }) => from === metadata.from && into === metadata.into)
+    ? directories
+    : [...directories, metadata];
 }
 
 /** Creates a takeover record in the state `begun`. Call only once Kafka is known to have stopped. */
@@ -29,22 +29,27 @@ export async function newRecord(
   setup: TakeoverSetup,
   clusterId: string,
 ): Promise<TakenOver> {
-  const folders: TakenFolder[] = [];
-  for (const { from, into } of allFolders(setup)) {
+  const directories: TakenDirectory[] = [];
+  for (const { from, into } of allDirectories(setup)) {
     const mark = kafkaMark(await readText(disk, `${from}/${HIGH_WATERMARKS}`));
-    folders.push({ from, into, mark, ...(!(await disk.exists(`${from}/${META_PROPERTIES}`)) && { wasEmpty: true }) });
+    directories.push({
+      from,
+      into,
+      mark,
+      ...(!(await disk.exists(`${from}/${META_PROPERTIES}`)) && { wasEmpty: true }),
+    });
   }
   const { origin, nodeId, overlay } = setup;
-  return { version: 1, state: "begun", origin, clusterId, nodeId, atMs: clock.wallMs(), folders, overlay };
+  return { version: 1, state: "begun", origin, clusterId, nodeId, atMs: clock.wallMs(), folders: directories, overlay };
 }
 
-export async function hasRunOn(disk: Disk, folder: TakenFolder): Promise<boolean> {
-  return hasKafkaRun(folder, await readText(disk, `${folder.from}/${HIGH_WATERMARKS}`));
+export async function hasRunOn(disk: Disk, directory: TakenDirectory): Promise<boolean> {
+  return hasKafkaRun(directory, await readText(disk, `${directory.from}/${HIGH_WATERMARKS}`));
 }
 
 /** Returns the first takeover record found in Kontiki's directories, or null. */
 export async function readRecord(disk: Disk, where: Where): Promise<TakenOver | null> {
-  for (const { into } of allFolders(where)) {
+  for (const { into } of allDirectories(where)) {
     const path = `${into}/${TAKEOVER_FILE}`;
     const text = await readText(disk, path);
     if (text !== null) return parseTakenOver(text, path);
@@ -53,9 +58,9 @@ export async function readRecord(disk: Disk, where: Where): Promise<TakenOver | 
 }
 
 /** Writes the record to each directory, which must exist. The first directory is written last, as the commit point. */
-export async function writeRecord(disk: Disk, record: TakenOver, folders = record.folders): Promise<void> {
+export async function writeRecord(disk: Disk, record: TakenOver, directories = record.folders): Promise<void> {
   const bytes = Buffer.from(`${JSON.stringify(record, null, 2)}\n`);
-  for (const { into } of folders.toReversed()) await writeFileAtomically(disk, `${into}/${TAKEOVER_FILE}`, bytes);
+  for (const { into } of directories.toReversed()) await writeFileAtomically(disk, `${into}/${TAKEOVER_FILE}`, bytes);
 }
 
 export async function readText(disk: Disk, path: string): Promise<string | null> {

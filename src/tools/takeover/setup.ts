@@ -23,7 +23,7 @@ import { absolutePath } from "../../platform/host/process/process.js";
 import { NetworkFault, type Network } from "../../platform/world/network.js";
 import type { World } from "../../platform/world/world.js";
 import { readKraft } from "./kraft/read-kraft.js";
-import { allFolders, readRecord } from "./record.js";
+import { allDirectories, readRecord } from "./record.js";
 import { compareListeners } from "./settings/compare-listeners.js";
 import { ignoredSettings } from "./settings/ignored-settings.js";
 import { checkImageVariables } from "./settings/image-variables.js";
@@ -280,7 +280,7 @@ async function freePort(network: Network, own: Given): Promise<number> {
 }
 
 function settle(source: SettingsSource, given: GivenSettings, places: Places, overlay: Overlay) {
-  redirect(given.values, source.environment, allFolders(places));
+  redirect(given.values, source.environment, allDirectories(places));
   applyOverlay(given.values, overlay);
   try {
     const { settings, warnings, warningCodes } = source.settle(given);
@@ -298,7 +298,7 @@ function settle(source: SettingsSource, given: GivenSettings, places: Places, ov
 }
 
 function nothingIn(places: Places): TakeoverRejected {
-  const paths = [...new Set(allFolders(places).map(({ from }) => from))].join(", ");
+  const paths = [...new Set(allDirectories(places).map(({ from }) => from))].join(", ");
   return rejection(
     "no-data",
     `found nothing to take over in ${paths}, which has no meta.properties: check that these are the broker's settings, that they include log.dirs, and, in a container, that Kafka's volume is mounted there`,

@@ -34,7 +34,7 @@ export async function stillRunning(
   const reject = (sign: string): Findings => ({ refusals: [running(name, sign)], notes: [] });
 
   const leftLocks: { readonly path: string; readonly isHeld: boolean | null }[] = [];
-  for (const path of kafkaFolders(setup).map((folder) => `${folder}/${LOCK}`)) {
+  for (const path of kafkaDirectories(setup).map((directory) => `${directory}/${LOCK}`)) {
     if (await disk.exists(path)) leftLocks.push({ path, isHeld: (await disk.isLocked?.(path)) ?? null });
   }
   const held = leftLocks.find(({ isHeld }) => isHeld === true);
@@ -50,7 +50,7 @@ export async function stillRunning(
   const before = await filesStamp(disk, setup);
   await clock.sleep(WATCH_MS);
   if ((await filesStamp(disk, setup)) !== before)
-    return reject(`files in ${kafkaFolders(setup).join(", ")} are still changing`);
+    return reject(`files in ${kafkaDirectories(setup).join(", ")} are still changing`);
 
   const unknown = leftLocks.find(({ isHeld }) => isHeld === null);
   if (unknown === undefined) return { refusals: [], notes: [] };
@@ -71,21 +71,21 @@ function running(name: string, sign: string): Rejection {
  */
 export async function filesStamp(disk: Disk, setup: Where): Promise<string> {
   const hash = createHash("sha256");
-  const add = async (folder: string, isWanted?: (name: string) => boolean) => {
-    const entries = await disk.list(folder, isWanted);
+  const add = async (directory: string, isWanted?: (name: string) => boolean) => {
+    const entries = await disk.list(directory, isWanted);
     for (const { name, bytes, modifiedMs } of entries) hash.update(`${name}/${bytes}/${modifiedMs}/`);
     return entries.filter(({ kind }) => kind === "directory");
   };
-  for (const folder of kafkaFolders(setup)) {
+  for (const directory of kafkaDirectories(setup)) {
     // The name of each Kafka subdirectory ends with a partition number and an optional suffix.
     const isKafkas = (name: string) => /-\d+($|\.)|checkpoint$|^meta\.properties$|^\.kafka_cleanshutdown$/.test(name);
-    for (const { name } of await add(folder, isKafkas)) await add(`${folder}/${name}`);
+    for (const { name } of await add(directory, isKafkas)) await add(`${directory}/${name}`);
   }
   return hash.digest("hex");
 }
 
-function kafkaFolders({ folders, metadata }: Where): readonly string[] {
-  return [...new Set([...folders, metadata].map(({ from }) => from))];
+function kafkaDirectories({ folders: directories, metadata }: Where): readonly string[] {
+  return [...new Set([...directories, metadata].map(({ from }) => from))];
 }
 
 /** Where Kafka listens on this machine. Advertised addresses may lead to other nodes. */

@@ -3,7 +3,7 @@ import type { World } from "../../platform/world/world.js";
 import { SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
 import type { StoredUsers } from "../access/stored-users.js";
 import { readKraft } from "./kraft/read-kraft.js";
-import { METADATA_FOLDER } from "./logs/kafka-folder.js";
+import { METADATA_DIRECTORY } from "./logs/kafka-directory.js";
 import { type KafkaCluster, TakeoverRejected } from "./types.js";
 import { readZooKeeper } from "./zookeeper/read-zookeeper.js";
 
@@ -34,7 +34,7 @@ export async function readStoredUsers(world: World, source: UsersSource): Promis
 async function readCluster(world: World, { usersFrom, zookeeperData = [] }: UsersSource): Promise<KafkaCluster> {
   const hasPort = /^[^/\\]+:\d+(?:[/,]|$)/.test(usersFrom);
   if (zookeeperData.length === 0 && (!hasPort || (await world.disk.exists(usersFrom))))
-    return readKraft(world, usersFrom.replace(new RegExp(`(^|[/\\\\])${METADATA_FOLDER}[/\\\\]?$`), "$1."));
+    return readKraft(world, usersFrom.replace(new RegExp(`(^|[/\\\\])${METADATA_DIRECTORY}[/\\\\]?$`), "$1."));
   const settings = { "zookeeper.connect": usersFrom };
   return readZooKeeper(world, { origin: "zookeeper", settings, data: zookeeperData, waitsForSessions: false });
 }

@@ -42,25 +42,25 @@ export interface LogEnd {
 }
 
 /** @throws TakeoverRejected if the file is corrupt */
-export async function readPlan(disk: Disk, folder: string): Promise<StoredPlan | null> {
-  const path = `${folder}/${PLAN_FILE}`;
+export async function readPlan(disk: Disk, directory: string): Promise<StoredPlan | null> {
+  const path = `${directory}/${PLAN_FILE}`;
   const bytes = await disk.readFile(path);
   if (bytes === null) return null;
   const advice = 'run "kontiki takeover undo" on every node, and repeat the takeover';
   return unpack<StoredPlan>(bytes) ?? rejectTakeover("plan-damaged", `${path} is corrupt: ${advice}`);
 }
 
-export function writePlan(disk: Disk, folder: string, stored: StoredPlan): Promise<void> {
-  return writeFileAtomically(disk, `${folder}/${PLAN_FILE}`, pack(stored));
+export function writePlan(disk: Disk, directory: string, stored: StoredPlan): Promise<void> {
+  return writeFileAtomically(disk, `${directory}/${PLAN_FILE}`, pack(stored));
 }
 
-export async function removePlan(disk: Disk, folder: string): Promise<void> {
-  if (await disk.exists(`${folder}/${PLAN_FILE}`)) await unlinkDurably(disk, `${folder}/${PLAN_FILE}`);
+export async function removePlan(disk: Disk, directory: string): Promise<void> {
+  if (await disk.exists(`${directory}/${PLAN_FILE}`)) await unlinkDurably(disk, `${directory}/${PLAN_FILE}`);
 }
 
 /** Reads the offsets of the migrated logs. @returns null if the build has not run, or the file is corrupt */
-export async function readEnds(disk: Disk, folder: string): Promise<readonly LogEnd[] | null> {
-  const text = await readText(disk, `${folder}/${ENDS_FILE}`);
+export async function readEnds(disk: Disk, directory: string): Promise<readonly LogEnd[] | null> {
+  const text = await readText(disk, `${directory}/${ENDS_FILE}`);
   try {
     const ends: unknown = JSON.parse(text ?? "");
     return Array.isArray(ends) ? (ends as LogEnd[]) : null;
@@ -69,6 +69,6 @@ export async function readEnds(disk: Disk, folder: string): Promise<readonly Log
   }
 }
 
-export function writeEnds(disk: Disk, folder: string, ends: readonly LogEnd[]): Promise<void> {
-  return writeFileAtomically(disk, `${folder}/${ENDS_FILE}`, Buffer.from(`${JSON.stringify(ends)}\n`));
+export function writeEnds(disk: Disk, directory: string, ends: readonly LogEnd[]): Promise<void> {
+  return writeFileAtomically(disk, `${directory}/${ENDS_FILE}`, Buffer.from(`${JSON.stringify(ends)}\n`));
 }

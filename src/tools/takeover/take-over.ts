@@ -16,7 +16,7 @@ import { readRecord } from "./record.js";
 import { founderOf } from "./steps/agreement.js";
 import { Gathering } from "./steps/gathering.js";
 import { joinRunning } from "./steps/late-node.js";
-import { homeOf, LocalNode, occupiedFolders } from "./steps/local-node.js";
+import { homeOf, LocalNode, occupiedDirectories } from "./steps/local-node.js";
 import { followFounder } from "./steps/member.js";
 import type { TakeoverOptions, TakeoverOutcome } from "./steps/options.js";
 import { noData, rejectTakeover } from "./steps/rejections.js";
@@ -50,7 +50,7 @@ export async function takeOver(world: World, setup: TakeoverSetup, options: Take
   }
   const source = await lookAtSource(disk, setup);
   const isOurs =
-    source.kind === "empty" ? (await occupiedFolders(world, setup, record)).length > 0 : source.kind === "ours";
+    source.kind === "empty" ? (await occupiedDirectories(world, setup, record)).length > 0 : source.kind === "ours";
   if (record === null && isOurs) return { did: "nothing", report: null, notes: [] };
 
   const node = new LocalNode(world, setup, options, source, record);
@@ -92,7 +92,7 @@ export async function dryRun(world: World, setup: TakeoverSetup, options: Takeov
   const rejections = [
     ...(source.kind === "kafka" ? [] : [noData(setup)]),
     ...survey.refusals,
-    ...(await occupiedFolders(world, setup, record)),
+    ...(await occupiedDirectories(world, setup, record)),
   ];
   const { without, acceptLoss } = options;
   return decidePlan([{ ...survey, refusals: rejections }], { without, acceptLoss, nowMs, isDryRun: true }).report;

@@ -131,7 +131,7 @@ export interface NodeSurvey extends Findings {
   /** The node's copy of the metadata, if any. */
   readonly cluster: KafkaCluster | null;
   readonly settings: SettingsSurvey;
-  readonly folders: readonly FolderSurvey[];
+  readonly folders: readonly DirectorySurvey[];
 }
 
 /** The explicit static settings that affect records and permissions. They contain no secrets. */
@@ -142,7 +142,7 @@ export interface SettingsSurvey {
   readonly isExposed?: boolean;
 }
 
-export interface FolderSurvey extends Findings {
+export interface DirectorySurvey extends Findings {
   readonly path: string;
   readonly clusterId: string | null;
   readonly nodeId: NodeId | null;

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { epoch, nodeId, offset, uuid } from "../../../src/platform/base/ids.js";
-import { UnusableLogDirectory } from "../../../src/broker/log/directory/folder-owner.js";
+import { UnusableLogDirectory } from "../../../src/broker/log/directory/directory-owner.js";
 import { hostMaking } from "../../platform/host/making.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
-import { FolderTaken } from "../../../src/broker/log/partition-log.js";
+import { DirectoryTaken } from "../../../src/broker/log/partition-log.js";
 import { MemoryDisk } from "./memory-disk.js";
 import { Incarnation, NOW, SETTINGS, TOPIC_ID, append, batch, openLog, readAll, synced, turns } from "./world.js";
 
@@ -86,7 +86,7 @@ describe("partition directories", () => {
     append(log);
     await synced(log);
     const again = { topic: "orders", partition: 0, topicId: OTHER_ID, settings: SETTINGS, durable: true };
-    await expect(directory.openLog(again)).rejects.toThrow(FolderTaken);
+    await expect(directory.openLog(again)).rejects.toThrow(DirectoryTaken);
     append(log); // it is as it was
     expect((await directory.usage()).strays).toEqual([]);
     await directory.deleteLog(log);

@@ -7,25 +7,29 @@ import {
   LOG_STARTS,
   RECOVERY_POINTS,
 } from "../../../src/broker/log/directory/checkpoint-file.js";
-import { ownershipProblem, type FolderView, type NodeFolders } from "../../../src/broker/log/directory/folder-owner.js";
+import {
+  ownershipProblem,
+  type DirectoryView,
+  type NodeDirectories,
+} from "../../../src/broker/log/directory/directory-owner.js";
 import { goldenFile } from "../../golden.js";
 
 const ours = (cluster: string | null, node = 1) =>
   `version=1\n${cluster === null ? "" : `cluster.id=${cluster}\n`}node.id=${node}\ndirectory.id=jGi-wmXSRt6fO2UxX6R8lw\n`;
-const folder = (path: string, names: readonly string[] = [], meta: string | null = null): FolderView => ({
+const folder = (path: string, names: readonly string[] = [], meta: string | null = null): DirectoryView => ({
   path,
   names: meta === null ? names : [...names, "meta.properties"],
   meta,
 });
 const EMPTY = folder("/data");
 
-function folders(more: Partial<NodeFolders>): NodeFolders {
+function folders(more: Partial<NodeDirectories>): NodeDirectories {
   const data = more.data ?? EMPTY;
   return { node: nodeId(1), data, metadata: data, above: [], quorum: folder("/data/quorum"), alone: true, ...more };
 }
 
 describe("a node starts", () => {
-  test.each<[string, Partial<NodeFolders>]>([
+  test.each<[string, Partial<NodeDirectories>]>([
     ["in an empty directory", {}],
     ["on a new disk", { data: folder("/data", ["lost+found"]) }],
     [
@@ -55,7 +59,7 @@ describe("a node fails to start, with both ids and advice,", () => {
   const kafkas = goldenFile("disk/broker/meta.properties").toString("utf8");
   const [, cluster] = /^cluster\.id=(.+)$/m.exec(kafkas) ?? [];
 
-  test.each<[string, Partial<NodeFolders>, RegExp]>([
+  test.each<[string, Partial<NodeDirectories>, RegExp]>([
     [
       "in the directory of a Kafka broker",
       { data: folder("/data", ["orders-0"], kafkas) },

@@ -6,7 +6,12 @@ import { diskFault } from "../../../src/platform/host/disk/fault.js";
 import { openLogDirectory, type LogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import { futureName, strayFuture } from "../../../src/broker/log/move/move-names.js";
 import type { PartitionLog } from "../../../src/broker/log/partition-log.js";
-import { readVote, setFolderAside, VoteLost, writeFirstVote } from "../../../src/controller/raft/store/raft-store.js";
+import {
+  readVote,
+  setDirectoryAside,
+  VoteLost,
+  writeFirstVote,
+} from "../../../src/controller/raft/store/raft-store.js";
 import type { Machine } from "../../../src/testing/sim-host/machine.js";
 import type { SimWorld } from "../../../src/testing/sim-host/world.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
@@ -154,7 +159,7 @@ describe("a directory that cannot be renamed", () => {
       await writeFirstVote(world, "/quorum/log", { term: 3, votedFor: null });
       machine.crashAfter(calls, world, "power");
       world.own(
-        setFolderAside(world, "/quorum/log").then(() => (isDone = true)),
+        setDirectoryAside(world, "/quorum/log").then(() => (isDone = true)),
         "a test's change",
       );
       await sim.until("its end, or the crash", () => isDone || world.halted);

@@ -5,7 +5,7 @@ const [OLD, NEW] = [format.generationId(33, Buffer.alloc(16, 1)), format.generat
 
 /** One frame under the old header, of which the new one has overwritten the first bytes. */
 function overwritten(bytes: number): Buffer {
-  const range = { folder: "t-0", base: 0, position: 0, bytes: 10 };
+  const range = { directory: "t-0", base: 0, position: 0, bytes: 10 };
   const frame = Buffer.alloc(format.HEAD_BYTES + format.entryBytes(range));
   format.beginEntry(frame, format.HEAD_BYTES, range);
   format.sealFrame(frame, OLD);

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { nodeId, offset } from "../../../src/platform/base/ids.js";
 import { LogPipe } from "../../../src/platform/host/logging/log-pipe.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
-import { createPartitionFolder } from "../../../src/broker/log/directory/partition-folder.js";
+import { createPartitionDirectory } from "../../../src/broker/log/directory/partition-directory.js";
 import { startQuorum } from "../../../src/controller/raft/driver.js";
 import { command, sleep, within } from "../../harness/chaos/commands.js";
 import { hostMaking } from "../../platform/host/making.js";
@@ -80,7 +80,7 @@ test("creating a directory on a full disk fails with a disk-full error, and leav
   const making = await hostMaking();
   onTestFinished(() => making.end());
   const { disk } = await making.world();
-  await expect(createPartitionFolder(disk, `${path}/orders-0`, TOPIC_ID)).rejects.toMatchObject({ code: "full" });
+  await expect(createPartitionDirectory(disk, `${path}/orders-0`, TOPIC_ID)).rejects.toMatchObject({ code: "full" });
   expect(fs.readdirSync(path)).toEqual([]);
   await disk.makeDirectory(`${path}/orders-0`);
   await expect(disk.makeDirectory(`${path}/orders-1`)).rejects.toMatchObject({ code: "full" });

@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { BufferPool } from "../../../src/platform/base/buffer-pool.js";
 import { Coalesced } from "../../../src/platform/base/coalesced.js";
 import { LeaderEpochCache } from "../../../src/broker/log/leader-epoch-cache.js";
-import { retiredFolderName, isStray, parseFolderName } from "../../../src/broker/log/files/file-names.js";
+import { retiredDirectoryName, isStray, parsePartitionDirName } from "../../../src/broker/log/files/file-names.js";
 import { OffsetIndex } from "../../../src/broker/log/read/offset-index.js";
 import {
   decodeSnapshot,
@@ -493,8 +493,8 @@ test("read buffers are reused, up to a limit", () => {
 });
 
 test("directories have Kafka's names", () => {
-  expect(parseFolderName("a.b-c_1-12")).toEqual({ topic: "a.b-c_1", partition: 12 });
-  expect(parseFolderName("nothing")).toBeNull();
-  const aside = retiredFolderName(`${"x".repeat(249)}-0`, "0123456789abcdef0123456789abcdef", "stray");
-  expect([aside.length, isStray(aside), parseFolderName(aside)]).toEqual([255, true, null]);
+  expect(parsePartitionDirName("a.b-c_1-12")).toEqual({ topic: "a.b-c_1", partition: 12 });
+  expect(parsePartitionDirName("nothing")).toBeNull();
+  const aside = retiredDirectoryName(`${"x".repeat(249)}-0`, "0123456789abcdef0123456789abcdef", "stray");
+  expect([aside.length, isStray(aside), parsePartitionDirName(aside)]).toEqual([255, true, null]);
 });

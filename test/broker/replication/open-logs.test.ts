@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { uuid } from "../../../src/platform/base/ids.js";
-import { FolderTaken, type PartitionLog } from "../../../src/broker/log/partition-log.js";
+import { DirectoryTaken, type PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { openWithRetries } from "../../../src/broker/replication/open-logs.js";
 import { DiskFault, type DiskFaultCode } from "../../../src/platform/world/disk.js";
 import type { World } from "../../../src/platform/world/world.js";
@@ -32,7 +32,7 @@ describe("a log that cannot be opened for lack of file descriptors", () => {
   test("is opened when another log has left its directory", async () => {
     let tries = 0;
     const openLog = async () => {
-      if (tries++ === 0) throw new FolderTaken("taken");
+      if (tries++ === 0) throw new DirectoryTaken("taken");
       return LOG;
     };
     expect(await openWithRetries(world, { openLog } as unknown as LogDirectory, WHICH, () => true)).toBe(LOG);

@@ -6,7 +6,7 @@ import { startCluster } from "../../../src/node/cluster.js";
 import { NO_UUID, type Uuid } from "../../../src/platform/base/ids.js";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { status } from "../../../src/tools/cluster/status.js";
-import { makeTemporaryFolder, removeFolder } from "../../../src/platform/host/disk/temporary.js";
+import { makeTemporaryDirectory, removeDirectory } from "../../../src/platform/host/disk/temporary.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/wire/messages/01-fetch.js";
@@ -98,7 +98,7 @@ function damage(data: string, partition: string, n: number, where = 61): void {
 }
 
 test("requests for corrupt data get an error, and all other requests are served", async () => {
-  const data = await makeTemporaryFolder("kontiki-damaged-");
+  const data = await makeTemporaryDirectory("kontiki-damaged-");
   try {
     const first = await startCluster({ data, settings });
     await createTopics(first, [{ name: "t", configs: [] }]);
@@ -135,12 +135,12 @@ test("requests for corrupt data get an error, and all other requests are served"
     });
     await second.close(); // rejects if a node has ended by itself
   } finally {
-    await removeFolder(data);
+    await removeDirectory(data);
   }
 });
 
 test("corruption found at startup is kept with all later records, until the log start offset passes it", async () => {
-  const data = await makeTemporaryFolder("kontiki-damaged-");
+  const data = await makeTemporaryDirectory("kontiki-damaged-");
   const cluster = { data, settings };
   try {
     const first = await startCluster(cluster);
@@ -176,6 +176,6 @@ test("corruption found at startup is kept with all later records, until the log 
       await next.close();
     }
   } finally {
-    await removeFolder(data);
+    await removeDirectory(data);
   }
 });

@@ -59,7 +59,7 @@ afterAll(async () => {
 });
 
 async function open(options: TestConsoleOptions = {}, bootstrap = cluster.bootstrap) {
-  const served = await startConsole(bootstrap, { routes, pageFolder, ...options });
+  const served = await startConsole(bootstrap, { routes, pageDirectory: pageFolder, ...options });
   onTestFinished(() => served.close());
   return { served, browser: new Browser(served.url) };
 }

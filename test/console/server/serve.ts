@@ -9,7 +9,7 @@ import { ROUTES } from "../../../src/console/server/table.js";
 import { makeClientWorld } from "../../../src/platform/host/client-world.js";
 import type { Clock } from "../../../src/platform/world/clock.js";
 
-export interface TestConsoleOptions extends Partial<Pick<ConsoleOptions, "tls" | "names" | "urls" | "pageFolder">> {
+export interface TestConsoleOptions extends Partial<Pick<ConsoleOptions, "tls" | "names" | "urls" | "pageDirectory">> {
   readonly changes?: boolean;
   /** The SASL mechanisms of the cluster's listener. */
   readonly logins?: ApiSettings["mechanisms"];
@@ -53,7 +53,7 @@ export async function startConsole(
     hasLogins: logins.length > 0,
     names: [],
     urls: [],
-    pageFolder: path.resolve(__dirname, "../../../dist/page"),
+    pageDirectory: path.resolve(__dirname, "../../../dist/page"),
     api: new ConsoleApi({ ...world, clock }, settings, routes, (line) => {
       log.push(line);
       if (line.level === "error") console.error(line.fields["cause"]);

@@ -27,7 +27,7 @@ async function open(disk: MemoryDisk, segmentBytes = 200) {
     await makeDirectoryDurably(world.disk, "q");
     await writeFirstVote(world, FOLDER, { term: 0, votedFor: null });
   }
-  return RaftStore.open(world, { folder: FOLDER, segmentBytes });
+  return RaftStore.open(world, { logDirectory: FOLDER, segmentBytes });
 }
 
 async function filled(list: readonly Entry[] = entries(1, 12), segmentBytes = 200): Promise<MemoryDisk> {

@@ -31,7 +31,7 @@ async function startAll(making: HostMaking, program: FoundZooKeeper) {
   const ensemble = await startRealZooKeeper(world, {
     program,
     servers: 3,
-    folder: `${making.root}/zookeeper`,
+    directory: `${making.root}/zookeeper`,
     settings: { syncLimit: 4 }, // a leader that is silent for 2 s has followers no more
   });
   cleanUps.push(() => ensemble.close());

@@ -20,6 +20,6 @@ export async function findRealZooKeeper(): Promise<FoundZooKeeper | { readonly m
 export async function startForTest(making: HostMaking, program: FoundZooKeeper, servers: number): Promise<Ensemble> {
   const world = await making.world();
   const folder = `${making.root}/zookeeper`;
-  const running = await startRealZooKeeper(world, { program, servers, folder, tickMs: TICK_MS });
+  const running = await startRealZooKeeper(world, { program, servers, directory: folder, tickMs: TICK_MS });
   return { servers: running.servers, tickMs: TICK_MS, stop: () => running.close() };
 }

@@ -4,16 +4,16 @@ import { describe, expect, test } from "vitest";
 import { isCaseInsensitive, resolvePath, withSlashes, type DiskRoot } from "../../../src/platform/host/disk/paths.js";
 import { absolutePath } from "../../../src/platform/host/process/process.js";
 
-const posix: DiskRoot = { rules: path.posix, folder: "/srv/kontiki" };
-const windows: DiskRoot = { rules: path.win32, folder: "C:\\data\\kontiki" };
+const posix: DiskRoot = { rules: path.posix, directory: "/srv/kontiki" };
+const windows: DiskRoot = { rules: path.win32, directory: "C:\\data\\kontiki" };
 
 test.each([
   [posix, "orders-0/00000000000000000000.log", "/srv/kontiki/orders-0/00000000000000000000.log"],
   [windows, "orders-0/00000000000000000000.log", "C:\\data\\kontiki\\orders-0\\00000000000000000000.log"],
   [windows, ".", "C:\\data\\kontiki"],
   [windows, "D:\\logs/node-1/orders-0", "D:\\logs\\node-1\\orders-0"], // `log.dirs` as it was given, and what the program adds
-  [{ rules: path.win32, folder: "D:\\" }, "orders-0", "D:\\orders-0"],
-  [{ rules: path.posix, folder: "/" }, "orders-0", "/orders-0"],
+  [{ rules: path.win32, directory: "D:\\" }, "orders-0", "D:\\orders-0"],
+  [{ rules: path.posix, directory: "/" }, "orders-0", "/orders-0"],
 ])("%o has %s at %s", (root, name, place) => expect(resolvePath(root, name)).toBe(place));
 
 test.each([
@@ -35,7 +35,7 @@ test.each(["con.events-0", "aux.x-12", "nul-0", "com1.a-0", `${"t".repeat(249)}-
   (folder) => {
     const place = resolvePath(windows, `${folder}/00000000000000000000.timeindex`) ?? "";
     expect(path.win32.toNamespacedPath(place)).toBe(
-      `\\\\?\\${windows.folder}\\${folder}\\00000000000000000000.timeindex`,
+      `\\\\?\\${windows.directory}\\${folder}\\00000000000000000000.timeindex`,
     ); // what node:fs does to each path
   },
 );
@@ -53,14 +53,14 @@ describe("whether a disk ignores letter case", () => {
 
   test("is told by a folder that is found by its name in other letters", () => {
     const names = ["/Users", "/Users/ann", "/Users/ann/data"];
-    const root = { rules: path.posix, folder: "/Users/ann/data/node-1" }; // not there yet
+    const root = { rules: path.posix, directory: "/Users/ann/data/node-1" }; // not there yet
     expect(isCaseInsensitive(root, disk(names, true), false)).toBe(true);
     expect(isCaseInsensitive(root, disk(names, false), true)).toBe(false);
     expect(isCaseInsensitive(root, disk([...names, "/Users/ann/DATA"], false), true)).toBe(false); // another folder
   });
 
   test("is believed of the system where nothing tells", () => {
-    expect(isCaseInsensitive({ rules: path.posix, folder: "/1/2" }, disk(["/1", "/1/2"], false), true)).toBe(true);
-    expect(isCaseInsensitive({ rules: path.win32, folder: "D:\\" }, disk([], true), true)).toBe(true);
+    expect(isCaseInsensitive({ rules: path.posix, directory: "/1/2" }, disk(["/1", "/1/2"], false), true)).toBe(true);
+    expect(isCaseInsensitive({ rules: path.win32, directory: "D:\\" }, disk([], true), true)).toBe(true);
   });
 });

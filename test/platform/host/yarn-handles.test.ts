@@ -3,7 +3,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { PrivateFolder } from "../../../src/platform/host/disk/private-folder.js";
+import { PrivateDirectory } from "../../../src/platform/host/disk/private-directory.js";
 import { hostMaking } from "./making.js";
 
 test("directories and backup files are synced even if file handles lack sync()", async () => {
@@ -18,7 +18,7 @@ test("directories and backup files are synced even if file handles lack sync()",
 
   const root = fs.mkdtempSync(join(tmpdir(), "kontiki-"));
   onTestFinished(() => fs.rmSync(root, { recursive: true }));
-  const file = await new PrivateFolder(root).create("backup/manifest");
+  const file = await new PrivateDirectory(root).create("backup/manifest");
   await file.append(Buffer.from("complete"));
   await file.commit();
   expect(fs.readFileSync(join(root, "backup/manifest"), "utf8")).toBe("complete");

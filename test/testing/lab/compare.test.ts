@@ -163,7 +163,7 @@ describe("fairness", () => {
     })),
     zookeeper: arm === "raft" ? [] : [{ host: "127.0.0.1", port: 2_181 }],
     name: "run",
-    folder: "/data",
+    directory: "/data",
   });
 
   test("all arms have one lease, and the same rule of what is acknowledged", () => {

@@ -1,14 +1,14 @@
 /** What a swarm does to disks without being asked by name. */
 import { expect, test } from "vitest";
 import { UNDER_PRESSURE } from "../../../src/controller/metadata/setting-layers.js";
-import { FOLDER_KINDS, ROOM_KINDS } from "../../../src/testing/simulator/faults/fault-injectors.js";
+import { LOG_DIR_KINDS, ROOM_KINDS } from "../../../src/testing/simulator/faults/fault-injectors.js";
 import { drawPlan } from "../../../src/testing/simulator/plan/draw.js";
 
 const plans = Array.from({ length: 400 }, (_, i) => drawPlan(i + 1));
 const withFaults = (kinds: readonly string[]) =>
   plans.filter(({ faults }) => faults.some(({ kind }) => kinds.includes(kind)));
 
-test.each(FOLDER_KINDS)("at least one seed in twenty has %s, on nodes with several folders", (kind) => {
+test.each(LOG_DIR_KINDS)("at least one seed in twenty has %s, on nodes with several folders", (kind) => {
   const drawn = withFaults([kind]);
   expect(drawn.length).toBeGreaterThanOrEqual(plans.length / 20);
   for (const { settings } of drawn) expect(settings["log.dirs"]).toContain(",");

@@ -39,10 +39,10 @@ afterEach(async () => {
 const asked = <T>(run: (client: KafkaClient) => Promise<T>) => stage.withClient(1, run);
 const list = () => asked((client) => listDisks(client, line.note));
 const replace = (broker: number, folder: string) =>
-  asked((client) => replaceDisk(client, { ...line, broker, folder, wait: true }));
+  asked((client) => replaceDisk(client, { ...line, broker, directory: folder, wait: true }));
 
 function move(folder: string, more: Partial<DiskMoveOptions> = {}, topic = "t") {
-  const options = { ...line, folder, brokers: null, partitions: null, throttle: null, wait: true, ...more };
+  const options = { ...line, directory: folder, brokers: null, partitions: null, throttle: null, wait: true, ...more };
   return asked((client) => moveToDisk(client, topic, options));
 }
 

@@ -1,7 +1,7 @@
 /** `kontiki scale --before --folders`, on brokers with the disks /a and /b in simulated time. */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
-import { wantedFolders } from "../../../src/cli/commands/scale.js";
+import { wantedDirectories } from "../../../src/cli/commands/scale.js";
 import { moveToDisk } from "../../../src/tools/disks/move.js";
 import { scale } from "../../../src/tools/scale/scale.js";
 import { DiskCluster } from "../../broker/replication/disks/stage.js";
@@ -20,12 +20,12 @@ const before = (folders: string, force = false) =>
       throttle: null,
       waitMs: 30_000,
       force,
-      folders: wantedFolders(folders),
+      folders: wantedDirectories(folders),
     }).then(({ text }) => text, String),
   );
 const move = (topic: string, folder: string, brokers: number[] | null = null, partitions: number[] | null = null) =>
   stage.withClient(1, (client) =>
-    moveToDisk(client, topic, { ...quiet, folder, brokers, partitions, throttle: null, wait: true }),
+    moveToDisk(client, topic, { ...quiet, directory: folder, brokers, partitions, throttle: null, wait: true }),
   );
 
 describe("in a cluster", () => {
@@ -60,5 +60,5 @@ describe("in a cluster", () => {
 });
 
 test.each(["", "/a", "1=", "1=/a,", "1=/a;", "one=/a"])("--folders %j is refused", (text) => {
-  expect(() => wantedFolders(text)).toThrow(/must be/);
+  expect(() => wantedDirectories(text)).toThrow(/must be/);
 });

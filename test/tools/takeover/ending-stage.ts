@@ -7,7 +7,7 @@ import { DATA } from "../../../src/testing/simulator/cluster/node.js";
 import { finishTakeover } from "../../../src/tools/takeover/ending/finish.js";
 import type { EndingOptions, Source } from "../../../src/tools/takeover/ending/taken-node.js";
 import { undoTakeover } from "../../../src/tools/takeover/ending/undo.js";
-import { allFolders } from "../../../src/tools/takeover/record.js";
+import { allDirectories } from "../../../src/tools/takeover/record.js";
 import { TakeoverRejected } from "../../../src/tools/takeover/types.js";
 import { ONE, onStage, type Shape, type TakeoverStage } from "./steps/takeover-stage.js";
 
@@ -32,7 +32,7 @@ export async function run(stage: TakeoverStage, ending: Ending, way: Way = {}) {
   const { id = 1, answer = true, crash, meanwhile, acceptLoss } = way;
   const settings = new Settings(new Map(Object.entries({ ...stage.options(id).nodeSettings, ...way.settings })));
   const config = { ...stage.setup(id), settings };
-  const folders = allFolders(stage.setup(id));
+  const folders = allDirectories(stage.setup(id));
   const paths = (which: "from" | "into") => folders.map((folder) => folder[which]).join(",");
   const values = new Map(
     Object.entries(

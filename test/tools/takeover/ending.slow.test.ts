@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { deleteTopics } from "../../../src/client/admin/topics.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
-import { ourFolderIn } from "../../../src/node/taken-over.js";
+import { ourDirectoryIn } from "../../../src/node/taken-over.js";
 import { BROKER_PORT, DATA } from "../../../src/testing/simulator/cluster/node.js";
 import { finishTakeover } from "../../../src/tools/takeover/ending/finish.js";
 import { undoTakeover } from "../../../src/tools/takeover/ending/undo.js";
@@ -119,7 +119,7 @@ describe("undo", () => {
 
   test("leaves a folder of that name which no takeover has made", () =>
     onStage(ONE, async (stage) => {
-      stage.machine(1).disk.replaceFile(`${ourFolderIn(FIRST)}/notes`, Buffer.from("mine"));
+      stage.machine(1).disk.replaceFile(`${ourDirectoryIn(FIRST)}/notes`, Buffer.from("mine"));
       expect((await run(stage, undoTakeover)).result).toEqual(["no-record"]);
     }));
 });

@@ -5,7 +5,7 @@ import type { Transaction } from "../../../src/broker/transactions/transaction.j
 import { TRANSACTIONS_TOPIC } from "../../../src/broker/transactions/transactions-topic.js";
 import { epoch, offset } from "../../../src/platform/base/ids.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
-import { buildFolder } from "../../../src/tools/takeover/logs/build-folder.js";
+import { buildDirectory } from "../../../src/tools/takeover/logs/build-directory.js";
 import { CompletedTransactions, MARKERS_MAX } from "../../../src/tools/takeover/logs/completed-transactions.js";
 import { NOW } from "../../broker/log/world.js";
 import { batchAt, logName, Stage, stoppedAt } from "./logs/stage.js";
@@ -155,7 +155,7 @@ describe("the build", () => {
     const { options } = stage;
     const plan = { ...options.plan, topics: options.plan.topics.map((one) => ({ ...one, partitions })) };
     const [before, found] = [stage.checksums(), await stage.survey()];
-    await stage.run(() => buildFolder(stage.world, found, { ...options, plan }));
+    await stage.run(() => buildDirectory(stage.world, found, { ...options, plan }));
     stage.machine.powerLoss("none");
     stage.boot();
     expect(stage.checksums()).toEqual(before);

@@ -7,11 +7,11 @@ import { createServer as createTlsServer } from "node:tls";
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { inWorld } from "../../../src/cli/run-command.js";
 import { nodeConfig } from "../../../src/node/config.js";
-import { checkFolders } from "../../../src/node/folders.js";
+import { checkDirectories } from "../../../src/node/data-directory-checks.js";
 import { imageSettings, imageSource } from "../../../src/node/image/image-settings.js";
 import { loadSettings, settingsSource, type SettingsSource } from "../../../src/node/load-settings.js";
 import type { TakeoverState } from "../../../src/node/taken-over.js";
-import { allFolders, newRecord, writeRecord } from "../../../src/tools/takeover/record.js";
+import { allDirectories, newRecord, writeRecord } from "../../../src/tools/takeover/record.js";
 import { cameLater, prepareTakeover, readVoters } from "../../../src/tools/takeover/setup.js";
 import { checkCertificates } from "../../../src/tools/takeover/settings/certificates.js";
 import { checkNetwork } from "../../../src/tools/takeover/settings/network-checks.js";
@@ -52,7 +52,7 @@ const prepare = (source: SettingsSource, voters?: string) =>
   inWorld((world) => prepareTakeover(world, source, { voters: voters ? readVoters(voters, "") : undefined }));
 
 async function record(setup: TakeoverSetup, state: TakeoverState = "done"): Promise<void> {
-  for (const { from, into } of allFolders(setup))
+  for (const { from, into } of allDirectories(setup))
     for (const path of [into, `${from}/kontiki`]) mkdirSync(path, { recursive: true });
   await inWorld(async (world) => writeRecord(world.disk, { ...(await newRecord(world, setup, "c")), state }));
 }
@@ -63,7 +63,7 @@ async function takenOver(meta: string | null, settings: string, voters?: string)
   const prepared = await prepare(place.source, voters);
   await record(prepared.setup);
   expect(place.node().settings.given()).toEqual(prepared.config.settings.given());
-  checkFolders(place.node());
+  checkDirectories(place.node());
   return { ...place, ...prepared };
 }
 
@@ -303,7 +303,7 @@ describe("a start after the takeover", () => {
     const { at, save, node } = await takenOver(onZooKeeper(0), SHIPPED_2_8);
     save(`${SHIPPED_2_8}log.dirs=@/data/kontiki`);
     expect(node().dataDirectory).toBe(join(at, "data/kontiki"));
-    checkFolders(node());
+    checkDirectories(node());
     cpSync(`${at}/data`, `${at}/copy`, { recursive: true });
     save(`${SHIPPED_2_8}log.dirs=@/copy`);
     expect(node().dataDirectory).toBe(join(at, "copy/kontiki"));
@@ -322,7 +322,7 @@ describe("a start after the takeover", () => {
   ] as const)("is refused in the state %s", async (state, message) => {
     const { setup, node } = await takenOver(onKraft(1), KRAFT + VOTER);
     await record(setup, state);
-    expect(() => checkFolders(node())).toThrow(message);
+    expect(() => checkDirectories(node())).toThrow(message);
   });
 
   test("is refused when Kafka has run since, unless its files are being removed", async () => {
@@ -331,12 +331,12 @@ describe("a start after the takeover", () => {
     write(marks, "0\n2\na 0 5\nb 0 1\n");
     await record(setup);
     write(marks, "0\n2\nb 0 1\na 0 5\n");
-    checkFolders(node());
+    checkDirectories(node());
     write(marks, "0\n2\nb 0 1\na 0 6\n");
-    expect(() => checkFolders(node())).toThrow(/Kafka has run on .* since the takeover/);
+    expect(() => checkDirectories(node())).toThrow(/Kafka has run on .* since the takeover/);
     await record(setup, "finishing");
     rmSync(marks);
-    checkFolders(node());
+    checkDirectories(node());
   });
 
   test.each(["", "null", '{"version":2}'])("is refused with the record %j", async (text) => {

@@ -10,7 +10,7 @@ import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { traceSlow } from "../../../src/tools/trace/slow.js";
 import type { TraceOptions } from "../../../src/client/admin/brokers.js";
 import { HostFile } from "../../../src/platform/host/disk/file.js";
-import { makeTemporaryFolder, removeFolder } from "../../../src/platform/host/disk/temporary.js";
+import { makeTemporaryDirectory, removeDirectory } from "../../../src/platform/host/disk/temporary.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import { TraceSlowRequest, TraceSlowResponse } from "../../../src/protocol/wire/internal/trace-slow.js";
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";
@@ -32,7 +32,7 @@ let leaderPort = 0;
 let slowNode = 0;
 
 beforeAll(async () => {
-  folder = await makeTemporaryFolder("kontiki-trace-");
+  folder = await makeTemporaryDirectory("kontiki-trace-");
   const sync = Reflect.get(HostFile.prototype, "sync") as (this: HostFile) => Promise<void>;
   vi.spyOn(HostFile.prototype, "sync").mockImplementation(async function (this: HostFile) {
     const isSlow = this.path.startsWith(join(folder, `node-${slowNode}/`)) && !this.path.includes("/quorum/");
@@ -56,7 +56,7 @@ beforeAll(async () => {
 afterAll(async () => {
   vi.restoreAllMocks();
   await cluster.close();
-  await removeFolder(folder);
+  await removeDirectory(folder);
 });
 
 const portOf = (address = "") => Number(address.split(":")[1]);

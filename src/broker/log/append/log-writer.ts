@@ -266,7 +266,7 @@ export class LogWriter implements SyncTarget, JournalMember {
     const { base, file, written } = this.#writing;
     if (!file.isOpen) return null; // only a direct sync can wait for a descriptor
     const position = this.#machine.syncPosition;
-    return { folder: this.state.key, base, file, position, bytes: written - position };
+    return { directory: this.state.key, base, file, position, bytes: written - position };
   }
 
   beginJournaledSync(sync: Promise<void>): void {

@@ -40,7 +40,7 @@ export async function finishRoll({ services, state, files, log }: Parts, roll: Q
   await services.indexes.sync(sealed);
   for (const { name } of roll.files)
     if (files.hasSnapshot(segment.base)) await syncFile(services.disk, files.path(name));
-  await services.disk.syncDirectory(files.folder);
+  await services.disk.syncDirectory(files.directory);
   sealed.indexed = true;
   services.checkpoints.changed(log);
 }

@@ -24,10 +24,10 @@ export async function syncSegmentFiles(
     if (!files.compacted.isDurable) await files.compacted.sync();
     const data = behind.sync(file);
     // A new segment's name and data may become durable in either order.
-    await (isNewSegment && !hasLostMarker ? Promise.all([data, disk.syncDirectory(files.folder)]) : data);
+    await (isNewSegment && !hasLostMarker ? Promise.all([data, disk.syncDirectory(files.directory)]) : data);
     if (hasLostMarker) {
       await disk.unlink(files.path(LOST)); // the controller learned of the loss when this replica registered
-      await disk.syncDirectory(files.folder);
+      await disk.syncDirectory(files.directory);
     }
   } catch (error) {
     services.syncFailed(file.path, error);

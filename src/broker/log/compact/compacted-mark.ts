@@ -22,12 +22,12 @@ export class CompactedMark {
 
   constructor(
     readonly disk: Disk,
-    readonly folder: string,
+    readonly directory: string,
   ) {
     this.#sync = new Coalesced(async () => {
       const written = this.#written;
       await syncFile(disk, this.#path);
-      await disk.syncDirectory(folder);
+      await disk.syncDirectory(directory);
       this.#durable = written;
     });
   }
@@ -70,7 +70,7 @@ export class CompactedMark {
   }
 
   get #path(): string {
-    return `${this.folder}/${COMPACTED}`;
+    return `${this.directory}/${COMPACTED}`;
   }
 }
 

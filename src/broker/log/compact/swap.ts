@@ -34,7 +34,7 @@ export async function swapIn(
   // A segment without timestamps ages from its file's modification time after a restart.
   if (cleaned.segment.max == null) await disk.setModified?.(path("log", ".cleaned"), lastAppendOf(old));
   await disk.rename(path("log", ".cleaned"), path("log", ".swap"));
-  await disk.syncDirectory(files.folder);
+  await disk.syncDirectory(files.directory);
 
   // Update the in-memory state without an await, so that the change is atomic.
   const fresh = segmentOf(services.files.existing(path("log", ".swap"), cleaned.segment.bytes), old, cleaned);
@@ -55,9 +55,9 @@ export async function swapIn(
     await move(segment, files.path(`${segmentName(segment.base, "log")}.${unique}.deleted`));
     for (const kind of INDEX_KINDS) await disk.unlink(files.path(segmentName(segment.base, kind)));
   }
-  await disk.syncDirectory(files.folder);
+  await disk.syncDirectory(files.directory);
   await move(fresh, path("log"));
-  await disk.syncDirectory(files.folder);
+  await disk.syncDirectory(files.directory);
   for (const kind of cleaned.indexKinds) await renameIndex(kind, ".swap", "");
   if (fresh.aborted !== null) fresh.aborted.renamedFile = null;
   txnFile.retire();

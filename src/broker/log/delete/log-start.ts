@@ -11,7 +11,7 @@ import { FULL_RETRY_MS, ifRoom } from "../../../platform/world/full-disk.js";
 import type { LogWriter } from "../append/log-writer.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { DerivedFiles } from "../files/derived-files.js";
-import { parseFolderName } from "../files/file-names.js";
+import { parsePartitionDirName } from "../files/file-names.js";
 import type { LogLane } from "../log-lane.js";
 import type { LogState } from "../log-state.js";
 import { LogError } from "../types.js";
@@ -152,14 +152,14 @@ export class LogStart {
       await this.services.reclaimer.remove(segment.file.path, () => this.files.removeSegment(segment.base));
       // The durable log start offset does not cover this segment. If a crash restored it but not its successor, the log
       // would have a gap.
-      if (segment.next > this.state.durableStart && !this.state.abandoned) await this.#syncFolder();
+      if (segment.next > this.state.durableStart && !this.state.abandoned) await this.#syncDirectory();
     }
     const first = this.state.segments[0]?.base ?? 0;
     if (!this.state.abandoned) await this.files.removeSnapshots((at) => at < first);
   }
 
-  async #syncFolder(): Promise<void> {
-    await this.services.disk.syncDirectory(this.files.folder).catch((error: unknown) => {
+  async #syncDirectory(): Promise<void> {
+    await this.services.disk.syncDirectory(this.files.directory).catch((error: unknown) => {
       if (!this.state.abandoned) throw error; // an abandoned log's directory may have been renamed
     });
   }
@@ -210,7 +210,7 @@ export class LogStart {
     const start = this.state.segments[count]?.base ?? this.state.end;
     if (start <= this.state.start) return this.dropSegments();
     await this.raise(start);
-    const where = parseFolderName(this.state.key);
+    const where = parsePartitionDirName(this.state.key);
     for (const { limit, ...gone } of deletions(facts, expired, before)) {
       const { events, logger } = this.services.world;
       const allowed = limit === "retention.ms" ? retentionMs : retentionBytes;

@@ -10,7 +10,7 @@ import type { LogState } from "../log-state.js";
 import type { LogWriter } from "../append/log-writer.js";
 import { segmentName, SUSPECT } from "../files/file-names.js";
 import { replaceByCopy } from "../files/linked-file.js";
-import { markFolder } from "../files/small-files.js";
+import { writeMarkerFile } from "../files/small-files.js";
 import { scanStart, segmentOf } from "../read/place.js";
 import { scanIntact } from "../recover/intact-scan.js";
 import { rebuildProducers } from "../recover/rebuild.js";
@@ -49,7 +49,7 @@ export class Truncation {
     const { to } = point;
     if (to < wanted && !this.#damagedFrom(state.start)) {
       state.markDamaged(to);
-      return this.lane.patiently(() => markFolder(this.services.disk, this.files.folder, SUSPECT));
+      return this.lane.patiently(() => writeMarkerFile(this.services.disk, this.files.directory, SUSPECT));
     }
     const copiesAgain = this.#mustCopyAgain(to);
     if (to < state.end) await (copiesAgain || point.end <= state.start ? this.#empty(state.start) : this.#cut(point));
@@ -125,14 +125,14 @@ export class Truncation {
         quarantine(this.services, this.files.path(segmentName(this.state.end, "damaged")), rest),
       );
     await this.#removeSegments(gone, quarantined);
-    await disk.syncDirectory(this.files.folder);
+    await disk.syncDirectory(this.files.directory);
     if (segment.file.size() > segment.written) await this.lane.patiently(() => segment.file.truncate(segment.written));
     await segment.file.sync();
     await this.lane.patiently(() => indexes.write(segment));
     await indexes.sync(segment); // after a crash, stale entries must not point into new batches
     await this.lane.patiently(() => this.files.saveAborted(this.state)); // the same applies to transaction indexes
     const at = {
-      folder: this.files.folder,
+      directory: this.files.directory,
       snapshots: this.files.snapshots,
       segments: this.state.segments,
       producerExpirationMs: this.state.settings.producerExpirationMs,
@@ -160,13 +160,13 @@ export class Truncation {
     this.writer.restart(segment);
     await this.files.removeSnapshots(() => true);
     await this.#removeSegments(gone, quarantined);
-    await this.services.disk.syncDirectory(this.files.folder);
+    await this.services.disk.syncDirectory(this.files.directory);
     await this.files.compacted.remove(); // only after all compacted segments are gone
     this.state.forgetCompaction();
     if (this.services.checkpoints.cleanedTo(this.state.key) !== null)
       await this.lane.patiently(() => this.services.checkpoints.saveCleaned(this.state.key, 0));
     await this.lane.patiently(() => this.services.files.create(segment.file));
-    await this.services.disk.syncDirectory(this.files.folder);
+    await this.services.disk.syncDirectory(this.files.directory);
   }
 
   #damagedFrom(from: number): boolean {
@@ -184,7 +184,7 @@ export class Truncation {
         await this.lane.patiently(async () => disk.rename(path, await unusedName(disk, `${path}.damaged`)));
       await this.files.removeSegment(segment.base);
       // Without this sync, a power loss could restore this segment but not its predecessor.
-      if (segment !== gone[0]) await disk.syncDirectory(this.files.folder);
+      if (segment !== gone[0]) await disk.syncDirectory(this.files.directory);
     }
   }
 }

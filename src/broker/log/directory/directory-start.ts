@@ -10,14 +10,14 @@ import { ifRoom, untilRoom } from "../../../platform/world/full-disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { decodeCheckpoint } from "./checkpoint-file.js";
 import { readCheckpoints, type FoundCheckpoints } from "./checkpoints.js";
-import { UnusableLogDirectory } from "./folder-owner.js";
+import { UnusableLogDirectory } from "./directory-owner.js";
 import { readMetaProperties, writeMetaProperties, type MetaProperties } from "./meta-properties.js";
-import { CLEAN_SHUTDOWN, SYNC_FAILED, UNSYNCED, parseFolderName, parseSegmentName } from "../files/file-names.js";
-import { markFolder } from "../files/small-files.js";
+import { CLEAN_SHUTDOWN, SYNC_FAILED, UNSYNCED, parsePartitionDirName, parseSegmentName } from "../files/file-names.js";
+import { writeMarkerFile } from "../files/small-files.js";
 import { redoJournal } from "../journal/redo.js";
 import { DEFAULT_RESERVE, type Reserve } from "./room.js";
 import { RoomWatch } from "./room-watch.js";
-import { logFolders, Unrecovered } from "./unrecovered.js";
+import { listPartitionDirectories, Unrecovered } from "./unrecovered.js";
 
 const LOCK = ".lock";
 export const BOOT_ID = "boot-id";
@@ -74,7 +74,7 @@ async function readDirectory(world: World, options: DirectoryOwner, room: RoomWa
     // If this write fails, the next startup treats a crash of this process as a power failure.
     if (!sameBoot) await ifRoom(() => writeFileAtomically(disk, `${path}/${BOOT_ID}`, Buffer.from(bootId)));
   };
-  const unrecovered = new Unrecovered(clean === null ? await logFolders(disk, path) : [], saveBootId);
+  const unrecovered = new Unrecovered(clean === null ? await listPartitionDirectories(disk, path) : [], saveBootId);
   if (unrecovered.count === 0) await saveBootId();
   const checkpoints = await readCheckpoints(world, path);
   const isClean = clean !== null && checkpoints.recoveryPoints !== null;
@@ -136,8 +136,8 @@ async function spreadSyncFailure(world: World, path: string): Promise<void> {
     if (bytes === null) continue;
     const synced = decodeCheckpoint(bytes.length === 0 ? null : bytes);
     for (const entry of await disk.list(path)) {
-      if (entry.kind !== "directory" || parseFolderName(entry.name) === null) continue;
-      await markFolder(disk, `${path}/${entry.name}`, name, synced?.get(entry.name)?.toString());
+      if (entry.kind !== "directory" || parsePartitionDirName(entry.name) === null) continue;
+      await writeMarkerFile(disk, `${path}/${entry.name}`, name, synced?.get(entry.name)?.toString());
     }
     await unlinkDurably(disk, `${path}/${name}`);
   }
@@ -152,7 +152,7 @@ const BLOCK_BYTES = 4096;
  */
 async function removeSpareIndexes({ disk, logger }: World, path: string, wantedBytes: number): Promise<void> {
   let bytes = 0;
-  for (const name of await logFolders(disk, path)) {
+  for (const name of await listPartitionDirectories(disk, path)) {
     if (bytes >= wantedBytes) break;
     const entries = await disk.list(`${path}/${name}`);
     const files = entries.map((entry) => ({ ...entry, ...parseSegmentName(entry.name) }));

@@ -21,15 +21,21 @@ import { startDirectory, writeCleanShutdown, type DirectoryState } from "./direc
 import { PartitionLog } from "../partition-log.js";
 import { FilePool } from "../files/file-pool.js";
 import { DelayedRemovals } from "./delayed-removals.js";
-import { confirmTopicId, createPartitionFolder, FolderNames } from "./partition-folder.js";
-import { hasRecords, listStrays, readTopicId } from "./partition-folder.js";
-import { UnusableLogDirectory } from "./folder-owner.js";
+import { confirmTopicId, createPartitionDirectory, DirectoryNames } from "./partition-directory.js";
+import { hasRecords, listStrays, readTopicId } from "./partition-directory.js";
+import { UnusableLogDirectory } from "./directory-owner.js";
 import { Journal } from "../journal/journal.js";
 import { Pacer } from "../pace/pacer.js";
 import { Reclaimer } from "../pace/reclaimer.js";
 import { IndexFiles } from "../read/index-files.js";
 import { writeMetaProperties, type MetaProperties } from "./meta-properties.js";
-import { SYNC_FAILED, retiredFolderName, folderName, isDeleted, PARTITION_METADATA } from "../files/file-names.js";
+import {
+  SYNC_FAILED,
+  retiredDirectoryName,
+  partitionDirName,
+  isDeleted,
+  PARTITION_METADATA,
+} from "../files/file-names.js";
 import type { LogSettings } from "../types.js";
 import { recoverLog } from "../recover/recovery.js";
 import { Searches } from "../read/search.js";
@@ -82,7 +88,7 @@ export class LogDirectory {
   readonly #opens = new Semaphore(OPENS_MAX.all);
   readonly #recoveries = new Semaphore(OPENS_MAX.recovering);
   readonly #writes = new Semaphore(SMALL_WRITES_MAX);
-  readonly #folders: FolderNames;
+  readonly #directoryNames: DirectoryNames;
   #meta: MetaProperties;
   #foundCount = 0;
   #mayWait = true;
@@ -105,7 +111,7 @@ export class LogDirectory {
     const pacer = new Pacer(world.clock, state.room);
     const reclaimer = new Reclaimer(world, state.room, pacer);
     this.#removals = new DelayedRemovals(world, state.room, reclaimer);
-    this.#folders = new FolderNames(disk);
+    this.#directoryNames = new DirectoryNames(disk);
     const { "record-cache": cache, responses } = world.memoryBudget.shares;
     const files = new FilePool(disk, { openFilesMax: options.openFilesMax ?? 2048 });
     const syncs = new SyncScheduler(world, SYNCS_MAX, pacer);
@@ -175,15 +181,15 @@ export class LogDirectory {
     readonly isUrgent?: boolean;
   }): Promise<PartitionLog> {
     assert(!this.#closed, "the directory is open");
-    const key = folderName(which.topic, which.partition);
+    const key = partitionDirName(which.topic, which.partition);
     const before = this.#logs.get(key);
     assert(before === undefined || before.isClosed, `${key} is open already`);
-    const folder = `${this.path}/${key}`;
+    const directory = `${this.path}/${key}`;
     const recover = async () => {
-      const isNew = (await this.#settleFolder(key, folder, which.topicId)) || this.#unopened.has(key);
+      const isNew = (await this.#ensurePartitionDirectory(key, directory, which.topicId)) || this.#unopened.has(key);
       if (isNew) this.#unopened.add(key);
       const recovered = await recoverLog(this.services, {
-        folder,
+        directory,
         fresh: isNew,
         recoveryPoint: this.#checkpoints.recoveryPoint(key), // if set for a missing directory, data was lost
         start: this.#checkpoints.logStart(key),
@@ -201,14 +207,14 @@ export class LogDirectory {
       // Nothing is appended until creation completes, so only an empty log can be the result of an interrupted
       // creation.
       const isDoubtful = !isNew && !this.cleanShutdown && before === undefined && recovered.end === 0;
-      if (isDoubtful) await confirmTopicId(this.disk, folder, which.topicId);
+      if (isDoubtful) await confirmTopicId(this.disk, directory, which.topicId);
       if (isNew || isDoubtful) await this.#syncRoot.run();
       this.#unopened.delete(key);
       // The marker file in the partition directory now records the loss.
       if (recovered.report.lostBelowDurable)
         await ifRoom(() => this.#checkpoints.lowerRecoveryPoint(key, recovered.end));
       await this.#unrecovered.settled(key);
-      const log = new PartitionLog(this.services, { ...which, folder }, recovered);
+      const log = new PartitionLog(this.services, { ...which, directory }, recovered);
       this.#logs.set(key, log);
       if (!recovered.report.clean || recovered.report.cutBytes > 0) this.#checkpoints.changed(log);
       const { damaged, report, end } = recovered;
@@ -223,7 +229,7 @@ export class LogDirectory {
         this.#world.logger.warn({ log: key, end, ...report }, "log repaired during recovery");
       return log;
     };
-    const use = () => this.#folders.use(key, this.#logs.keys(), open);
+    const use = () => this.#directoryNames.use(key, this.#logs.keys(), open);
     return which.isUrgent === true ? use() : this.#opens.run(use);
   }
 
@@ -232,15 +238,15 @@ export class LogDirectory {
    * recovery and a sync of its parent.
    * @returns whether the directory was created
    */
-  async #settleFolder(key: string, folder: string, topicId: Uuid): Promise<boolean> {
+  async #ensurePartitionDirectory(key: string, directory: string, topicId: Uuid): Promise<boolean> {
     const { disk } = this;
-    const id = readTopicId(disk, folder);
+    const id = readTopicId(disk, directory);
     if (id === topicId) return false;
-    if (await disk.exists(folder)) {
-      const entries = await disk.list(folder);
-      if (leavingFor(disk, folder) !== null) await this.moveAside(key, "stray");
+    if (await disk.exists(directory)) {
+      const entries = await disk.list(directory);
+      if (leavingFor(disk, directory) !== null) await this.moveAside(key, "stray");
       else if (id === null && !hasRecords(entries)) {
-        await disk.removeTree(folder); // a crash interrupted its creation
+        await disk.removeTree(directory); // a crash interrupted its creation
       } else {
         this.#world.logger.warn(
           { log: key, found: id, wanted: topicId },
@@ -249,15 +255,15 @@ export class LogDirectory {
         await this.moveAside(key, "stray");
       }
     }
-    if (this.services.diskSpace.isFull) throw new DiskFault("full", folder, "not enough disk space for a new log");
+    if (this.services.diskSpace.isFull) throw new DiskFault("full", directory, "not enough disk space for a new log");
     await this.#checkpoints.saveOwed();
-    await createPartitionFolder(disk, folder, topicId);
+    await createPartitionDirectory(disk, directory, topicId);
     return true;
   }
 
   /** Closes the log and renames its directory immediately. The files are deleted after `fileDeleteDelayMs`. */
   async deleteLog(log: PartitionLog): Promise<void> {
-    const own = this.#logs.get(folderName(log.topic, log.partition));
+    const own = this.#logs.get(partitionDirName(log.topic, log.partition));
     assert(own === log, "the log is of this directory");
     await own.abandon();
     this.#checkpoints.abandon(own);
@@ -284,7 +290,7 @@ export class LogDirectory {
    * full for the rename, a later startup retries it.
    */
   async moveToStray(topic: string, partition: number): Promise<void> {
-    const key = folderName(topic, partition);
+    const key = partitionDirName(topic, partition);
     const open = this.#logs.get(key);
     if (open !== undefined) {
       await open.abandon();
@@ -300,7 +306,7 @@ export class LogDirectory {
    */
   async moveAside(key: string, suffix: "delete" | "stray"): Promise<string> {
     const unique = Buffer.from(uuidToBytes(this.#world.random.uuid())).toString("hex");
-    const aside = await setAside(this.disk, this.path, key, retiredFolderName(key, unique, suffix));
+    const aside = await setAside(this.disk, this.path, key, retiredDirectoryName(key, unique, suffix));
     await this.#forget(key);
     return aside;
   }

@@ -9,9 +9,9 @@
  */
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import type { Disk } from "../../../platform/world/disk.js";
-import { moveFiles, tryRenameFolder } from "../../../platform/world/move-folder.js";
+import { moveFiles, tryRenameDirectory } from "../../../platform/world/move-directory.js";
 import { isDeleted, isStray, PARTITION_METADATA } from "../files/file-names.js";
-import { markFolder, readSmallFile } from "../files/small-files.js";
+import { writeMarkerFile, readSmallFile } from "../files/small-files.js";
 
 /** The marker's `.tmp` suffix makes recovery remove it if the log is reopened after step 1. */
 const LEAVING = "leaving.tmp";
@@ -26,8 +26,8 @@ export async function setAside(disk: Disk, directory: string, name: string, want
   const from = `${directory}/${name}`;
   const begun = leavingFor(disk, from);
   if (begun === null) {
-    if (await tryRenameFolder(disk, from, `${directory}/${wanted}`)) return wanted;
-    await markFolder(disk, from, LEAVING, wanted);
+    if (await tryRenameDirectory(disk, from, `${directory}/${wanted}`)) return wanted;
+    await writeMarkerFile(disk, from, LEAVING, wanted);
   }
   const aside = begun ?? wanted;
   if (isDeleted(aside)) await removeFiles(disk, from);
@@ -36,18 +36,18 @@ export async function setAside(disk: Disk, directory: string, name: string, want
 }
 
 /** Returns the target name of a rename that was interrupted after the topic id was removed, otherwise null. */
-export function leavingFor(disk: Disk, folder: string): string | null {
-  const marker = readSmallFile(disk, `${folder}/${LEAVING}`);
-  if (marker === null || readSmallFile(disk, `${folder}/${PARTITION_METADATA}`) !== null) return null;
+export function leavingFor(disk: Disk, directory: string): string | null {
+  const marker = readSmallFile(disk, `${directory}/${LEAVING}`);
+  if (marker === null || readSmallFile(disk, `${directory}/${PARTITION_METADATA}`) !== null) return null;
   const name = Buffer.from(marker).toString("utf8");
   return /^[\w.-]+$/.test(name) && (isDeleted(name) || isStray(name)) ? name : null;
 }
 
 /** Deletes the files in place, because moving them first would make overlayfs copy them. */
-async function removeFiles(disk: Disk, folder: string): Promise<void> {
-  await unlinkDurably(disk, `${folder}/${PARTITION_METADATA}`);
-  for (const { name } of await disk.list(folder, (name) => name !== LEAVING))
-    await disk.removeTree(`${folder}/${name}`);
-  await disk.syncDirectory(folder);
-  await disk.removeTree(folder);
+async function removeFiles(disk: Disk, directory: string): Promise<void> {
+  await unlinkDurably(disk, `${directory}/${PARTITION_METADATA}`);
+  for (const { name } of await disk.list(directory, (name) => name !== LEAVING))
+    await disk.removeTree(`${directory}/${name}`);
+  await disk.syncDirectory(directory);
+  await disk.removeTree(directory);
 }

@@ -4,7 +4,7 @@
  * the same way.
  */
 import type { Disk } from "../../../platform/world/disk.js";
-import { parseFolderName } from "../files/file-names.js";
+import { parsePartitionDirName } from "../files/file-names.js";
 
 export class Unrecovered {
   readonly #keys: Set<string>;
@@ -34,13 +34,13 @@ export class Unrecovered {
 const KAFKA_METADATA = "__cluster_metadata";
 
 /** Parses a partition directory name. Returns null for other names and for Kafka's metadata log. */
-export function partitionOf(folder: string): ReturnType<typeof parseFolderName> {
-  const name = parseFolderName(folder);
+export function partitionOf(directory: string): ReturnType<typeof parsePartitionDirName> {
+  const name = parsePartitionDirName(directory);
   return name?.topic === KAFKA_METADATA ? null : name;
 }
 
 /** Lists the names of the partition directories in a log directory. */
-export async function logFolders(disk: Disk, path: string): Promise<readonly string[]> {
+export async function listPartitionDirectories(disk: Disk, path: string): Promise<readonly string[]> {
   const entries = await disk.list(path);
   return entries.filter(({ kind, name }) => kind === "directory" && partitionOf(name) !== null).map(({ name }) => name);
 }

@@ -35,16 +35,16 @@ export function snapshotFiles(at: number, producers: Producers): readonly Derive
 export class DerivedFiles {
   readonly #services: DirectoryServices;
   /** The partition directory. A move to another log directory replaces this field and `compacted`. */
-  folder: string;
+  directory: string;
   compacted: CompactedMark;
   #snapshots: number[];
   /** The `epochsVersion` that is saved or being saved. Null after a failed write. */
   #savedEpochsVersion: number | null = 0;
 
-  constructor(services: DirectoryServices, folder: string, snapshots: readonly number[]) {
+  constructor(services: DirectoryServices, directory: string, snapshots: readonly number[]) {
     this.#services = services;
-    this.folder = folder;
-    this.compacted = new CompactedMark(services.disk, folder);
+    this.directory = directory;
+    this.compacted = new CompactedMark(services.disk, directory);
     this.#snapshots = [...snapshots];
   }
 
@@ -57,7 +57,7 @@ export class DerivedFiles {
   }
 
   path(name: string): string {
-    return `${this.folder}/${name}`;
+    return `${this.directory}/${name}`;
   }
 
   /** Writes a producer snapshot without syncing it, and removes old snapshots. */
@@ -98,7 +98,7 @@ export class DerivedFiles {
   async saveAborted({ segments }: Pick<LogState, "segments">): Promise<void> {
     for (const segment of segments.filter(({ aborted }) => aborted?.isDirty === true)) {
       await this.#services.indexes.syncAborted(segment);
-      await this.#services.disk.syncDirectory(this.folder);
+      await this.#services.disk.syncDirectory(this.directory);
     }
   }
 

@@ -42,18 +42,18 @@ export function parseSegmentName(name: string): { readonly base: number; readonl
   return match === null ? null : { base: Number(match[1]), suffix: match[2] ?? "" };
 }
 
-export const folderName = (topic: string, partition: number): string => `${topic}-${partition}`;
+export const partitionDirName = (topic: string, partition: number): string => `${topic}-${partition}`;
 
-export function parseFolderName(name: string): { readonly topic: string; readonly partition: number } | null {
+export function parsePartitionDirName(name: string): { readonly topic: string; readonly partition: number } | null {
   const match = /^(.+)-(\d+)$/.exec(name);
   if (match === null || match[1] === undefined || !/^[a-zA-Z0-9._-]{1,249}$/.test(match[1])) return null;
   return { topic: match[1], partition: Number(match[2]) };
 }
 
 /** `<topic>-<n>.<32 hex digits>-delete` or `-stray`; a long topic name is shortened to stay within 255 characters. */
-export function retiredFolderName(folder: string, unique: string, suffix: "delete" | "stray"): string {
+export function retiredDirectoryName(directory: string, unique: string, suffix: "delete" | "stray"): string {
   const tail = `.${unique}-${suffix}`;
-  return folder.slice(0, 255 - tail.length) + tail;
+  return directory.slice(0, 255 - tail.length) + tail;
 }
 
 export const isDeleted = (name: string): boolean => /\.[0-9a-f]{32}-delete$/.test(name);

@@ -2,7 +2,7 @@
  * A hard-linked segment, such as one taken over from Kafka, must never be modified, because the change would also
  * affect the other link. It is first replaced by a private copy.
  */
-import { parentFolder } from "../../../platform/world/atomic-file.js";
+import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { copyRange } from "../recover/quarantine.js";
 import type { PooledFile } from "./file-pool.js";
@@ -37,5 +37,5 @@ export async function replaceByCopy({ disk, buffers, files }: DirectoryServices,
     await disk.unlink(temporary); // frees the disk space until the retry
     throw error;
   }
-  await disk.syncDirectory(parentFolder(path));
+  await disk.syncDirectory(parentDirectory(path));
 }

@@ -8,7 +8,7 @@ import type { LogLane } from "../log-lane.js";
 import type { LogState } from "../log-state.js";
 import { snapshotFiles, type DerivedFiles } from "./derived-files.js";
 import { SUSPECT } from "./file-names.js";
-import { markFolder } from "./small-files.js";
+import { writeMarkerFile } from "./small-files.js";
 
 /**
  * A checkpoint saves producer state and indexes after this many appended bytes. This bounds how much synced data
@@ -83,7 +83,7 @@ export class LogSaver {
 
   /** Durably writes the `SUSPECT` marker. On a full disk, it retries in the background. */
   async markSuspect(lane: LogLane): Promise<void> {
-    const mark = () => lane.run(() => markFolder(this.services.disk, this.files.folder, SUSPECT));
+    const mark = () => lane.run(() => writeMarkerFile(this.services.disk, this.files.directory, SUSPECT));
     if (await ifRoom(mark)) return;
     const { world } = this.services;
     const isOpen = () => !this.state.closed;

@@ -56,8 +56,8 @@ async function syncAndClose(file: DiskFile): Promise<void> {
 }
 
 /** Creates a marker file, with an optional text; durable when it resolves. */
-export async function markFolder(disk: Disk, folder: string, name: string, text = ""): Promise<void> {
-  writeSmallFile(disk, `${folder}/${name}`, Buffer.from(text));
-  await syncFile(disk, `${folder}/${name}`);
-  await disk.syncDirectory(folder);
+export async function writeMarkerFile(disk: Disk, directory: string, name: string, text = ""): Promise<void> {
+  writeSmallFile(disk, `${directory}/${name}`, Buffer.from(text));
+  await syncFile(disk, `${directory}/${name}`);
+  await disk.syncDirectory(directory);
 }

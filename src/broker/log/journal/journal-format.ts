@@ -13,7 +13,7 @@
 import { assert } from "../../../platform/base/assert.js";
 import { crc32c, wrongBytes } from "../../../platform/base/crc32c.js";
 import { isIntact as isBatchIntact, splitBatches } from "../../../protocol/records/batch.js";
-import { parseFolderName, segmentName } from "../files/file-names.js";
+import { parsePartitionDirName, segmentName } from "../files/file-names.js";
 
 export const GENERATION_ID_BYTES = 16;
 /** The size of the file header, and also of a frame without its entries. */
@@ -26,7 +26,7 @@ export type JournalVersion = (typeof VERSIONS)[number];
 
 /** A byte range of a segment, which is identified by its partition directory and base offset. */
 export interface SegmentRange {
-  readonly folder: string;
+  readonly directory: string;
   readonly base: number;
   readonly position: number;
   readonly bytes: number;
@@ -81,14 +81,14 @@ export function encodeHeader(generation: Uint8Array, version: JournalVersion): B
   return header;
 }
 
-export function entryBytes({ folder, bytes }: SegmentRange): number {
-  return 18 + folder.length + bytes;
+export function entryBytes({ directory, bytes }: SegmentRange): number {
+  return 18 + directory.length + bytes;
 }
 
 /** Writes an entry's header into the frame. @returns the position for the entry's data */
-export function beginEntry(frame: Buffer, at: number, { folder, base, position, bytes }: SegmentRange): number {
-  let next = frame.writeUInt16BE(folder.length, at);
-  next += frame.write(folder, next, "latin1");
+export function beginEntry(frame: Buffer, at: number, { directory, base, position, bytes }: SegmentRange): number {
+  let next = frame.writeUInt16BE(directory.length, at);
+  next += frame.write(directory, next, "latin1");
   next = frame.writeBigUInt64BE(BigInt(base), next);
   next = frame.writeUInt32BE(position, next);
   return frame.writeUInt32BE(bytes, next);
@@ -230,10 +230,10 @@ function* entriesOf(frame: Buffer): Iterable<{ readonly redo: Redo; readonly end
   for (let at = HEAD_BYTES; at + 2 <= frame.length;) {
     const numbers = at + 2 + frame.readUInt16BE(at);
     if (numbers + 16 > frame.length) return;
-    const folder = frame.toString("latin1", at + 2, numbers);
+    const directory = frame.toString("latin1", at + 2, numbers);
     at = numbers + 16 + frame.readUInt32BE(numbers + 12);
-    if (at > frame.length || parseFolderName(folder) === null) return;
-    const path = `${folder}/${segmentName(Number(frame.readBigUInt64BE(numbers)), "log")}`;
+    if (at > frame.length || parsePartitionDirName(directory) === null) return;
+    const path = `${directory}/${segmentName(Number(frame.readBigUInt64BE(numbers)), "log")}`;
     const redo = { path, position: frame.readUInt32BE(numbers + 8), bytes: frame.subarray(numbers + 16, at) };
     yield { redo, end: at };
   }

@@ -5,12 +5,12 @@
  */
 import { asBuffer } from "../../../platform/base/bytes.js";
 import { groupBy } from "../../../platform/base/group-by.js";
-import { parentFolder, unlinkDurably } from "../../../platform/world/atomic-file.js";
+import { parentDirectory, unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
-import { logFolders } from "../directory/unrecovered.js";
+import { listPartitionDirectories } from "../directory/unrecovered.js";
 import { JOURNAL_HALVES, JOURNAL_ROOM, LOST } from "../files/file-names.js";
-import { markFolder } from "../files/small-files.js";
+import { writeMarkerFile } from "../files/small-files.js";
 import { unusedName } from "../recover/quarantine.js";
 import { whyForeign, type SegmentWrite } from "./foreign-segment.js";
 import { decodeJournal, isAnyCorrupt, type FoundJournal, type Redo } from "./journal-format.js";
@@ -31,7 +31,7 @@ export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger
   const isCorrupt = isAnyCorrupt(halves);
   const all = [...groupBy(redos, (redo) => redo.path)].map(([segment, own]): Segment => [segment, joined(own)]);
   const replaced = await findReplaced(disk, directory, all, { isCorrupt });
-  const segments = all.filter(([segment]) => !replaced.has(parentFolder(segment)));
+  const segments = all.filter(([segment]) => !replaced.has(parentDirectory(segment)));
   for (const group of inGroups(segments)) await redoSegments(disk, directory, group);
   if (!isCorrupt && replaced.size === 0) {
     logger.info({ path, segments: segments.length }, "journal replayed");
@@ -39,8 +39,8 @@ export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger
     return;
   }
   // A corrupt journal does not show which logs lost bytes, so all logs are marked as incomplete.
-  for (const folder of await logFolders(disk, directory))
-    if (isCorrupt || replaced.has(folder)) await markFolder(disk, `${directory}/${folder}`, LOST);
+  for (const partitionDir of await listPartitionDirectories(disk, directory))
+    if (isCorrupt || replaced.has(partitionDir)) await writeMarkerFile(disk, `${directory}/${partitionDir}`, LOST);
   const keptName = (halfPath: string) => unusedName(disk, `${halfPath}.${isCorrupt ? "damaged" : "unreplayed"}`);
   const kept = await keptName(path);
   if (isCorrupt)
@@ -104,7 +104,7 @@ async function findReplaced(
     const file = openUnlessMissing(disk, `${directory}/${segment}`);
     const why =
       file === null ? "the segment is missing" : await whyForeign(file, writes, journal).finally(() => file.close());
-    return why === null ? [] : [[parentFolder(segment), `${segment}: ${why}`] as const];
+    return why === null ? [] : [[parentDirectory(segment), `${segment}: ${why}`] as const];
   };
   const found: (readonly [string, string])[] = [];
   for (const group of inGroups(segments)) found.push(...(await Promise.all(group.map(check))).flat());

@@ -6,9 +6,9 @@ import { groupBy } from "../../../platform/base/group-by.js";
 import { uuid } from "../../../platform/base/ids.js";
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { ifRoom } from "../../../platform/world/full-disk.js";
-import { readTopicId } from "../directory/partition-folder.js";
-import { LOST, parseFolderName } from "../files/file-names.js";
-import { markFolder, readSmallFile } from "../files/small-files.js";
+import { readTopicId } from "../directory/partition-directory.js";
+import { LOST, parsePartitionDirName } from "../files/file-names.js";
+import { writeMarkerFile, readSmallFile } from "../files/small-files.js";
 import type { LogDirectory } from "../directory/log-directory.js";
 import { futureName, isFuture, makeFuture, MOVING_IN, MOVING_OUT, strayFuture } from "./move-names.js";
 import type { Side } from "./side.js";
@@ -38,7 +38,7 @@ export interface InterruptedMove {
   readonly target: LogDirectory;
 }
 
-interface Folder {
+interface LogCopy {
   readonly side: Side;
   readonly name: string;
   readonly topic: string;
@@ -54,11 +54,11 @@ interface Folder {
  */
 export async function finishMoves(sides: readonly Side[], isComplete: boolean): Promise<readonly InterruptedMove[]> {
   const found = await Promise.all(sides.map((side) => side.wait(look(side))));
-  const folders = found.flatMap((one) => one.folders);
-  const kept = new Map<string, Folder>();
-  for (const [future, copies] of groupBy(folders, (one) => one.future)) {
-    const folder = await settle(copies, isComplete);
-    if (folder !== null) kept.set(future, folder);
+  const logCopies = found.flatMap((one) => one.directories);
+  const kept = new Map<string, LogCopy>();
+  for (const [future, copies] of groupBy(logCopies, (one) => one.future)) {
+    const survivor = await settle(copies, isComplete);
+    if (survivor !== null) kept.set(future, survivor);
   }
   const interrupted = new Map<string, InterruptedMove>();
   for (const { side, name } of found.flatMap((one) => one.futures)) {
@@ -76,16 +76,16 @@ export async function finishMoves(sides: readonly Side[], isComplete: boolean): 
 async function look(side: Side) {
   const { disk, world } = side.services;
   const names = (await disk.list(side.directory.path)).flatMap(({ kind, name }) => (kind === "directory" ? name : []));
-  const folders: Folder[] = [];
+  const logCopies: LogCopy[] = [];
   for (const name of names) {
-    const which = parseFolderName(name);
+    const which = parsePartitionDirName(name);
     const id = which === null ? null : readTopicId(disk, side.path(name));
     if (which === null || id === null) continue;
     const marker = MARKERS.find((one) => readSmallFile(disk, `${side.path(name)}/${one}`) !== null) ?? null;
-    folders.push({ side, name, ...which, future: futureName({ ...which, topicId: uuid(id) }), marker });
-    if (folders.length % 64 === 0) await world.clock.yield();
+    logCopies.push({ side, name, ...which, future: futureName({ ...which, topicId: uuid(id) }), marker });
+    if (logCopies.length % 64 === 0) await world.clock.yield();
   }
-  return { folders, futures: names.filter(isFuture).map((name) => ({ side, name })) };
+  return { directories: logCopies, futures: names.filter(isFuture).map((name) => ({ side, name })) };
 }
 
 /**
@@ -93,7 +93,7 @@ async function look(side: Side) {
  * result.
  * @returns the surviving copy, or null
  */
-async function settle(copies: readonly Folder[], isComplete: boolean): Promise<Folder | null> {
+async function settle(copies: readonly LogCopy[], isComplete: boolean): Promise<LogCopy | null> {
   const markers = copies.map(({ marker }) => marker);
   const fates = fatesOf(markers, isComplete);
   const kept = copies.find((_, i) => fates[i] === "keep" || fates[i] === "doubt") ?? null;
@@ -108,9 +108,9 @@ async function settle(copies: readonly Folder[], isComplete: boolean): Promise<F
   return kept;
 }
 
-async function unmark({ side, name }: Folder, marker: Marker, isDoubted: boolean): Promise<void> {
+async function unmark({ side, name }: LogCopy, marker: Marker, isDoubted: boolean): Promise<void> {
   const { disk } = side.services;
-  if (isDoubted) await side.directory.patiently(() => markFolder(disk, side.path(name), LOST));
+  if (isDoubted) await side.directory.patiently(() => writeMarkerFile(disk, side.path(name), LOST));
   await unlinkDurably(disk, `${side.path(name)}/${marker}`);
 }
 

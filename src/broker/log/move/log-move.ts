@@ -15,14 +15,14 @@
  */
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { isFull } from "../../../platform/world/disk.js";
-import { tryRenameFolder } from "../../../platform/world/move-folder.js";
+import { tryRenameDirectory } from "../../../platform/world/move-directory.js";
 import { CompactedMark } from "../compact/compacted-mark.js";
 import { isDeleted, segmentName } from "../files/file-names.js";
-import { markFolder, writeSmallFile } from "../files/small-files.js";
+import { writeMarkerFile, writeSmallFile } from "../files/small-files.js";
 import { KEEP_UP } from "../pace/pace.js";
 import { PacedJob } from "../pace/pacer.js";
 import type { PartitionLog } from "../partition-log.js";
-import { FolderCopy, type Pace } from "./folder-copy.js";
+import { DirectoryCopy, type Pace } from "./directory-copy.js";
 import { futureName, makeFuture, MOVING_IN, MOVING_OUT, strayFuture } from "./move-names.js";
 import { MoveEnded, type Side } from "./side.js";
 
@@ -34,7 +34,7 @@ const NO_PACE: Pace = () => Promise.resolve();
 
 export class LogMove {
   readonly #future: string;
-  readonly #copy: FolderCopy;
+  readonly #copy: DirectoryCopy;
   /** "named": the copy has its final name. */
   #stage: "future" | "named" | "switched" = "future";
   #isInterrupted = false;
@@ -46,10 +46,10 @@ export class LogMove {
     readonly target: Side,
   ) {
     this.#future = futureName(log);
-    this.#copy = new FolderCopy(log, source, target, target.path(this.#future));
+    this.#copy = new DirectoryCopy(log, source, target, target.path(this.#future));
   }
 
-  get progress(): FolderCopy["progress"] {
+  get progress(): DirectoryCopy["progress"] {
     return this.#copy.progress;
   }
 
@@ -176,15 +176,15 @@ export class LogMove {
 
   /** On a case-insensitive file system, an existing directory with this name may even belong to another log. */
   async #checkNameIsFree(): Promise<void> {
-    const folder = this.target.path(this.log.key);
-    if (await this.target.wait(this.target.services.disk.exists(folder)))
-      throw new MoveEnded(`${folder} already exists: remove it, or choose another disk`);
+    const directory = this.target.path(this.log.key);
+    if (await this.target.wait(this.target.services.disk.exists(directory)))
+      throw new MoveEnded(`${directory} already exists: remove it, or choose another disk`);
   }
 
   async #copyRest(): Promise<void> {
     const plan = await this.#copy.plan();
     // The pass below syncs the marker's directory entry.
-    writeSmallFile(this.target.services.disk, `${this.#copy.folder}/${MOVING_IN}`, new Uint8Array(0));
+    writeSmallFile(this.target.services.disk, `${this.#copy.directory}/${MOVING_IN}`, new Uint8Array(0));
     await this.#copy.pass(plan, NO_PACE);
     this.#copy.checkComplete(plan);
   }
@@ -193,7 +193,7 @@ export class LogMove {
     const { log, source, target } = this;
     const { disk, checkpoints } = target.services;
     await target.wait(checkpoints.saveOwed());
-    if (!(await target.wait(tryRenameFolder(disk, this.#copy.folder, target.path(log.key)))))
+    if (!(await target.wait(tryRenameDirectory(disk, this.#copy.directory, target.path(log.key)))))
       throw new MoveEnded(`the file system of ${target.directory.path} cannot rename directories: choose another disk`);
     this.#stage = "named";
     // Sync the rename first: checkpoint entries without a directory would apply to the next log with this name.
@@ -214,9 +214,9 @@ export class LogMove {
   async #markAndSwitch(): Promise<void> {
     const { log, source, target } = this;
     const { state, files } = log.parts;
-    const original = files.folder;
+    const original = files.directory;
     try {
-      await source.wait(markFolder(source.services.disk, original, MOVING_OUT));
+      await source.wait(writeMarkerFile(source.services.disk, original, MOVING_OUT));
       target.check();
       state.prepareMove();
       source.check();
@@ -231,8 +231,8 @@ export class LogMove {
   #switch(): void {
     const { log, source, target } = this;
     const { services, state, files, writer, appender } = log.parts;
-    files.folder = target.path(log.key);
-    files.compacted = new CompactedMark(target.services.disk, files.folder);
+    files.directory = target.path(log.key);
+    files.compacted = new CompactedMark(target.services.disk, files.directory);
     files.compacted.raise(state.compactedTo); // queued batches may have raised the compaction mark
     state.finishMove();
     for (const segment of state.segments)

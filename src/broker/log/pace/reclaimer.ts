@@ -7,7 +7,7 @@
  * Files are unlinked in the same order as without pacing, and only unlinked files are shrunk. Recovery therefore never
  * sees a shortened segment: after a crash, the file system frees the remaining blocks.
  */
-import { parentFolder } from "../../../platform/world/atomic-file.js";
+import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type PinnedFile } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import type { RoomWatch } from "../directory/room-watch.js";
@@ -81,7 +81,7 @@ export class Reclaimer {
     this.#pinned++;
     try {
       await unlink();
-      await this.room.disk.syncDirectory(parentFolder(path));
+      await this.room.disk.syncDirectory(parentDirectory(path));
     } catch (error) {
       await this.#release(file);
       if (error instanceof DiskFault && error.code === "missing") return; // the log was deleted or moved meanwhile

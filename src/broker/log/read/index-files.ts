@@ -1,6 +1,6 @@
 /** Searches and saves the offset, time and transaction indexes of a log directory's segments. */
 import { Semaphore } from "../../../platform/base/semaphore.js";
-import { parentFolder } from "../../../platform/world/atomic-file.js";
+import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import { isExhausted, type Disk } from "../../../platform/world/disk.js";
 import { segmentName } from "../files/file-names.js";
 import { syncFile, writeTail } from "../files/small-files.js";
@@ -124,7 +124,7 @@ export class IndexFiles {
 }
 
 export function siblingPath({ base, file }: Pick<Segment, "base" | "file">, suffix: string): string {
-  return `${parentFolder(file.path)}/${segmentName(base, suffix)}`;
+  return `${parentDirectory(file.path)}/${segmentName(base, suffix)}`;
 }
 
 function pathOf(segment: Pick<Segment, "base" | "file">, { format }: PagedIndex<unknown>): string {

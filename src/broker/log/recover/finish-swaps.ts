@@ -13,13 +13,13 @@ import type { DirectoryServices } from "../directory/directory-services.js";
 
 export async function finishSwaps(
   services: DirectoryServices,
-  folder: string,
+  directory: string,
   entries: readonly DiskEntry[],
 ): Promise<boolean> {
   if (!entries.some(({ name }) => name.endsWith(".swap"))) return false;
   const { disk } = services;
   const names = new Set(entries.map(({ name }) => name));
-  const path = (name: string) => `${folder}/${name}`;
+  const path = (name: string) => `${directory}/${name}`;
   const bases = entries.flatMap(({ name, bytes }) => {
     const parsed = parseSegmentName(name);
     return parsed?.suffix === "log.swap" ? [{ base: parsed.base, bytes }] : [];
@@ -41,11 +41,11 @@ export async function finishSwaps(
       if (old !== null && SEGMENT_KINDS.includes(old.suffix) && old.base >= base && old.base < end)
         await disk.unlink(path(name));
     }
-    await disk.syncDirectory(folder); // an old segment that reappeared after a crash would overlap the new one
+    await disk.syncDirectory(directory); // an old segment that reappeared after a crash would overlap the new one
     await disk.rename(path(segmentName(base, "log.swap")), path(segmentName(base, "log")));
   }
-  await disk.syncDirectory(folder);
-  for (const { name } of await disk.list(folder))
+  await disk.syncDirectory(directory);
+  for (const { name } of await disk.list(directory))
     if (/^\d{20}\.\w+\.swap$/.test(name)) await disk.rename(path(name), path(name.slice(0, -".swap".length)));
   return true;
 }

@@ -11,7 +11,7 @@ import { LOST, SUSPECT, SYNC_FAILED, UNSYNCED } from "../files/file-names.js";
 import type { LogSettings } from "../types.js";
 
 export interface RecoveryOptions {
-  readonly folder: string;
+  readonly directory: string;
   /** Whether the directory was just created and is empty. */
   readonly fresh: boolean;
   /** The durable end offset from the last checkpoint, or null. */

@@ -1,5 +1,5 @@
 /** Saves corrupt bytes to a file in the partition directory, for an operator to inspect. */
-import { parentFolder } from "../../../platform/world/atomic-file.js";
+import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import type { Disk, DiskFile } from "../../../platform/world/disk.js";
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { READ_MAX_BYTES } from "../read/log-reads.js";
@@ -22,7 +22,7 @@ export async function quarantine(
     copy.close();
   }
   await disk.rename(`${name}.tmp`, name);
-  await disk.syncDirectory(parentFolder(path));
+  await disk.syncDirectory(parentDirectory(path));
 }
 
 /** Copies [from, to) of a file to the start of `copy`. Copying a file onto itself rewrites its bytes in place. */

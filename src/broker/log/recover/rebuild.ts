@@ -10,7 +10,7 @@ import type { Segment } from "../segment.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { readSmallFile } from "../files/small-files.js";
 import { readMarker } from "../producers/transactions.js";
-import type { LogFolder } from "./log-folder.js";
+import type { RecoveryDirectory } from "./recovery-directory.js";
 import { AbortedIndex } from "../read/aborted-index.js";
 
 /**
@@ -20,14 +20,14 @@ import { AbortedIndex } from "../read/aborted-index.js";
  */
 export async function loadSnapshot(
   { disk, world }: DirectoryServices,
-  folder: string,
+  directory: string,
   offsets: readonly number[],
   nowMs: number,
 ): Promise<{ readonly offset: number; readonly producers: Producers } | null> {
   const slice = world.slices.task("loading producers");
   for (const at of [...offsets].sort((a, b) => b - a)) {
-    const bytes = readSmallFile(disk, `${folder}/${segmentName(at, "snapshot")}`);
-    const batches = readSmallFile(disk, `${folder}/${segmentName(at, "producers")}`);
+    const bytes = readSmallFile(disk, `${directory}/${segmentName(at, "snapshot")}`);
+    const batches = readSmallFile(disk, `${directory}/${segmentName(at, "producers")}`);
     if (bytes === null || batches === null) continue;
     const steps = readProducers(bytes, batches, nowMs);
     let step = steps.next();
@@ -38,7 +38,7 @@ export async function loadSnapshot(
 }
 
 export interface ProducersAt {
-  readonly folder: string;
+  readonly directory: string;
   readonly snapshots: readonly number[];
   readonly segments: readonly Segment[];
   readonly producerExpirationMs: number;
@@ -50,7 +50,7 @@ export interface ProducersAt {
 export async function rebuildProducers(services: DirectoryServices, at: ProducersAt): Promise<Producers> {
   const first = at.segments[0]?.base ?? 0;
   const usable = at.snapshots.filter((snapshot) => snapshot >= first && snapshot <= at.upTo);
-  const { offset, producers } = (await loadSnapshot(services, at.folder, usable, at.nowMs)) ?? {
+  const { offset, producers } = (await loadSnapshot(services, at.directory, usable, at.nowMs)) ?? {
     offset: first,
     producers: new Producers(),
   };
@@ -85,7 +85,11 @@ async function replayProducers(services: DirectoryServices, at: ProducersAt, off
  * the recovery point were synced before that point was recorded. The segment that contains the point may have torn
  * entries, so its batches must be scanned.
  */
-export function trustedIndex({ files }: LogFolder, segments: readonly Segment[], recoveryPoint: number): number {
+export function trustedIndex(
+  { files }: RecoveryDirectory,
+  segments: readonly Segment[],
+  recoveryPoint: number,
+): number {
   const base = segments.findLast((segment) => segment.base <= recoveryPoint)?.base;
   return base === undefined || (files.get(segmentName(base, "txnindex")) ?? 0) === 0 ? recoveryPoint : base;
 }
@@ -96,7 +100,7 @@ export function trustedIndex({ files }: LogFolder, segments: readonly Segment[],
  */
 export async function loadAborted(
   { indexes, searches, world }: DirectoryServices,
-  folder: LogFolder,
+  directory: RecoveryDirectory,
   segments: readonly Segment[],
 ): Promise<number> {
   const slice = world.slices.task("log recovery");
@@ -104,11 +108,11 @@ export async function loadAborted(
   for (const segment of segments) {
     if (slice.isOver()) await slice.next();
     const name = segmentName(segment.base, "txnindex");
-    const bytes = folder.files.get(name);
-    const checksum = folder.read(segmentName(segment.base, "txnsum"));
+    const bytes = directory.files.get(name);
+    const checksum = directory.read(segmentName(segment.base, "txnsum"));
     if (bytes === undefined && checksum === null) continue;
     const index = (segment.aborted = await searches.later(
-      AbortedIndex.load(indexes.cache, folder.file(name), bytes ?? 0),
+      AbortedIndex.load(indexes.cache, directory.file(name), bytes ?? 0),
     ));
     index.isDirty = index.savedBytes !== (bytes ?? 0) || (checksum !== null && !index.checksum.equals(checksum));
     if (index.isDirty) corruptFrom = Math.min(corruptFrom, segment.base);

@@ -22,9 +22,9 @@ import { loadAborted, loadSnapshot, trustedIndex } from "./rebuild.js";
 import { Segment } from "../segment.js";
 import { quarantine } from "./quarantine.js";
 import { replaceByCopy } from "../files/linked-file.js";
-import { markFolder } from "../files/small-files.js";
+import { writeMarkerFile } from "../files/small-files.js";
 import { syncRecovered } from "./sync-recovered.js";
-import { LogFolder } from "./log-folder.js";
+import { RecoveryDirectory } from "./recovery-directory.js";
 import {
   planRecovery,
   planScan,
@@ -47,7 +47,7 @@ export async function recoverLog(services: DirectoryServices, options: RecoveryO
 }
 
 class Recovery {
-  readonly #folder: LogFolder;
+  readonly #directory: RecoveryDirectory;
   readonly #segments: Segment[] = [];
   #producers = new Producers();
   #epochs = new LeaderEpochCache();
@@ -58,25 +58,29 @@ class Recovery {
     readonly services: DirectoryServices,
     readonly options: RecoveryOptions,
   ) {
-    this.#folder = new LogFolder(services.disk, options.folder, services.world.slices.task("log recovery"));
+    this.#directory = new RecoveryDirectory(
+      services.disk,
+      options.directory,
+      services.world.slices.task("log recovery"),
+    );
   }
 
   async run(): Promise<RecoveredLog> {
     const { clean } = this.options;
-    const folder = this.#folder;
+    const directory = this.#directory;
     if (!this.options.fresh) await this.#loadSegments();
     if (this.#segments.length === 0) this.#addEmpty(this.options.start ?? 0);
 
     const isEmpty = this.#segments.every(({ bytes }) => bytes === 0);
-    const epochs = folder.epochs ?? (isEmpty ? new LeaderEpochCache() : null);
+    const epochs = directory.epochs ?? (isEmpty ? new LeaderEpochCache() : null);
     const found: FoundLog = {
       ...this.options,
-      markers: folder.markers,
-      syncedEnd: folder.syncedEnd,
+      markers: directory.markers,
+      syncedEnd: directory.syncedEnd,
       hasEpochs: epochs !== null,
       hasHole: this.#segments.slice(0, -1).some(({ bytes }) => bytes === 0),
     };
-    const compactedTo = Math.max(folder.compactedTo, this.options.cleanedTo ?? 0);
+    const compactedTo = Math.max(directory.compactedTo, this.options.cleanedTo ?? 0);
     const noted = new LeaderEpochCache(epochs?.entries);
     const { from, scanned } = await this.#scan(planScan(found), { noted, compactedTo });
     this.#end = scanned.end;
@@ -117,17 +121,17 @@ class Recovery {
   }
 
   async #loadSegments(): Promise<void> {
-    const folder = this.#folder;
-    const found = await folder.list();
-    folder.changed = await finishSwaps(this.services, folder.path, found);
-    const entries = folder.changed ? await folder.list() : found;
-    for (const { base, bytes, modifiedMs, isLinked } of await folder.load(entries, this.options.start ?? 0)) {
-      const file = this.services.files.existing(folder.file(segmentName(base, "log")), bytes);
+    const directory = this.#directory;
+    const found = await directory.list();
+    directory.changed = await finishSwaps(this.services, directory.path, found);
+    const entries = directory.changed ? await directory.list() : found;
+    for (const { base, bytes, modifiedMs, isLinked } of await directory.load(entries, this.options.start ?? 0)) {
+      const file = this.services.files.existing(directory.file(segmentName(base, "log")), bytes);
       file.isLinked = isLinked;
-      if (folder.slice.isOver()) await folder.slice.next();
+      if (directory.slice.isOver()) await directory.slice.next();
       const segment = new Segment(base, file, { next: base, bytes });
-      segment.offsets = new PagedIndex(OFFSETS, base, folder.files.get(segmentName(base, "index")) ?? null);
-      segment.times = new PagedIndex(TIMES, base, folder.files.get(segmentName(base, "timeindex")) ?? null);
+      segment.offsets = new PagedIndex(OFFSETS, base, directory.files.get(segmentName(base, "index")) ?? null);
+      segment.times = new PagedIndex(TIMES, base, directory.files.get(segmentName(base, "timeindex")) ?? null);
       segment.lastAppendMs = modifiedMs;
       this.#segments.push(segment);
     }
@@ -142,14 +146,14 @@ class Recovery {
     const first = this.#segments[0]?.base ?? 0;
     const point = recoveryPoint ?? -1;
     const trusted = Math.min(
-      clean || plan.cacheIsWhole ? point : trustedIndex(this.#folder, this.#segments, point),
-      await loadAborted(this.services, this.#folder, this.#segments),
+      clean || plan.cacheIsWhole ? point : trustedIndex(this.#directory, this.#segments, point),
+      await loadAborted(this.services, this.#directory, this.#segments),
     );
     // The snapshot at the first segment is always usable: it skips no batches, and is the only record of deleted ones.
-    const usable = this.#folder.snapshots.filter(
+    const usable = this.#directory.snapshots.filter(
       (at) => at === first || (!plan.everything && at > first && at <= trusted),
     );
-    const snapshot = await loadSnapshot(this.services, this.#folder.path, usable, this.options.nowMs);
+    const snapshot = await loadSnapshot(this.services, this.#directory.path, usable, this.options.nowMs);
     const from = snapshot?.offset ?? first;
     this.#producers = snapshot?.producers ?? new Producers();
     await this.#producers.track(this.services.world);
@@ -173,9 +177,9 @@ class Recovery {
   #perform(step: RecoveryStep, scanned: Scanned): Promise<void> {
     switch (step.do) {
       case "mark":
-        return markFolder(this.services.disk, this.#folder.path, step.marker);
+        return writeMarkerFile(this.services.disk, this.#directory.path, step.marker);
       case "unmark":
-        return unlinkDurably(this.services.disk, this.#folder.file(step.marker));
+        return unlinkDurably(this.services.disk, this.#directory.file(step.marker));
       case "quarantine":
         return this.#quarantine(scanned);
       case "cut":
@@ -192,7 +196,7 @@ class Recovery {
   async #quarantine({ cut }: Scanned): Promise<void> {
     if (cut === null) return;
     const { segment, size } = cut;
-    await quarantine(this.services, this.#folder.file(segmentName(this.#end, "damaged")), {
+    await quarantine(this.services, this.#directory.file(segmentName(this.#end, "damaged")), {
       file: segment.file,
       from: segment.bytes,
       to: size,
@@ -208,7 +212,7 @@ class Recovery {
       await replaceByCopy(this.services, segment.file);
       segment.file.truncate(segment.bytes);
     }
-    this.#folder.changed = true;
+    this.#directory.changed = true;
   }
 
   async #restartAt(start: number): Promise<void> {
@@ -223,30 +227,30 @@ class Recovery {
     for (const segment of [...segments].reverse()) {
       segment.file.retire();
       this.services.indexes.forget(segment);
-      await this.#folder.removeSegment(segment.base);
-      await this.services.disk.syncDirectory(this.#folder.path); // unsynced removals could persist out of order
+      await this.#directory.removeSegment(segment.base);
+      await this.services.disk.syncDirectory(this.#directory.path); // unsynced removals could persist out of order
     }
   }
 
   #addEmpty(base: number): void {
-    const file = this.services.files.existing(this.#folder.file(segmentName(base, "log")), 0);
+    const file = this.services.files.existing(this.#directory.file(segmentName(base, "log")), 0);
     this.services.files.create(file);
     this.#segments.push(new Segment(base, file, { next: base, bytes: 0 }));
-    this.#folder.changed = true;
+    this.#directory.changed = true;
   }
 
   async #removeStaleFiles(): Promise<void> {
     const bases = this.#segments.map((segment) => segment.base);
-    this.#snapshots = await this.#folder.removeStale(new Set(bases), this.#end);
+    this.#snapshots = await this.#directory.removeStale(new Set(bases), this.#end);
   }
 
   /** Syncs all retained data, which must be durable before the log end offset is reported. */
   async #sync(scanned: Scanned, rewrite: boolean): Promise<void> {
     const { disk, indexes } = this.services;
-    const folder = this.#folder;
+    const directory = this.#directory;
     await this.#leaveLinked();
-    const all = folder.changed || !this.options.clean || rewrite;
-    if (all) await this.#syncCompactedMark(rewrite || folder.markers.has(SYNC_FAILED));
+    const all = directory.changed || !this.options.clean || rewrite;
+    if (all) await this.#syncCompactedMark(rewrite || directory.markers.has(SYNC_FAILED));
     for (const segment of this.#segments.slice(scanned.first)) {
       const { file, next, written } = segment;
       // A hard-linked file is copied instead of rewritten in place. Below the recovery point, it is already synced.
@@ -266,7 +270,7 @@ class Recovery {
       await indexes.sync(active); // truncated index entries must not reappear after a crash
     }
     await indexes.syncAborted(active);
-    await disk.syncDirectory(folder.path);
+    await disk.syncDirectory(directory.path);
   }
 
   /** Ensures that the active segment is not hard-linked, which can happen if a crash interrupted a truncation. */
@@ -283,10 +287,10 @@ class Recovery {
    * dropped it, recovery would mistake the first offset gap for a torn tail.
    */
   async #syncCompactedMark(rewrite: boolean): Promise<void> {
-    const folder = this.#folder;
-    const bytes = folder.files.get(COMPACTED) ?? 0;
+    const directory = this.#directory;
+    const bytes = directory.files.get(COMPACTED) ?? 0;
     if (bytes === 0) return;
-    const file = this.services.files.existing(folder.file(COMPACTED), bytes);
+    const file = this.services.files.existing(directory.file(COMPACTED), bytes);
     try {
       await syncRecovered(this.services, file, rewrite);
     } finally {

@@ -33,7 +33,7 @@ export async function readList(disk: Disk, path: string): Promise<DirectoryList>
 }
 
 export function writeList(disk: Disk, path: string, { generation, ids }: DirectoryList): Promise<void> {
-  const lines = [generation, ...Array.from(ids, ([folder, id]) => `${id} ${folder}`)];
+  const lines = [generation, ...Array.from(ids, ([directory, id]) => `${id} ${directory}`)];
   return writeFileAtomically(disk, `${path}/${FILE}`, Buffer.from(`${lines.join("\n")}\n`));
 }
 

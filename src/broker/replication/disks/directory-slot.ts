@@ -1,7 +1,7 @@
 /** The state of each entry in `log.dirs`, and the choice of a log directory for a new replica. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { World } from "../../../platform/world/world.js";
-import { UnusableLogDirectory } from "../../log/directory/folder-owner.js";
+import { UnusableLogDirectory } from "../../log/directory/directory-owner.js";
 import { openLogDirectory, type LogDirectory } from "../../log/directory/log-directory.js";
 import { markUnsynced } from "../../log/directory/mark-unsynced.js";
 import type { Reserve, RoomLevel } from "../../log/directory/room.js";

@@ -12,7 +12,7 @@ import {
   type ReplicaCondition,
 } from "../../../controller/metadata/replica-condition.js";
 import type { World } from "../../../platform/world/world.js";
-import { folderName } from "../../log/files/file-names.js";
+import { partitionDirName } from "../../log/files/file-names.js";
 import type { LogDirectory } from "../../log/directory/log-directory.js";
 import type { FetcherManager } from "../follower/fetcher-manager.js";
 import type { LocalReplicas } from "../local-replicas.js";
@@ -309,7 +309,7 @@ export class ReplicaDisks {
     } else if (step === "create") {
       this.#offline.delete(key);
       if (one.replacement === null) return;
-      directories.preferred.set(folderName(image.topicById(p.topicId)?.name ?? "", p.index), one.replacement);
+      directories.preferred.set(partitionDirName(image.topicById(p.topicId)?.name ?? "", p.index), one.replacement);
     }
   }
 }

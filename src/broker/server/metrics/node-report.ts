@@ -37,5 +37,5 @@ export interface Reporting {
   /** Null in a simulation, and until the node has started. */
   reports: NodeReports | null;
   /** Whether this log directory still contains Kafka's files from a takeover. Undefined in simulations. */
-  keepsKafkaFiles?: (folder: string) => Promise<boolean>;
+  keepsKafkaFiles?: (logDir: string) => Promise<boolean>;
 }

@@ -27,7 +27,8 @@ import { ReplicaCapacity } from "./replica-capacity.js";
 import { topicConflict, wrongTopicSetting } from "./configs.js";
 import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
 
-const ONE_FOLDER = "because the file system is case-insensitive, and both topics would use the same directory";
+const SAME_DIRECTORY_REASON =
+  "because the file system is case-insensitive, and both topics would use the same directory";
 
 /** The maximum number of partitions that one request may create across all its topics. */
 export const PARTITIONS_MAX = 10_000;
@@ -145,7 +146,7 @@ function checkName(image: ClusterImage, other: string | undefined, name: string)
   if (other === undefined) return;
   const collides = `Topic '${name}' collides with existing topic: ${other}`;
   const byCase = foldedTopicName(name) !== foldedTopicName(other);
-  throw new AdminItemError("INVALID_TOPIC_EXCEPTION", byCase ? `${collides}, ${ONE_FOLDER}` : collides);
+  throw new AdminItemError("INVALID_TOPIC_EXCEPTION", byCase ? `${collides}, ${SAME_DIRECTORY_REASON}` : collides);
 }
 
 function manual(image: ClusterImage, topic: NewTopic): readonly (readonly NodeId[])[] {

@@ -28,7 +28,7 @@ export class LogFiles {
   constructor(
     readonly world: World,
     readonly room: Patience,
-    readonly folder: string,
+    readonly directory: string,
     readonly segmentBytes: number,
     readonly segments: SegmentFile[],
     /** The log's last entry, and the chained checksum up to that entry. */
@@ -74,7 +74,7 @@ export class LogFiles {
   async #roll(): Promise<SegmentFile> {
     await this.sync();
     const first = this.last.index + 1;
-    const path = `${this.folder}/${segmentName(first)}`;
+    const path = `${this.directory}/${segmentName(first)}`;
     const file = await this.room.patiently(() => this.world.disk.open(path, { create: true }));
     const segment: SegmentFile = { first, path, file, positions: [], end: SEGMENT_HEAD_BYTES };
     this.segments.push(segment);
@@ -136,7 +136,7 @@ export class LogFiles {
     this.#dirty.delete(segment);
     segment.file.close();
     await this.world.disk.unlink(segment.path);
-    await this.world.disk.syncDirectory(this.folder);
+    await this.world.disk.syncDirectory(this.directory);
   }
 
   async sync(): Promise<void> {
@@ -145,7 +145,7 @@ export class LogFiles {
     for (const segment of dirty) await segment.file.sync();
     if (!this.#newNames) return;
     this.#newNames = false;
-    await this.world.disk.syncDirectory(this.folder);
+    await this.world.disk.syncDirectory(this.directory);
   }
 
   close(): void {

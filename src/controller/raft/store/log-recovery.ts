@@ -30,17 +30,17 @@ interface Reading {
 /** @param marked the durable index */
 export async function recoverLog(
   world: World,
-  folder: string,
+  directory: string,
   marked: Index,
   note: (damage: string) => Promise<void>,
 ): Promise<RecoveredLog> {
-  const names = (await world.disk.list(folder))
+  const names = (await world.disk.list(directory))
     .filter((entry) => entry.kind === "file" && /^\d{20}\.log$/.test(entry.name))
     .map((entry) => entry.name);
   const log: Reading = { base: ORIGIN, last: ORIGIN, chain: 0, entries: [], segments: [] };
   let damage: string | null = null;
   for (const [i, name] of names.entries()) {
-    const path = `${folder}/${name}`;
+    const path = `${directory}/${name}`;
     const read = await world.disk.readFile(path);
     if (read === null) continue;
     const bytes = Buffer.from(read.buffer, read.byteOffset, read.byteLength);
@@ -54,7 +54,7 @@ export async function recoverLog(
     if (head === null || !follows(log, head, Number(name.slice(0, 20)))) {
       damage = `${path} is not contiguous with the preceding entry ${log.last.index}`;
       await note(damage);
-      await setAside(world, folder, names.slice(i));
+      await setAside(world, directory, names.slice(i));
       break;
     }
     const end = readRecords(world, path, bytes, head, log);
@@ -69,7 +69,7 @@ export async function recoverLog(
       else {
         damage = `${path} is corrupt at byte ${end}, after entry ${log.last.index}`;
         await note(damage);
-        await setAside(world, folder, names.slice(i + 1));
+        await setAside(world, directory, names.slice(i + 1));
         await writeFileAtomically(world.disk, `${path}.damaged`, bytes);
       }
       log.segments.at(-1)?.file.truncate(end);
@@ -79,7 +79,7 @@ export async function recoverLog(
   }
   // This member must not vote or lead before the recovered log is durable.
   for (const segment of log.segments) await segment.file.sync();
-  await world.disk.syncDirectory(folder);
+  await world.disk.syncDirectory(directory);
   return { base: log.base, entries: log.entries, segments: log.segments, chain: log.chain, damage };
 }
 
@@ -125,9 +125,9 @@ function rewriteUnsynced(segment: SegmentFile | undefined, bytes: Uint8Array, ma
 }
 
 /** Renames the files, from the last one back, so that a crash leaves no gap. */
-async function setAside(world: World, folder: string, names: readonly string[]): Promise<void> {
+async function setAside(world: World, directory: string, names: readonly string[]): Promise<void> {
   for (const name of [...names].reverse()) {
-    await world.disk.rename(`${folder}/${name}`, `${folder}/${name}.damaged`);
-    await world.disk.syncDirectory(folder);
+    await world.disk.rename(`${directory}/${name}`, `${directory}/${name}.damaged`);
+    await world.disk.syncDirectory(directory);
   }
 }

@@ -7,7 +7,7 @@ import type { Restored } from "../core/state.js";
 import { IdentityError, openIdentity, writeIdentity, type Identity } from "./identity.js";
 import { encodeMembership } from "../members.js";
 import { IMPATIENT, type Patience } from "./quorum-room.js";
-import { RaftStore, setFolderAside, VoteLost, writeFirstVote } from "./raft-store.js";
+import { RaftStore, setDirectoryAside, VoteLost, writeFirstVote } from "./raft-store.js";
 import type { Membership } from "../types.js";
 
 export interface OpenedDisk {
@@ -49,19 +49,19 @@ export async function openDisk(
 
 async function openAsFound(world: World, place: DiskOptions): ReturnType<typeof openDisk> {
   const identity = await openIdentity(world, place.directory, place.nodeId);
-  const folder = `${place.directory}/log`;
+  const logDirectory = `${place.directory}/log`;
   if (identity.clusterId !== "") return openLog(world, place, identity);
-  if (await world.disk.exists(folder)) {
+  if (await world.disk.exists(logDirectory)) {
     // Either a bootstrap was interrupted, which acknowledged nothing, or meta.properties was removed, and an operator
     // has to decide.
-    const aside = await setFolderAside(world, folder);
+    const aside = await setDirectoryAside(world, logDirectory);
     world.logger.warn({ folder: aside }, "metadata log has no cluster id: renamed and ignored");
   }
   return { identity, store: null };
 }
 
 async function openLog(world: World, place: DiskOptions, identity: Identity): Promise<OpenedDisk> {
-  const options = { ...place, folder: `${place.directory}/log` };
+  const options = { ...place, logDirectory: `${place.directory}/log` };
   try {
     return { identity, ...(await RaftStore.open(world, options)) };
   } catch (error) {
@@ -69,12 +69,14 @@ async function openLog(world: World, place: DiskOptions, identity: Identity): Pr
     // Without its vote record, the node could vote twice in a term, so it rejoins under a new directory id.
     const renamed = { ...identity, directoryId: world.random.uuid() };
     await writeIdentity(world, place.directory, renamed);
-    const aside = (await world.disk.exists(options.folder)) ? await setFolderAside(world, options.folder) : null;
+    const aside = (await world.disk.exists(options.logDirectory))
+      ? await setDirectoryAside(world, options.logDirectory)
+      : null;
     world.logger.error(
       { problem: error.message, aside, directory: identity.directoryId, now: renamed.directoryId },
       "vote record lost: this node rejoins as a new member",
     );
-    await writeFirstVote(world, options.folder, { term: 0, votedFor: null });
+    await writeFirstVote(world, options.logDirectory, { term: 0, votedFor: null });
     return { identity: renamed, ...(await RaftStore.open(world, options)) };
   }
 }
@@ -90,11 +92,11 @@ export async function adoptCluster(
   clusterId: string,
   founders: Membership | null,
 ): Promise<OpenedDisk> {
-  const folder = `${place.directory}/log`;
+  const logDirectory = `${place.directory}/log`;
   const { room = IMPATIENT } = place;
-  await room.patiently(() => writeFirstVote(world, folder, { term: founders === null ? 0 : 1, votedFor: null }));
+  await room.patiently(() => writeFirstVote(world, logDirectory, { term: founders === null ? 0 : 1, votedFor: null }));
   if (founders !== null) {
-    const { store } = await room.afresh(() => RaftStore.open(world, { ...place, folder }));
+    const { store } = await room.afresh(() => RaftStore.open(world, { ...place, logDirectory }));
     await store.write([
       { do: "append", entries: [{ index: 1, term: 1, kind: "members", payload: encodeMembership(founders) }] },
     ]);

@@ -12,7 +12,7 @@
  */
 import { assert, unreachable } from "../../../platform/base/assert.js";
 import { makeDirectoryDurably, unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
-import { moveFiles, tryRenameFolder } from "../../../platform/world/move-folder.js";
+import { moveFiles, tryRenameDirectory } from "../../../platform/world/move-directory.js";
 import type { World } from "../../../platform/world/world.js";
 import { Entries } from "../core/entries.js";
 import type { Effect } from "../core/messages.js";
@@ -35,7 +35,7 @@ export class VoteLost extends Error {
 export class RaftStore {
   private constructor(
     readonly world: World,
-    readonly folder: string,
+    readonly logDirectory: string,
     private readonly room: Patience,
     readonly snapshots: SnapshotFiles,
     private readonly log: LogFiles,
@@ -47,28 +47,28 @@ export class RaftStore {
   /** @throws VoteLost; @returns the recovered state, all of it durable */
   static async open(
     world: World,
-    place: { readonly folder: string; readonly segmentBytes: number; readonly room?: Patience },
+    place: { readonly logDirectory: string; readonly segmentBytes: number; readonly room?: Patience },
   ): Promise<{ readonly store: RaftStore; readonly restored: Restored }> {
     const { disk, logger } = world;
-    const { folder, segmentBytes, room = IMPATIENT } = place;
-    await makeDirectoryDurably(disk, folder);
-    const hard = await readVote(world, folder);
-    let damaged = await disk.exists(`${folder}/repairing`);
+    const { logDirectory, segmentBytes, room = IMPATIENT } = place;
+    await makeDirectoryDurably(disk, logDirectory);
+    const hard = await readVote(world, logDirectory);
+    let damaged = await disk.exists(`${logDirectory}/repairing`);
     const note = async (damage: string): Promise<void> => {
       logger.error(
-        { folder, damage },
+        { folder: logDirectory, damage },
         "metadata log is corrupt: this node does not vote until it has fetched the missing entries",
       );
       damaged = true;
-      if (!(await disk.exists(`${folder}/repairing`)))
-        await writeFileAtomically(disk, `${folder}/repairing`, Buffer.from(damage, "utf8"));
+      if (!(await disk.exists(`${logDirectory}/repairing`)))
+        await writeFileAtomically(disk, `${logDirectory}/repairing`, Buffer.from(damage, "utf8"));
     };
 
-    const snapshots = new SnapshotFiles(world, folder);
+    const snapshots = new SnapshotFiles(world, logDirectory);
     const { whole, broken } = await snapshots.recover();
     const [snapshot = null, previousSnapshot = null] = whole;
-    const marker = await DurableIndex.open(world, `${folder}/durable`);
-    const read = await recoverLog(world, folder, marker.index, note);
+    const marker = await DurableIndex.open(world, `${logDirectory}/durable`);
+    const read = await recoverLog(world, logDirectory, marker.index, note);
     const fit = fitToSnapshot(read, snapshot);
     const end = endOf(fit);
     // A corrupt snapshot had everything up to its index, so the log has to reach that far.
@@ -79,20 +79,21 @@ export class RaftStore {
       await note(`entry ${marker.index} was flushed to disk, but the log ends at ${end.index}`);
     if (fit.unreachable)
       await note(`the log begins at entry ${read.base.index + 1}, and no snapshot covers the entries before it`);
-    if (end.term > hard.term) throw new VoteLost(`${folder}: the stored Raft term and vote are older than the log`);
+    if (end.term > hard.term)
+      throw new VoteLost(`${logDirectory}: the stored Raft term and vote are older than the log`);
 
     if (fit.unreachable) {
       for (const segment of read.segments.splice(0).reverse()) {
         segment.file.close();
         await disk.rename(segment.path, `${segment.path}.damaged`); // kept for an operator
-        await disk.syncDirectory(folder);
+        await disk.syncDirectory(logDirectory);
       }
     }
-    const log = new LogFiles(world, room, folder, segmentBytes, read.segments, endOf(read), read.chain);
+    const log = new LogFiles(world, room, logDirectory, segmentBytes, read.segments, endOf(read), read.chain);
     if (!fit.kept) await log.reset(fit.base);
     const entries = new Entries(fit.base, { index: snapshot?.index ?? 0, members: snapshot?.members ?? NO_MEMBERS });
     for (const entry of fit.entries) entries.append(entry);
-    const store = new RaftStore(world, folder, room, snapshots, log, marker, hard, damaged);
+    const store = new RaftStore(world, logDirectory, room, snapshots, log, marker, hard, damaged);
     return {
       store,
       restored: {
@@ -139,7 +140,7 @@ export class RaftStore {
     if (state.term === this.hard.term)
       assert(this.hard.votedFor === null || this.hard.votedFor === state.votedFor, "one vote a term");
     this.hard = state;
-    await this.room.patiently(() => writeVote(this.world, this.folder, state));
+    await this.room.patiently(() => writeVote(this.world, this.logDirectory, state));
   }
 
   /** Resolves once the disk has completed a write that changes nothing. */
@@ -152,7 +153,7 @@ export class RaftStore {
     if (!this.repairing) return;
     this.repairing = false;
     await this.durable.sync(); // an older value on the disk may be higher than the log's end
-    await unlinkDurably(this.world.disk, `${this.folder}/repairing`);
+    await unlinkDurably(this.world.disk, `${this.logDirectory}/repairing`);
   }
 
   close(): void {
@@ -163,21 +164,21 @@ export class RaftStore {
 }
 
 /** Creates the vote file before the disk is assigned to a cluster, so that a missing file later means a lost vote. */
-export async function writeFirstVote(world: World, folder: string, state: HardState): Promise<void> {
-  await makeDirectoryDurably(world.disk, folder);
-  if (!(await world.disk.exists(`${folder}/vote`))) await writeVote(world, folder, state);
+export async function writeFirstVote(world: World, logDirectory: string, state: HardState): Promise<void> {
+  await makeDirectoryDurably(world.disk, logDirectory);
+  if (!(await world.disk.exists(`${logDirectory}/vote`))) await writeVote(world, logDirectory, state);
 }
 
 /** Renames the whole directory, which is kept for an operator. */
-export async function setFolderAside(world: World, folder: string): Promise<string> {
+export async function setDirectoryAside(world: World, logDirectory: string): Promise<string> {
   const { disk } = world;
   for (let n = 1; ; n++) {
-    const aside = `${folder}.damaged-${n}`;
+    const aside = `${logDirectory}.damaged-${n}`;
     if ((await disk.list(aside)).length > 0 || (await disk.exists(aside))) continue;
     // Move the vote file first. After a crash, its absence makes the next startup move the remaining files.
-    if (!(await tryRenameFolder(disk, folder, aside)))
-      await moveFiles(disk, { from: folder, to: aside, first: "vote" });
-    await disk.syncDirectory(folder.slice(0, folder.lastIndexOf("/")));
+    if (!(await tryRenameDirectory(disk, logDirectory, aside)))
+      await moveFiles(disk, { from: logDirectory, to: aside, first: "vote" });
+    await disk.syncDirectory(logDirectory.slice(0, logDirectory.lastIndexOf("/")));
     return aside;
   }
 }
@@ -206,20 +207,20 @@ function fitToSnapshot({ base, entries }: RecoveredLog, snapshot: Snapshot | nul
 }
 
 /** @throws VoteLost: the disk belongs to a cluster, so it must have a vote record */
-export async function readVote(world: World, folder: string): Promise<HardState> {
-  const bytes = await world.disk.readFile(`${folder}/vote`);
-  if (bytes === null) throw new VoteLost(`${folder}: the stored Raft term and vote are missing`);
+export async function readVote(world: World, logDirectory: string): Promise<HardState> {
+  const bytes = await world.disk.readFile(`${logDirectory}/vote`);
+  if (bytes === null) throw new VoteLost(`${logDirectory}: the stored Raft term and vote are missing`);
   const body = unsealed(bytes);
-  if (body === null) throw new VoteLost(`${folder}: the stored Raft term and vote are corrupt`);
+  if (body === null) throw new VoteLost(`${logDirectory}: the stored Raft term and vote are corrupt`);
   // The checksum was verified above.
   const read = JSON.parse(body.toString("utf8")) as { readonly term: unknown; readonly votedFor: unknown };
   return { term: Number(read.term), votedFor: read.votedFor === null ? null : String(read.votedFor) };
 }
 
-export async function writeVote(world: World, folder: string, state: HardState): Promise<void> {
+export async function writeVote(world: World, logDirectory: string, state: HardState): Promise<void> {
   await writeFileAtomically(
     world.disk,
-    `${folder}/vote`,
+    `${logDirectory}/vote`,
     sealed(Buffer.from(JSON.stringify({ term: state.term, votedFor: state.votedFor }), "utf8")),
   );
 }

@@ -31,7 +31,7 @@ export class SnapshotFiles {
 
   constructor(
     readonly world: World,
-    readonly folder: string,
+    readonly directory: string,
   ) {}
 
   /**
@@ -41,15 +41,15 @@ export class SnapshotFiles {
     const { disk, logger } = this.world;
     const whole: Snapshot[] = [];
     const broken: LogPoint[] = [];
-    const names = await disk.list(this.folder);
-    for (const { name } of names) if (name.endsWith(".snapshot.tmp")) await disk.unlink(`${this.folder}/${name}`);
+    const names = await disk.list(this.directory);
+    for (const { name } of names) if (name.endsWith(".snapshot.tmp")) await disk.unlink(`${this.directory}/${name}`);
     for (const { path, point } of this.#complete(names)) {
       const snapshot = await this.#check(path, point);
       if (snapshot !== null) whole.push(snapshot);
       else {
         logger.error({ file: path }, "metadata snapshot is corrupt: renamed and ignored");
         await disk.rename(path, `${path}.damaged`);
-        await disk.syncDirectory(this.folder);
+        await disk.syncDirectory(this.directory);
         broken.push(point);
       }
     }
@@ -58,7 +58,7 @@ export class SnapshotFiles {
 
   /** Returns the newest intact snapshot, without modifying any files. */
   async newest(): Promise<Snapshot | null> {
-    for (const { path, point } of this.#complete(await this.world.disk.list(this.folder))) {
+    for (const { path, point } of this.#complete(await this.world.disk.list(this.directory))) {
       const snapshot = await this.#check(path, point);
       if (snapshot !== null) return snapshot;
     }
@@ -73,7 +73,7 @@ export class SnapshotFiles {
       const [, index, term] = /^(\d{20})-(\d+)\.snapshot$/.exec(name) ?? [];
       return index === undefined
         ? []
-        : [{ path: `${this.folder}/${name}`, point: { index: Number(index), term: Number(term) } }];
+        : [{ path: `${this.directory}/${name}`, point: { index: Number(index), term: Number(term) } }];
     });
     return files.reverse();
   }
@@ -135,8 +135,8 @@ export class SnapshotFiles {
     await file.sync();
     file.close();
     await this.world.disk.rename(temporary, this.#path(point));
-    await this.world.disk.syncDirectory(this.folder);
-    const files = this.#complete(await this.world.disk.list(this.folder));
+    await this.world.disk.syncDirectory(this.directory);
+    const files = this.#complete(await this.world.disk.list(this.directory));
     for (const { path } of files.slice(KEEP)) await this.world.disk.unlink(path);
   }
 
@@ -226,11 +226,11 @@ export class SnapshotFiles {
   }
 
   #path(point: LogPoint): string {
-    return `${this.folder}/${String(point.index).padStart(20, "0")}-${point.term}.snapshot`;
+    return `${this.directory}/${String(point.index).padStart(20, "0")}-${point.term}.snapshot`;
   }
 
   get #incomingPath(): string {
-    return `${this.folder}/incoming.snapshot.tmp`;
+    return `${this.directory}/incoming.snapshot.tmp`;
   }
 
   close(): void {

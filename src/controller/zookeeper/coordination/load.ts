@@ -110,7 +110,7 @@ class Loading {
     const records: MetadataRecord[] = [];
     const left: Change[] = [];
     for (const type of paths.CONFIG_TYPES) {
-      for (const [node, { data }] of await this.#below(paths.configFolder(type))) {
+      for (const [node, { data }] of await this.#below(paths.configParentPath(type))) {
         const name = paths.configName(node);
         const path = paths.configPath(type, name);
         if (type === "topic" && !topics.has(name)) left.push(remove(path));
@@ -169,9 +169,9 @@ class Loading {
     rows: readonly PartitionState[],
     topicId: TopicNode["topic_id"],
   ): Promise<void> {
-    const folders = [paths.partitionsPath(name), ...missing.map((index) => paths.partitionPath(name, index))];
-    const there = await this.#all(folders);
-    await this.#write(folders.filter((_, i) => there[i] === null).map((path) => create(path)));
+    const parents = [paths.partitionsPath(name), ...missing.map((index) => paths.partitionPath(name, index))];
+    const there = await this.#all(parents);
+    await this.#write(parents.filter((_, i) => there[i] === null).map((path) => create(path)));
     await this.#write(
       missing.flatMap((index) => {
         const row = rows[index];
@@ -209,11 +209,11 @@ class Loading {
   }
 
   /** Reads a znode's children and their data, sorted by name. Children that are deleted concurrently are omitted. */
-  async #below(folder: string): Promise<(readonly [string, Node])[]> {
-    const found = await asked(() => this.client.children(folder));
+  async #below(parent: string): Promise<(readonly [string, Node])[]> {
+    const found = await asked(() => this.client.children(parent));
     if (!found.ok) throw new LoadFault(found.error);
     const names = [...found.value.names].sort();
-    const nodes = await this.#all(names.map((name) => `${folder}/${name}`));
+    const nodes = await this.#all(names.map((name) => `${parent}/${name}`));
     return names.flatMap((name, i) => {
       const node = nodes[i] ?? null;
       return node === null ? [] : [[name, node] as const];

@@ -15,7 +15,7 @@ export const OWN = "/kontiki";
 /** Persistent broker registrations, which retain the directory ids and other details while a broker is down. */
 export const REGISTRATIONS = "/kontiki-brokers";
 
-const CONFIG_FOLDERS: { readonly [type in KeptType]: string } = {
+const CONFIG_ZNODE_NAMES: { readonly [type in KeptType]: string } = {
   topic: "topics",
   broker: "brokers",
   group: "groups",
@@ -26,10 +26,10 @@ const CONFIG_FOLDERS: { readonly [type in KeptType]: string } = {
   "user-client": "user-clients",
   ip: "ips",
 };
-export const CONFIG_TYPES = Object.keys(CONFIG_FOLDERS) as readonly KeptType[];
+export const CONFIG_TYPES = Object.keys(CONFIG_ZNODE_NAMES) as readonly KeptType[];
 
 /** The parent znodes that must exist before anything else is written, in creation order. */
-export const FOLDERS: readonly string[] = [
+export const PARENT_ZNODES: readonly string[] = [
   "/cluster",
   "/brokers",
   BROKERS,
@@ -37,7 +37,7 @@ export const FOLDERS: readonly string[] = [
   "/admin",
   DELETIONS,
   CONFIGS,
-  ...CONFIG_TYPES.map(configFolder),
+  ...CONFIG_TYPES.map(configParentPath),
   REGISTRATIONS,
 ];
 
@@ -71,8 +71,8 @@ export function statePath(topic: string, index: number): string {
   return `${TOPICS}/${topic}/partitions/${index}/state`;
 }
 
-export function configFolder(type: KeptType): string {
-  return `${CONFIGS}/${CONFIG_FOLDERS[type]}`;
+export function configParentPath(type: KeptType): string {
+  return `${CONFIGS}/${CONFIG_ZNODE_NAMES[type]}`;
 }
 
 /** Kafka's znode name for cluster-wide defaults. */
@@ -81,7 +81,7 @@ const DEFAULT = "<default>";
 /** Escapes the name, because group ids may contain characters that znode names cannot. */
 export function configPath(type: KeptType, name: string): string {
   const safe = name === "" ? DEFAULT : encodeURIComponent(name).replace(/^\.+$/, (dots) => "%2E".repeat(dots.length));
-  return `${configFolder(type)}/${safe}`;
+  return `${configParentPath(type)}/${safe}`;
 }
 
 export function configName(node: string): string {

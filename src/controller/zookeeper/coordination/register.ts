@@ -9,7 +9,7 @@ import type { World } from "../../../platform/world/world.js";
 import { createChroot, type ZooKeeper } from "../client/client.js";
 import type { ZooKeeperConfig } from "../client/session.js";
 import type { ZkError } from "../wire/messages.js";
-import { brokerPath, CLUSTER_ID, CONTROLLER, FOLDERS, REGISTRATIONS } from "./paths.js";
+import { brokerPath, CLUSTER_ID, CONTROLLER, PARENT_ZNODES, REGISTRATIONS } from "./paths.js";
 import { fromJson, toJson, type LivingBroker } from "./znodes.js";
 
 export const TOO_OLD = "this ZooKeeper version does not support persistent watches: run ZooKeeper 3.6 or later";
@@ -30,7 +30,7 @@ export async function prepareNodes(
     if (!root.ok) return unavailableMessage(root.error);
     if (root.value === null) await createChroot(world, zookeeper);
   }
-  for (const answer of await Promise.all(FOLDERS.map((path) => client.create(path, new Uint8Array(0)))))
+  for (const answer of await Promise.all(PARENT_ZNODES.map((path) => client.create(path, new Uint8Array(0)))))
     if (!answer.ok && answer.error !== "node-exists") return unavailableMessage(answer.error);
   for (const path of [CONTROLLER, brokerPath(nodeId)]) {
     const watched = await client.watch(path, "persistent");

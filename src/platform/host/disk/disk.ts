@@ -23,7 +23,7 @@ import { pinFile } from "./pinned-file.js";
 import { space } from "./space.js";
 import { DiskTraffic, type DiskWork, type SyncClass } from "./traffic.js";
 import { isCaseInsensitive, resolvePath, withSlashes, type DiskRoot } from "./paths.js";
-import { fileQuirks, makeFolder, retryWhileOpen, syncHandle } from "./file-quirks.js";
+import { fileQuirks, makeDirectories, retryWhileOpen, syncHandle } from "./file-quirks.js";
 import type { Life } from "../process/life.js";
 import { loopTime } from "../process/loop-time.js";
 
@@ -32,7 +32,7 @@ const STATS_AT_ONCE = 16;
 const stat = promisify(fs.stat);
 const QUIRKS = fileQuirks(process.platform);
 const FILE_MODE = 0o640;
-const FOLDER_MODE = 0o750;
+const DIRECTORY_MODE = 0o750;
 /** Windows reports EISDIR on a file system without hard links. */
 const NO_LINK = new Set(["EXDEV", "EPERM", "EACCES", "EROFS", "EMLINK", "ENOTSUP", "ENOSYS", "EISDIR"]);
 
@@ -54,7 +54,7 @@ export class HostDisk implements Disk {
     syncClass: SyncClass,
     onWait: (() => void) | null = null,
   ) {
-    this.#root = { rules: path, folder: path.resolve(root) };
+    this.#root = { rules: path, directory: path.resolve(root) };
     this.#traffic = new DiskTraffic(life, syncClass);
     this.#room = new FileDescriptors(life, onWait);
   }
@@ -131,7 +131,7 @@ export class HostDisk implements Disk {
   }
 
   makeDirectory(name: string): Promise<void> {
-    return this.#run(name, async (full) => void (await makeFolder(full, FOLDER_MODE)), "bounded");
+    return this.#run(name, async (full) => void (await makeDirectories(full, DIRECTORY_MODE)), "bounded");
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -182,8 +182,8 @@ export class HostDisk implements Disk {
   /** One file at a time: `fs.rm` would queue them all in the thread pool, ahead of every sync. */
   async removeTree(name: string): Promise<void> {
     const children = await this.#run(name, async (full) => {
-      const isFolder = (await unlessMissing(fs.promises.lstat(full), null))?.isDirectory() === true;
-      return isFolder ? unlessMissing(fs.promises.readdir(full, { withFileTypes: true }), []) : [];
+      const isDirectory = (await unlessMissing(fs.promises.lstat(full), null))?.isDirectory() === true;
+      return isDirectory ? unlessMissing(fs.promises.readdir(full, { withFileTypes: true }), []) : [];
     });
     for (const child of children) {
       const below = path.join(name, child.name);
@@ -198,7 +198,7 @@ export class HostDisk implements Disk {
     return this.#run(
       name,
       async (full) => {
-        if (!QUIRKS.syncsFolders) return;
+        if (!QUIRKS.syncsDirectories) return;
         const handle = await fs.promises.open(full, "r");
         try {
           await syncHandle(handle);
@@ -279,8 +279,8 @@ function bootIdFromUptime(): string {
   return `boot-${Math.round((Date.now() - os.uptime() * 1000) / 6000)}`;
 }
 
-async function describe(folder: string, name: string): Promise<DiskEntry | null> {
-  const stats = await unlessMissing(stat(`${folder}${path.sep}${name}`), null); // null if the entry was just removed
+async function describe(directory: string, name: string): Promise<DiskEntry | null> {
+  const stats = await unlessMissing(stat(`${directory}${path.sep}${name}`), null); // null if the entry was just removed
   if (stats?.isDirectory() === true) return { name, kind: "directory", bytes: 0, modifiedMs: 0 };
   if (stats?.isFile() !== true) return null;
   const entry = { name, kind: "file", bytes: stats.size, modifiedMs: Math.floor(stats.mtimeMs) } as const;

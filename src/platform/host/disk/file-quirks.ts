@@ -10,7 +10,7 @@ export function syncHandle({ fd }: { readonly fd: number }): Promise<void> {
 
 export interface FileQuirks {
   /** Windows cannot fsync a directory. NTFS writes metadata in order, along with the next file fsync. */
-  readonly syncsFolders: boolean;
+  readonly syncsDirectories: boolean;
   /**
    * Windows cannot move or remove a file that is open elsewhere for a moment: by one of our reads, a virus scanner or
    * an indexer.
@@ -23,7 +23,7 @@ export interface FileQuirks {
 export function fileQuirks(platform: NodeJS.Platform): FileQuirks {
   const isWindows = platform === "win32";
   return {
-    syncsFolders: !isWindows,
+    syncsDirectories: !isWindows,
     locksOpenFiles: isWindows,
     ignoresCase: isWindows || platform === "darwin",
   };
@@ -53,7 +53,7 @@ export async function retryWhileOpen<T>(
  * Creates a directory and its parents.
  * @returns the first directory created, or undefined if all existed
  */
-export async function makeFolder(path: string, mode: number): Promise<string | undefined> {
+export async function makeDirectories(path: string, mode: number): Promise<string | undefined> {
   try {
     return await fs.promises.mkdir(path, { recursive: true, mode });
   } catch (error) {

@@ -40,10 +40,10 @@ export function tooLargeText(what: string, mostBytes: number, bytes = mostBytes)
     : `${what} is ${size}, which exceeds the limit of ${limit}`;
 }
 
-export interface FolderEntry {
+export interface DirectoryEntry {
   readonly name: string;
   readonly path: string;
-  readonly isFolder: boolean;
+  readonly isDirectory: boolean;
 }
 
 /**
@@ -52,20 +52,22 @@ export interface FolderEntry {
  *
  * @returns null if the path is not a directory
  */
-export function readInputFolder(folder: string): readonly FolderEntry[] | { readonly wrong: string } | null {
-  if (!isFolder(folder)) return null;
+export function readInputDirectory(directory: string): readonly DirectoryEntry[] | { readonly wrong: string } | null {
+  if (!isDirectory(directory)) return null;
   try {
-    const mounted = path.join(folder, "..data");
-    const now = isFolder(mounted) ? fs.realpathSync(mounted) : folder;
+    const mounted = path.join(directory, "..data");
+    const now = isDirectory(mounted) ? fs.realpathSync(mounted) : directory;
     const names = fs.readdirSync(now).filter((name) => !name.startsWith("."));
-    return names.sort().map((name) => ({ name, path: path.join(now, name), isFolder: isFolder(path.join(now, name)) }));
+    return names
+      .sort()
+      .map((name) => ({ name, path: path.join(now, name), isDirectory: isDirectory(path.join(now, name)) }));
   } catch (error) {
-    return { wrong: `${folder} cannot be read: ${errorMessage(error)}` };
+    return { wrong: `${directory} cannot be read: ${errorMessage(error)}` };
   }
 }
 
 /** Errors are ignored here, because the subsequent read reports them. */
-function isFolder(given: string): boolean {
+function isDirectory(given: string): boolean {
   try {
     return fs.statSync(given).isDirectory();
   } catch {
@@ -103,14 +105,14 @@ function readUpTo(path: string, mostBytes: number): ReturnType<typeof readInputF
  *
  * @returns the content, or an error message
  */
-export function readStoreFile(from: string, inFolder: readonly string[]): Uint8Array | { readonly wrong: string } {
+export function readStoreFile(from: string, inDirectory: readonly string[]): Uint8Array | { readonly wrong: string } {
   try {
     if (!fs.statSync(from, { throwIfNoEntry: false })?.isDirectory()) return readInputFile(from);
-    const first = path.join(from, inFolder[0] ?? "");
-    if (!fs.existsSync(first)) return { wrong: `directory ${from} does not contain ${inFolder.join(" and ")}` };
+    const first = path.join(from, inDirectory[0] ?? "");
+    if (!fs.existsSync(first)) return { wrong: `directory ${from} does not contain ${inDirectory.join(" and ")}` };
     const now = path.dirname(fs.realpathSync(first));
     const parts: Uint8Array[] = [];
-    for (const name of inFolder) {
+    for (const name of inDirectory) {
       const part = readInputFile(path.join(now, name));
       if ("wrong" in part) return part;
       parts.push(part, Buffer.from("\n"));

@@ -30,14 +30,14 @@ const NO_ROOM = new Set(["ENOSPC", "EDQUOT"]);
 export async function lockFile(file: string): Promise<HeldLock | null> {
   const exclusive = exclusiveFlags(process.platform);
   if (exclusive !== null) return lockByOpening(file, exclusive);
-  const folder = fs.openSync(path.dirname(file), "r");
+  const directory = fs.openSync(path.dirname(file), "r");
   try {
     if (process.platform !== "linux") return await lockByPath(file, file);
-    const { dev, ino } = fs.fstatSync(folder);
+    const { dev, ino } = fs.fstatSync(directory);
     const first = await lockByName(`kontiki-lock:${dev}:${ino}:${path.basename(file)}`);
     if (first === null) return null;
     // A socket path is limited to 107 characters. A path through the directory's descriptor is always short enough.
-    const short = `/proc/self/fd/${folder}/${path.basename(file)}`;
+    const short = `/proc/self/fd/${directory}/${path.basename(file)}`;
     const second = await lockByPath(file, short).catch(async (error: unknown) => {
       if (NO_SOCKETS_HERE.has(errorCode(error))) return "unsupported" as const;
       if (NO_ROOM.has(errorCode(error))) return (await answers(short)) ? null : ("unsupported" as const);
@@ -56,7 +56,7 @@ export async function lockFile(file: string): Promise<HeldLock | null> {
       },
     };
   } finally {
-    fs.closeSync(folder);
+    fs.closeSync(directory);
   }
 }
 
@@ -137,11 +137,11 @@ function link(from: string, to: string): boolean {
 /** Whether a process listens on this socket path, which may have any length. */
 export async function answersAt(file: string): Promise<boolean> {
   if (process.platform !== "linux") return answers(file);
-  const folder = fs.openSync(path.dirname(file), "r");
+  const directory = fs.openSync(path.dirname(file), "r");
   try {
-    return await answers(`/proc/self/fd/${folder}/${path.basename(file)}`);
+    return await answers(`/proc/self/fd/${directory}/${path.basename(file)}`);
   } finally {
-    fs.closeSync(folder);
+    fs.closeSync(directory);
   }
 }
 

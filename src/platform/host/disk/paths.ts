@@ -9,17 +9,17 @@ export interface DiskRoot {
   /** `node:path`, or the rules of another system. */
   readonly rules: PlatformPath;
   /** An absolute path under `rules`. */
-  readonly folder: string;
+  readonly directory: string;
 }
 
 /**
  * Absolute names are used as they are. Callers check names from the network; this is a second line of defence.
  * @returns null if a relative name leads out of the root
  */
-export function resolvePath({ rules, folder }: DiskRoot, name: string): string | null {
-  const full = rules.resolve(folder, name);
-  if (rules.isAbsolute(name) || full === folder) return full;
-  return full.startsWith(folder.endsWith(rules.sep) ? folder : folder + rules.sep) ? full : null;
+export function resolvePath({ rules, directory }: DiskRoot, name: string): string | null {
+  const full = rules.resolve(directory, name);
+  if (rules.isAbsolute(name) || full === directory) return full;
+  return full.startsWith(directory.endsWith(rules.sep) ? directory : directory + rules.sep) ? full : null;
 }
 
 /** With `/` as the separator, as the rest of the program expects. */
@@ -35,8 +35,8 @@ export type Identify = (path: string) => string | null;
  * of the path in the opposite letter case.
  * @param otherwise the result if no part of the path exists and has letters
  */
-export function isCaseInsensitive({ rules, folder }: DiskRoot, identify: Identify, otherwise: boolean): boolean {
-  for (let at = folder; at !== rules.dirname(at); at = rules.dirname(at)) {
+export function isCaseInsensitive({ rules, directory }: DiskRoot, identify: Identify, otherwise: boolean): boolean {
+  for (let at = directory; at !== rules.dirname(at); at = rules.dirname(at)) {
     const name = rules.basename(at);
     const other = name === name.toUpperCase() ? name.toLowerCase() : name.toUpperCase();
     const found = identify(at);

@@ -8,17 +8,17 @@ import { realProcess } from "../real-timers.js";
 /** Temporary directories, which are removed when this process ends, even by a failed assertion or `process.exit`. */
 const untilExit = new Set<string>();
 
-export async function makeTemporaryFolder(prefix: string): Promise<string> {
-  const folder = await fs.promises.mkdtemp(path.join(os.tmpdir(), prefix));
+export async function makeTemporaryDirectory(prefix: string): Promise<string> {
+  const directory = await fs.promises.mkdtemp(path.join(os.tmpdir(), prefix));
   if (untilExit.size === 0) realProcess.on("exit", removeAll);
-  untilExit.add(folder);
-  return folder;
+  untilExit.add(directory);
+  return directory;
 }
 
 /** Retries, since processes that are ending may still write to it. */
-export async function removeFolder(folder: string): Promise<void> {
-  await fs.promises.rm(folder, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
-  if (untilExit.delete(folder) && untilExit.size === 0) realProcess.off("exit", removeAll);
+export async function removeDirectory(directory: string): Promise<void> {
+  await fs.promises.rm(directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
+  if (untilExit.delete(directory) && untilExit.size === 0) realProcess.off("exit", removeAll);
 }
 
 /**
@@ -27,9 +27,9 @@ export async function removeFolder(folder: string): Promise<void> {
  *
  * @returns a function that ends the shell once the directory is no longer needed
  */
-export function removeIfKilled(folder: string): () => Promise<void> {
+export function removeIfKilled(directory: string): () => Promise<void> {
   if (process.platform === "win32") return () => Promise.resolve();
-  const shell = spawn("/bin/sh", ["-c", 'read -r _; exec rm -rf -- "$1"', "kontiki-cleanup", folder], {
+  const shell = spawn("/bin/sh", ["-c", 'read -r _; exec rm -rf -- "$1"', "kontiki-cleanup", directory], {
     stdio: ["pipe", "ignore", "ignore"],
     detached: true, // Ctrl-C does not reach it
   });
@@ -46,9 +46,9 @@ export function removeIfKilled(folder: string): () => Promise<void> {
 }
 
 function removeAll(): void {
-  for (const folder of untilExit) {
+  for (const directory of untilExit) {
     try {
-      fs.rmSync(folder, { recursive: true, force: true });
+      fs.rmSync(directory, { recursive: true, force: true });
     } catch {
       // Its files are open elsewhere. Continue with the other directories.
     }
@@ -56,9 +56,9 @@ function removeAll(): void {
 }
 
 /** The names in a directory, or null if it does not exist. */
-export function listFolder(folder: string): readonly string[] | null {
+export function listDirectory(directory: string): readonly string[] | null {
   try {
-    return fs.readdirSync(folder);
+    return fs.readdirSync(directory);
   } catch {
     return null;
   }

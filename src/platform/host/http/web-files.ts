@@ -26,7 +26,7 @@ const BROTLI_QUALITY = 9;
 export class WebFiles {
   readonly #known = new Map<string, { readonly version: string; readonly file: Promise<WebFile> }>();
 
-  constructor(readonly folder: string) {}
+  constructor(readonly directory: string) {}
 
   /**
    * @param name the untrusted name from the request
@@ -35,7 +35,7 @@ export class WebFiles {
   async read(name: string, encoding: Encoding): Promise<WebFile | null> {
     const type = TYPES.get(path.extname(name));
     if (type === undefined || !/^\w[\w.-]*$/.test(name)) return null;
-    const [file, key] = [path.join(this.folder, name), `${encoding} ${name.toLowerCase()}`];
+    const [file, key] = [path.join(this.directory, name), `${encoding} ${name.toLowerCase()}`];
     try {
       const { mtimeMs, size } = await fs.stat(file);
       const version = `${mtimeMs} ${size}`;

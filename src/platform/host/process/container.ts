@@ -35,13 +35,13 @@ export function takePrivateFile(path: string): string {
 }
 
 /** The directory's owner as `uid:gid` if it exists and is not writable by this user. Otherwise null. */
-export function ownerIfReadOnly(folder: string): string | null {
+export function ownerIfReadOnly(directory: string): string | null {
   try {
-    fs.accessSync(folder, fs.constants.W_OK);
+    fs.accessSync(directory, fs.constants.W_OK);
     return null;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EACCES") return null;
-    const { uid, gid } = fs.statSync(folder);
+    const { uid, gid } = fs.statSync(directory);
     return `${uid}:${gid}`;
   }
 }

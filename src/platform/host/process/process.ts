@@ -163,6 +163,6 @@ export function pause(ms: number): Promise<void> {
 }
 
 /** Resolves a compiled module's path relative to another module's directory. */
-export function pathBeside(folder: string, relative: string): string {
-  return path.resolve(folder, relative);
+export function pathBeside(directory: string, relative: string): string {
+  return path.resolve(directory, relative);
 }

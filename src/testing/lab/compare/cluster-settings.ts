@@ -28,7 +28,7 @@ export interface ClusterPlan {
   readonly zookeeper: readonly Remote[];
   /** The cluster name. It is also the ZooKeeper chroot, so that clusters can share an ensemble. */
   readonly name: string;
-  readonly folder: string;
+  readonly directory: string;
 }
 
 const HOST = "127.0.0.1";
@@ -41,7 +41,7 @@ export function rolesOf({ contender, nodes }: Pick<ClusterPlan, "contender" | "n
 }
 
 export function clusterSettings(plan: ClusterPlan, index: number): ReadonlyMap<string, string> {
-  const { contender, profile, nodes, zookeeper, name, folder } = plan;
+  const { contender, profile, nodes, zookeeper, name, directory } = plan;
   const connect = `${zookeeper.map(({ host, port }) => `${host}:${port}`).join(",")}/${name}`;
   const own = nodes[index];
   if (own === undefined) throw new Error(`there is no node ${index + 1}`);
@@ -63,7 +63,7 @@ export function clusterSettings(plan: ClusterPlan, index: number): ReadonlyMap<s
     count: nodes.length,
     ports: nodes.map((one) => one.client.advertised),
     controllerPorts: nodes.map((one) => one.control.advertised),
-    data: folder,
+    data: directory,
     zookeeper: zookeeper.length === 0 ? null : connect,
   };
   return new Map([

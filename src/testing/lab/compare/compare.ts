@@ -52,10 +52,10 @@ export class Comparison {
   #service: CoordinationService | null = null;
   #isStopped = false;
 
-  /** @param folder the directory for temporary files, which the caller removes */
+  /** @param directory the directory for temporary files, which the caller removes */
   constructor(
     readonly world: HostWorld,
-    readonly folder: string,
+    readonly directory: string,
     readonly options: CompareOptions,
     readonly observer: Observer,
   ) {
@@ -67,14 +67,14 @@ export class Comparison {
    * @throws Error if fewer than two arms can be measured
    */
   async run(): Promise<void> {
-    const { world, folder, options } = this;
+    const { world, directory, options } = this;
     const { clock } = world;
     const startedAt = new Date(clock.wallMs()).toISOString();
     const arms = await this.#available();
-    const disk = await probeDisk(world, `${folder}/disk-probe`);
+    const disk = await probeDisk(world, `${directory}/disk-probe`);
     this.#begun = { startedAt, disk, othersCores: watchOthers(clock) };
     const profile = PROFILES[options.profile];
-    const lab: Lab = { world, folder, processes: this.#processes, profile };
+    const lab: Lab = { world, directory, processes: this.#processes, profile };
     await this.#runAll(lab, planned({ ...options, arms }, profile));
   }
 

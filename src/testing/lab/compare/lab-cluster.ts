@@ -48,6 +48,6 @@ export class LabCluster {
 
   async close(): Promise<void> {
     await Promise.all(this.running.map((id) => this.process(id).kill()));
-    await this.trial.lab.world.disk.removeTree(this.plan.folder);
+    await this.trial.lab.world.disk.removeTree(this.plan.directory);
   }
 }

@@ -8,7 +8,7 @@ import type { CoordinationService } from "./service.js";
 
 export interface Lab {
   readonly world: HostWorld;
-  readonly folder: string;
+  readonly directory: string;
   readonly processes: Processes;
   readonly profile: Profile;
 }

@@ -28,7 +28,7 @@ export class MetadataCluster extends LabCluster {
       nodes: Array.from({ length: NODES }, (_, i) => ({ client: port(i), control: port(NODES + i) })),
       zookeeper: service.servers,
       name,
-      folder: `${lab.folder}/${name}`,
+      directory: `${lab.directory}/${name}`,
     });
     for (const id of cluster.ids) cluster.#launch(id);
     await cluster.ready();

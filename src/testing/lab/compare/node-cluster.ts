@@ -67,8 +67,13 @@ export class NodeCluster extends LabCluster {
     }
     const zookeeper: Remote[] = [];
     for (const server of service.servers) zookeeper.push({ host: HOST, port: await advertise(SERVICE, server) });
-    const folder = `${lab.folder}/${name}`;
-    cluster = new NodeCluster(trial, { contender, profile: lab.profile, nodes, zookeeper, name, folder }, cuts, relays);
+    const directory = `${lab.directory}/${name}`;
+    cluster = new NodeCluster(
+      trial,
+      { contender, profile: lab.profile, nodes, zookeeper, name, directory },
+      cuts,
+      relays,
+    );
     for (const id of cluster.ids) cluster.launch(id);
     await cluster.ready();
     return cluster;

@@ -37,13 +37,13 @@ export async function startService(lab: Lab, arm: Arm, name: string): Promise<Co
 }
 
 /** Starts an ensemble of built-in ZooKeeper servers, each as a `kontiki zookeeper` process. */
-async function startOurs({ world, processes, profile, folder }: Lab, name: string): Promise<CoordinationService> {
+async function startOurs({ world, processes, profile, directory }: Lab, name: string): Promise<CoordinationService> {
   const ports = await freePorts(2 * SERVERS);
   const places = ports.slice(0, SERVERS).map((port, i) => ({ id: i + 1, port, quorumPort: ports[SERVERS + i] ?? 0 }));
   const ensemble = places.map(({ id, port, quorumPort }) => `${id}@${HOST}:${port}:${quorumPort}`).join(",");
   const [tick, election] = [profile.tickMs, profile.leaderMs("zookeeper-design")];
   const options = places.map(({ id, port }) => ({
-    ...{ id, host: HOST, port, data: `${folder}/${name}/${id}` },
+    ...{ id, host: HOST, port, data: `${directory}/${name}/${id}` },
     ...{ ensemble, tick, election },
   }));
   const servers = options.map((given) => {
@@ -59,14 +59,14 @@ async function startOurs({ world, processes, profile, folder }: Lab, name: strin
   return new CoordinationService(world, servers, options.flatMap((given) => Object.keys(given)).length);
 }
 
-async function startApache({ world, profile, folder }: Lab, name: string): Promise<CoordinationService> {
+async function startApache({ world, profile, directory }: Lab, name: string): Promise<CoordinationService> {
   const program = await findZooKeeper(world);
   if ("missing" in program) throw new Error(program.missing);
   const { tickMs } = profile;
   const { servers, version } = await startRealZooKeeper(world, {
     program,
     servers: SERVERS,
-    folder: `${folder}/${name}`,
+    directory: `${directory}/${name}`,
     tickMs,
     // `syncLimit` is the timeout between the leader and its followers, in ticks.
     settings: { syncLimit: Math.ceil(profile.leaderMs("zookeeper") / tickMs) },

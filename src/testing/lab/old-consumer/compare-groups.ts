@@ -5,7 +5,7 @@
 import { startCluster } from "../../../node/cluster.js";
 import { startOwnZooKeeper } from "../../../node/own-zookeeper.js";
 import { openLog } from "../../../platform/host/logging/logger.js";
-import { makeTemporaryFolder, removeFolder } from "../../../platform/host/disk/temporary.js";
+import { makeTemporaryDirectory, removeDirectory } from "../../../platform/host/disk/temporary.js";
 import type { Remote } from "../../../platform/world/network.js";
 import type { World } from "../../../platform/world/world.js";
 import { connectZooKeeper, type ZooKeeper } from "../../../controller/zookeeper/client/client.js";
@@ -75,13 +75,13 @@ async function run(
   if (given !== null && "wrong" in given) return given;
 
   note(`starting ${given === null ? "a broker and a ZooKeeper server" : "a broker"}`);
-  const folder = await makeTemporaryFolder("kontiki-lab-");
-  cleanups.push(() => removeFolder(folder));
+  const directory = await makeTemporaryDirectory("kontiki-lab-");
+  cleanups.push(() => removeDirectory(directory));
   const settings = { "group.min.session.timeout.ms": 1, "offsets.topic.num.partitions": 1 };
-  const cluster = await startCluster({ data: folder, settings });
+  const cluster = await startCluster({ data: directory, settings });
   cleanups.push(() => cluster.close());
   const [host = "", port] = cluster.bootstrapServers.split(":");
-  const target = given ?? { servers: [await startZooKeeper(folder, options.sessionMs, cleanups)], chroot: "" };
+  const target = given ?? { servers: [await startZooKeeper(directory, options.sessionMs, cleanups)], chroot: "" };
   const created = await createChroot(world, { ...target, ...options, inFlightMax: IN_FLIGHT_MAX }, cleanups);
   if ("wrong" in created) return created;
 

@@ -34,7 +34,7 @@ export interface Incarnation {
 export class SimNode implements Host {
   readonly config: ProcessConfig;
   /** The absolute paths of `log.dirs`. */
-  readonly folders: readonly string[];
+  readonly logDirs: readonly string[];
   /** One path on each of the node's volumes: `DATA`, and each log directory outside it. */
   readonly volumes: readonly string[];
   readonly reserve: Reserve;
@@ -47,8 +47,8 @@ export class SimNode implements Host {
     settings: ReadonlyMap<string, string>,
   ) {
     this.config = processConfig(readSettings(settings).settings);
-    this.folders = (settings.get("log.dirs") ?? DATA).split(",").map((path) => absolute(path.trim()));
-    this.volumes = [DATA, ...this.folders.filter((path) => !`${path}/`.startsWith(`${DATA}/`))];
+    this.logDirs = (settings.get("log.dirs") ?? DATA).split(",").map((path) => absolute(path.trim()));
+    this.volumes = [DATA, ...this.logDirs.filter((path) => !`${path}/`.startsWith(`${DATA}/`))];
     for (const path of this.volumes.slice(1)) machine.disk.tree.mount(path, DISK_BYTES);
     this.reserve = { share: this.config.settings.number("kontiki.disk.reserve.percent") / 100 };
   }
@@ -63,7 +63,7 @@ export class SimNode implements Host {
   }
 
   /** The log directories that the broker has taken offline. */
-  get offlineFolders(): readonly string[] {
+  get offlineLogDirs(): readonly string[] {
     const slots = this.isUp ? (this.current?.broker?.services.replicas.directories.slots ?? []) : [];
     return slots.flatMap(({ path, failure }) => (failure === null ? [] : absolute(path)));
   }

@@ -253,7 +253,7 @@ export class DamageTracker {
     for (const [{ replicas, isr, index }, topic] of partitionsOf(image))
       if (replicas.includes(id as NodeId) && !isr.includes(id as NodeId))
         return `broker ${id} is not in the ISR of ${topic}-${index}`;
-    return this.cluster.node(id).folders.length > 1 ? lacksOfFolders(this.cluster, id, image) : null;
+    return this.cluster.node(id).logDirs.length > 1 ? unrepairedLogDirsReason(this.cluster, id, image) : null;
   }
 
   #lacksOfQuorum(id: number): string | null {
@@ -286,8 +286,8 @@ export class DamageTracker {
  * Checks a JBOD broker's replicas directly. A broker takes a log directory offline without registering again, so the
  * controller may not know yet.
  */
-function lacksOfFolders(cluster: SimCluster, id: number, image: MetadataImage): string | null {
-  const [offline] = cluster.node(id).offlineFolders;
+function unrepairedLogDirsReason(cluster: SimCluster, id: number, image: MetadataImage): string | null {
+  const [offline] = cluster.node(id).offlineLogDirs;
   if (offline !== undefined) return `${offline} of node ${id} is offline`;
   for (const [{ replicas, leader, index }, topic] of partitionsOf(image)) {
     if (!replicas.includes(id as NodeId)) continue;

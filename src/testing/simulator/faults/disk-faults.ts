@@ -122,14 +122,14 @@ export const bitFlip = damaging(
   (stage, id) => {
     const { sim, cluster, damage, seeded } = stage;
     const { disk, name } = cluster.node(id).machine;
-    const byFolder = new Map<string, string[]>();
+    const pathsByKind = new Map<string, string[]>();
     for (const path of disk.durablePaths()) {
       if ((disk.tree.durableFile(path)?.durableSize ?? 0) === 0) continue;
-      getOrInsert(byFolder, kindOf(path), () => []).push(path);
+      getOrInsert(pathsByKind, kindOf(path), () => []).push(path);
     }
     for (let i = 0; i < stage.number("flips", 1); i++) {
-      if (byFolder.size === 0) return;
-      const path = seeded.pick(byFolder.get(seeded.pick([...byFolder.keys()].sort())) ?? []);
+      if (pathsByKind.size === 0) return;
+      const path = seeded.pick(pathsByKind.get(seeded.pick([...pathsByKind.keys()].sort())) ?? []);
       const size = disk.tree.durableFile(path)?.durableSize ?? 1;
       const position = seeded.below(size);
       if (damage.flip(id, path, position, seeded.below(8)))
@@ -140,6 +140,6 @@ export const bitFlip = damaging(
 
 /** Groups files by kind, so that the quorum's few small files are corrupted as often as the many segments. */
 function kindOf(path: string): string {
-  const folder = path.includes("/quorum/") ? "quorum" : path.split("/").length > 3 ? "partition" : "top";
-  return `${folder} ${/\.[a-z]+$/.exec(path)?.[0] ?? path.slice(path.lastIndexOf("/") + 1)}`;
+  const directory = path.includes("/quorum/") ? "quorum" : path.split("/").length > 3 ? "partition" : "top";
+  return `${directory} ${/\.[a-z]+$/.exec(path)?.[0] ?? path.slice(path.lastIndexOf("/") + 1)}`;
 }

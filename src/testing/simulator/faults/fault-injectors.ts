@@ -3,7 +3,7 @@ import * as degraded from "./degraded-faults.js";
 import * as disks from "./disk-faults.js";
 import * as ensemble from "./ensemble-faults.js";
 import type { FaultInjector } from "./fault-injector.js";
-import * as folders from "./folder-faults.js";
+import * as logDirs from "./log-dir-faults.js";
 import * as links from "./link-faults.js";
 import * as nodes from "./node-faults.js";
 import * as room from "./room-faults.js";
@@ -33,9 +33,9 @@ export const FAULT_INJECTORS: ReadonlyMap<string, FaultInjector> = new Map<strin
   ["reads-fail", disks.readsFail],
   ["bit-flip", disks.bitFlip],
   ["disk-wiped", disks.diskWiped],
-  ["folder-fails", folders.folderFails],
-  ["folder-lost", folders.folderLost],
-  ["kill-while-moving", folders.killWhileMoving],
+  ["folder-fails", logDirs.logDirFails],
+  ["folder-lost", logDirs.logDirLost],
+  ["kill-while-moving", logDirs.killWhileMoving],
   ["directory-stalled", stalls.directoryStalled],
   ["suspend", stalls.suspend],
   ["late-heartbeat", stalls.lateHeartbeat],
@@ -69,7 +69,7 @@ export const ZOOKEEPER_KINDS: readonly string[] = [...FAULT_INJECTORS.keys()].fi
 /** Disk space faults. Plans with these faults also get topics that allow early deletion when space is low. */
 export const ROOM_KINDS: readonly string[] = ["disk-filled", "disk-small"];
 /** Log directory faults. Plans with these faults get several directories in `log.dirs`. */
-export const FOLDER_KINDS: readonly string[] = ["folder-fails", "folder-lost", "kill-while-moving"];
+export const LOG_DIR_KINDS: readonly string[] = ["folder-fails", "folder-lost", "kill-while-moving"];
 /** Stall faults, which are generated in addition to the other faults of a plan. */
 export const STALL_KINDS: readonly string[] = ["directory-stalled", "suspend", "late-heartbeat"];
 /** Long-lasting faults, which only the focused plans of draw-narrow.ts include. */
@@ -84,5 +84,5 @@ export const VOLUME_KINDS: ReadonlySet<string> = new Set(["disk-full", ...ROOM_K
 export const SWARM_KINDS: readonly string[] = [...FAULT_INJECTORS.keys()].filter(
   (name) =>
     name !== "lying-disk" &&
-    ![...ZOOKEEPER_KINDS, ...ROOM_KINDS, ...FOLDER_KINDS, ...STALL_KINDS, ...DEGRADED_KINDS].includes(name),
+    ![...ZOOKEEPER_KINDS, ...ROOM_KINDS, ...LOG_DIR_KINDS, ...STALL_KINDS, ...DEGRADED_KINDS].includes(name),
 );

@@ -25,11 +25,11 @@ export class Operator {
   look(): void {
     const { sim, nodes } = this.cluster;
     for (const node of nodes) {
-      const { current, machine, offlineFolders } = node;
+      const { current, machine, offlineLogDirs } = node;
       const isDue = current !== null && sim.nowMs >= (this.#actedMs.get(current) ?? -Infinity) + PATIENCE_MS;
       if (!isDue) continue;
-      if (offlineFolders.length === 0) this.#acceptLoss(node, current);
-      const path = offlineFolders.find((one) => !machine.disk.volume(one).failed);
+      if (offlineLogDirs.length === 0) this.#acceptLoss(node, current);
+      const path = offlineLogDirs.find((one) => !machine.disk.volume(one).failed);
       const { reads, writes, syncs } = machine.disk.faults;
       if (path === undefined || [reads, writes, syncs].includes("fail")) continue;
       this.#actedMs.set(current, sim.nowMs);
@@ -64,8 +64,8 @@ export class Operator {
     const { sim } = this.cluster;
     const { machine } = node;
     if (current.process.ended) return;
-    const folder = machine.disk.tree.find(path);
-    const isEmpty = folder?.kind === "directory" && folder.entries.size === 0;
+    const directory = machine.disk.tree.find(path);
+    const isEmpty = directory?.kind === "directory" && directory.entries.size === 0;
     if (isEmpty && !node.isReady) return; // the broker does not handle requests yet
     sim.say(machine.name, () => (isEmpty ? `the operator replaces ${path}` : `the operator restarts it for ${path}`));
     if (!isEmpty) return machine.crash();

@@ -9,8 +9,8 @@ export const directoryStalled: FaultInjector = {
   draw: drawn(2_000, 20_000, oneNode, (seeded) => ({ folder: seeded.below(2) })),
   inject: (stage) => {
     for (const id of stage.fault.nodes) {
-      const { folders } = stage.cluster.node(id);
-      const path = folders[stage.number("folder", 0) % folders.length];
+      const { logDirs } = stage.cluster.node(id);
+      const path = logDirs[stage.number("folder", 0) % logDirs.length];
       if (path !== undefined) stage.onEnd(stage.activeFaults.stallVolume(id, path));
     }
   },

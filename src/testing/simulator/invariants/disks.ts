@@ -23,28 +23,28 @@ export const fsyncFailureIsFinal: Invariant = {
     /** The failed log directories of brokers that may keep running because they have several directories. */
     const offline: (FailedSync & {
       readonly atCount: number;
-      readonly folder: object | null;
+      readonly directory: object | null;
       readonly root: string;
     })[] = [];
     probes.onSyncFailed.on((failure) => {
-      const { folders, machine } = run.cluster.node(failure.node);
-      const isOfLogs = folders.length > 1 && failure.life.thread.name.endsWith("/broker");
-      const root = isOfLogs ? folders.find((path) => `${failure.path}/`.startsWith(`${path}/`)) : undefined;
+      const { logDirs, machine } = run.cluster.node(failure.node);
+      const isOfLogs = logDirs.length > 1 && failure.life.thread.name.endsWith("/broker");
+      const root = isOfLogs ? logDirs.find((path) => `${failure.path}/`.startsWith(`${path}/`)) : undefined;
       const atCount = run.sim.scheduler.count;
       if (root === undefined) failed.push({ ...failure, atCount });
-      else offline.push({ ...failure, atCount, root, folder: machine.disk.tree.find(root) });
+      else offline.push({ ...failure, atCount, root, directory: machine.disk.tree.find(root) });
     });
     probes.logs.onAdded.on(({ replica }) => {
       const failure = offline.find(
-        ({ node, life, root, folder, atCount }) =>
+        ({ node, life, root, directory, atCount }) =>
           node === replica.node &&
           !life.halted &&
           run.sim.scheduler.count > atCount &&
-          replica.folder.startsWith(`${root}/`) &&
-          run.cluster.node(node).machine.disk.tree.find(root) === folder, // otherwise the volume has been replaced
+          replica.directory.startsWith(`${root}/`) &&
+          run.cluster.node(node).machine.disk.tree.find(root) === directory, // otherwise the volume has been replaced
       );
       if (failure !== undefined)
-        violate(`node ${failure.node} appends to ${replica.folder} after a failed sync of ${failure.path}`);
+        violate(`node ${failure.node} appends to ${replica.directory} after a failed sync of ${failure.path}`);
     });
     probes.onSent.on(({ node, life }) => {
       if (failed.length === 0) return;
@@ -123,7 +123,7 @@ export const servedElsewhere: Invariant = {
     const ableOf = (facts: PartitionFacts, { replicas }: PartitionImage) =>
       replicas.filter((id) => {
         const replica = logs.replicaOf(id, facts);
-        if (replica === null || run.isDamaged(id) || room.at(id, replica.folder)?.hasRoom !== true) return false;
+        if (replica === null || run.isDamaged(id) || room.at(id, replica.directory)?.hasRoom !== true) return false;
         return (facts.nonDurable ? replica.end : replica.durableEnd) >= facts.committedEnd;
       });
     /** As in Kafka, a transactional batch gets NOT_ENOUGH_REPLICAS while its coordinator cannot write. */
@@ -230,7 +230,7 @@ export const pressureSpares: Invariant = {
     const planned = new Map(topics.map(({ name, configs }) => [name, configs]));
     const deletes = (configs: TopicPlan["configs"]) =>
       (configs[UNDER_PRESSURE] ?? settings[UNDER_PRESSURE]) === "delete";
-    const wrong = ({ node, facts, folder }: LogReplica, start: number, isNew: boolean): string | null => {
+    const wrong = ({ node, facts, directory }: LogReplica, start: number, isNew: boolean): string | null => {
       if (facts.topic === SHARE_STATE_TOPIC) return null;
       const configs = facts.topic.startsWith("__") ? {} : planned.get(facts.topic);
       if (configs === undefined || RETENTION.some((name) => name in configs) || run.isDamaged(node)) return null;
@@ -238,7 +238,7 @@ export const pressureSpares: Invariant = {
       if (!deletes(configs)) return "its topic says keep";
       if (start > facts.committedEnd && !facts.nonDurable && !facts.unclean)
         return `only offsets below ${facts.committedEnd} are committed`;
-      const calmMs = Math.max(room.calmSinceMs(node), room.at(node, folder)?.nearMs ?? 0);
+      const calmMs = Math.max(room.calmSinceMs(node), room.at(node, directory)?.nearMs ?? 0);
       return isNew && run.sim.nowMs - calmMs > DECIDED_MS ? "its disk has ample room" : null;
     };
     /**

@@ -68,7 +68,7 @@ export const stalledDiskYields: Invariant = {
         for (const [{ leader, isr, index }, topic] of partitionsOf(metadata.image)) {
           const replica = leader === null || isr.length < 2 ? null : logs.replica(leader, topic, index);
           if (replica === null || replica.facts.nonDurable || replica.end <= replica.durableEnd) continue;
-          if (!run.cluster.node(replica.node).machine.disk.volume(replica.folder).stalled) continue;
+          if (!run.cluster.node(replica.node).machine.disk.volume(replica.directory).stalled) continue;
           const sinceMs = before.get(replica.facts) ?? run.sim.nowMs;
           waitingSinceMs.set(replica.facts, sinceMs);
           const waitedMs = Math.round(run.sim.nowMs - sinceMs);

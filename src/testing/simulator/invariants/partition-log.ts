@@ -266,11 +266,11 @@ export const deletedStaysDeleted: Invariant = {
 };
 
 /** The log start offset in the durable checkpoint file. */
-function checkpointedStart({ machine }: SimNode, { folder }: LogReplica): number {
-  const slash = folder.lastIndexOf("/");
-  const root = machine.disk.tree.find(folder.slice(0, slash));
+function checkpointedStart({ machine }: SimNode, { directory }: LogReplica): number {
+  const slash = directory.lastIndexOf("/");
+  const root = machine.disk.tree.find(directory.slice(0, slash));
   const file = root?.kind === "directory" ? root.durable.get(LOG_STARTS) : undefined;
-  return file?.kind !== "file" ? 0 : (decodeCheckpoint(file.peekDurable())?.get(folder.slice(slash + 1)) ?? 0);
+  return file?.kind !== "file" ? 0 : (decodeCheckpoint(file.peekDurable())?.get(directory.slice(slash + 1)) ?? 0);
 }
 
 /** A leader's own high watermark is read before this check, so only followers can fail it. */

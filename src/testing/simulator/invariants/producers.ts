@@ -126,12 +126,12 @@ export const producerState: Invariant = {
       for (const node of run.cluster.nodes) {
         if (run.isDamaged(node.id)) continue;
         for (const replica of logs.replicasOf(node.id)) {
-          const folder = node.machine.disk.tree.find(replica.folder);
-          if (folder?.kind !== "directory") continue;
-          for (const [name, file] of folder.entries) {
+          const directory = node.machine.disk.tree.find(replica.directory);
+          if (directory?.kind !== "directory") continue;
+          for (const [name, file] of directory.entries) {
             const named = name.endsWith(".snapshot") ? /^(\d{20})\.snapshot$/.exec(name) : null;
             if (named !== null && file.kind === "file" && !judged.has(file))
-              judge(replica, Number(named[1]), file, `${replica.folder}/${name}`);
+              judge(replica, Number(named[1]), file, `${replica.directory}/${name}`);
           }
         }
       }

@@ -23,9 +23,9 @@ export const reportsExplained: Invariant = {
     });
     return {
       scan() {
-        for (const { id, offlineFolders } of run.cluster.nodes)
-          if (offlineFolders.length > 0 && !injected.explainsOfflineDirectory(id))
-            unexplained(id, `that ${offlineFolders.join(", ")} is offline`);
+        for (const { id, offlineLogDirs } of run.cluster.nodes)
+          if (offlineLogDirs.length > 0 && !injected.explainsOfflineDirectory(id))
+            unexplained(id, `that ${offlineLogDirs.join(", ")} is offline`);
       },
     };
   },

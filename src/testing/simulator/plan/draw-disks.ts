@@ -6,7 +6,7 @@ import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import { DATA } from "../cluster/node.js";
 import { logUniform } from "../faults/fault-injector.js";
-import { FOLDER_KINDS, ROOM_KINDS } from "../faults/fault-injectors.js";
+import { LOG_DIR_KINDS, ROOM_KINDS } from "../faults/fault-injectors.js";
 import type { ClientPlan, Plan, TopicPlan } from "./plan.js";
 
 export interface DrawnDisks {
@@ -23,7 +23,7 @@ export interface DrawnDisks {
 
 /** The fraction of seeds that get each feature. */
 const FILLED = 0.1;
-const SEVERAL_FOLDERS = 0.15;
+const SEVERAL_LOG_DIRS = 0.15;
 const ALONE = 0.3;
 const BALLAST_BYTES = 32 * 1024;
 const LAYOUTS: readonly string[] = [`${DATA},/disk2`, "/disk1,/disk2", `${DATA},/disk2,/disk3`];
@@ -40,29 +40,29 @@ export function drawDisks(
     return draws.chance(probability) ? draws.shuffled(kinds).slice(draws.below(kinds.length)) : [];
   };
   const ofRoom = some(ROOM_KINDS, FILLED);
-  const ofFolders = some(FOLDER_KINDS, plan.nodes >= 3 ? SEVERAL_FOLDERS : 0);
-  const kinds = [...ofRoom, ...ofFolders];
+  const logDirKinds = some(LOG_DIR_KINDS, plan.nodes >= 3 ? SEVERAL_LOG_DIRS : 0);
+  const kinds = [...ofRoom, ...logDirKinds];
   const pressure = ofRoom.length > 0 ? drawPressure(seeded.fork("pressure"), plan.topics) : plan.topics;
-  const folders = {
+  const logDirs = {
     "log.dirs": seeded.fork("layout").pick(LAYOUTS),
     ...(plan.hasQuorum && { "metadata.log.dir": DATA }),
   };
   return {
     kinds: wanted === "swarm" ? kinds : [],
     isAlone: kinds.length > 0 && seeded.fork("alone").chance(ALONE),
-    settings: ofFolders.length > 0 ? folders : {},
-    topics: ofFolders.includes("folder-lost") ? pressure.map(durable) : pressure,
+    settings: logDirKinds.length > 0 ? logDirs : {},
+    topics: logDirKinds.includes("folder-lost") ? pressure.map(durable) : pressure,
     ballastBytes: ofRoom.length > 0 && seeded.fork("ballast").chance(0.6) ? BALLAST_BYTES : 0,
     clients: (topics) =>
-      ofFolders.includes("kill-while-moving") || (ofFolders.length > 0 && seeded.fork("moves").chance(0.4))
-        ? [drawMover(seeded.fork("mover"), topics, folders["log.dirs"].split(","))]
+      logDirKinds.includes("kill-while-moving") || (logDirKinds.length > 0 && seeded.fork("moves").chance(0.4))
+        ? [drawMover(seeded.fork("mover"), topics, logDirs["log.dirs"].split(","))]
         : [],
   };
 }
 
-function drawMover(seeded: SeededRandom, topics: readonly TopicPlan[], folders: readonly string[]): ClientPlan {
+function drawMover(seeded: SeededRandom, topics: readonly TopicPlan[], logDirs: readonly string[]): ClientPlan {
   const names = [...topics.map(({ name }) => name), "__consumer_offsets"];
-  return { kind: "disk-mover", name: "d1", everyMs: logUniform(seeded, 300, 4_000), topics: names, folders };
+  return { kind: "disk-mover", name: "d1", everyMs: logUniform(seeded, 300, 4_000), topics: names, folders: logDirs };
 }
 
 /**

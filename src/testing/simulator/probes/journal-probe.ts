@@ -6,7 +6,7 @@ import { JOURNAL_HALVES } from "../../../broker/log/files/file-names.js";
 import { decodeJournal, type Redo } from "../../../broker/log/journal/journal-format.js";
 import type { FileContent } from "../../sim-host/file-content.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
-import { parentFolder } from "../../../platform/world/atomic-file.js";
+import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import { getOrInsert } from "../maps.js";
 
 interface Known {
@@ -48,7 +48,7 @@ export class JournalProbe {
     const { redos, end } = decodeJournal(file.peekDurable(), known.end);
     known.end = end;
     for (const found of redos) {
-      const segment = this.disk.tree.findFile(`${parentFolder(path)}/${found.path}`);
+      const segment = this.disk.tree.findFile(`${parentDirectory(path)}/${found.path}`);
       if (segment === null) continue;
       const redo = { ...found, bytes: Buffer.from(found.bytes) };
       getOrInsert(known.redos, segment, () => []).push(redo);

@@ -107,19 +107,19 @@ export class LogProbe extends LogEvents {
     if (isJournal(path)) return of.journals.drop(path);
     const rest = path.slice(root.length + 1);
     const slash = rest.indexOf("/");
-    const folder = `${root}/${slash < 0 ? rest : rest.slice(0, slash)}`;
-    const known = of.replicas.get(folder);
-    if (known === undefined) return this.#find(node, folder);
+    const directory = `${root}/${slash < 0 ? rest : rest.slice(0, slash)}`;
+    const known = of.replicas.get(directory);
+    if (known === undefined) return this.#find(node, directory);
     // Other files are not read.
     if (slash >= 0 && !/\.log(\.|$)/.test(path) && !path.endsWith(PARTITION_METADATA)) return;
     if (
-      of.disk.tree.find(folder)?.kind === "directory" &&
-      (slash >= 0 || this.#topicIdIn(of.disk, folder) === known.facts.topicId)
+      of.disk.tree.find(directory)?.kind === "directory" &&
+      (slash >= 0 || this.#topicIdIn(of.disk, directory) === known.facts.topicId)
     )
       return known.named();
     this.#forget(known);
-    of.replicas.delete(folder);
-    this.#find(node, folder);
+    of.replicas.delete(directory);
+    this.#find(node, directory);
   }
 
   namesSynced(node: number): void {
@@ -133,7 +133,7 @@ export class LogProbe extends LogEvents {
     const before = this.#on(node, volume);
     for (const replica of before) {
       this.#forget(replica);
-      of.replicas.delete(replica.folder);
+      of.replicas.delete(replica.directory);
     }
     for (const path of of.roots.filter((one) => `${one}/`.startsWith(`${volume}/`))) {
       for (const name of JOURNAL_HALVES) of.journals.drop(`${path}/${name}`);
@@ -142,8 +142,8 @@ export class LogProbe extends LogEvents {
       if (root?.kind !== "directory") continue;
       for (const name of [...root.entries.keys()].sort()) this.#find(node, `${path}/${name}`);
     }
-    for (const { folder, facts, durableEnd, unsyncedFrom } of before) {
-      const now = of.replicas.get(folder);
+    for (const { directory, facts, durableEnd, unsyncedFrom } of before) {
+      const now = of.replicas.get(directory);
       if (now?.facts === facts) now.unsyncedFrom = Math.min(durableEnd, unsyncedFrom);
     }
   }
@@ -154,7 +154,7 @@ export class LogProbe extends LogEvents {
   }
 
   #on(node: number, volume: string): readonly LogReplica[] {
-    return [...this.replicasOf(node)].filter(({ folder }) => folder.startsWith(`${volume}/`));
+    return [...this.replicasOf(node)].filter(({ directory }) => directory.startsWith(`${volume}/`));
   }
 
   /** Records a leader's high watermark, and marks the batches below it as committed. */
@@ -180,24 +180,24 @@ export class LogProbe extends LogEvents {
    * Ranks a copy of a partition; the lowest rank wins. An offline log directory stays offline until the next start,
    * even if its disk recovers.
    */
-  #rank({ disk, offline }: NodeLogs, { folder, facts }: LogReplica): number {
-    const marker = [MOVING_OUT, MOVING_IN].findIndex((name) => disk.tree.find(`${folder}/${name}`) !== null);
-    const isOut = disk.volume(folder).failed || offline().some((root) => folder.startsWith(`${root}/`));
+  #rank({ disk, offline }: NodeLogs, { directory, facts }: LogReplica): number {
+    const marker = [MOVING_OUT, MOVING_IN].findIndex((name) => disk.tree.find(`${directory}/${name}`) !== null);
+    const isOut = disk.volume(directory).failed || offline().some((root) => directory.startsWith(`${root}/`));
     return (facts.topicId === this.topicIdOf(facts.topic) ? 0 : 8) + 2 * marker + Number(isOut);
   }
 
-  #find(node: number, folder: string): void {
+  #find(node: number, directory: string): void {
     const of = this.#nodes.get(node);
     if (of === undefined) return;
-    const named = /^(.+)-(\d+)$/.exec(folder.slice(folder.lastIndexOf("/") + 1));
-    const topicId = named === null ? null : this.#topicIdIn(of.disk, folder);
+    const named = /^(.+)-(\d+)$/.exec(directory.slice(directory.lastIndexOf("/") + 1));
+    const topicId = named === null ? null : this.#topicIdIn(of.disk, directory);
     if (named === null || topicId === null) return;
     const facts = this.partition(topicId, named[1] ?? "", Number(named[2]));
-    of.replicas.set(folder, new LogReplica(node, folder, facts, of.disk, this.tracked, this, of.journals));
+    of.replicas.set(directory, new LogReplica(node, directory, facts, of.disk, this.tracked, this, of.journals));
   }
 
-  #topicIdIn(disk: MachineDisk, folder: string): string | null {
-    const node = disk.tree.find(folder);
+  #topicIdIn(disk: MachineDisk, directory: string): string | null {
+    const node = disk.tree.find(directory);
     const file = node?.kind === "directory" ? node.entries.get("partition.metadata") : undefined;
     if (file?.kind !== "file") return null;
     return /^topic_id: (\S+)$/m.exec(file.peek().toString("latin1"))?.[1] ?? null;

@@ -5,7 +5,7 @@ import { eachRecord } from "../../../protocol/records/record.js";
 import { type FileContent, PAGE_BYTES } from "../../sim-host/file-content.js";
 import type { TreeNode } from "../../sim-host/file-tree.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
-import { DirectoryView, numbered, RecordFolder, type View } from "./record-folder.js";
+import { DirectoryView, numbered, SegmentDirectory, type View } from "./segment-directory.js";
 import type { JournalProbe } from "./journal-probe.js";
 import { Listeners } from "./listeners.js";
 import type { BatchFact, PartitionFacts } from "./partition-facts.js";
@@ -49,7 +49,7 @@ export interface SegmentBytes {
 /** No run reaches this leader epoch, so a larger value indicates corruption. */
 const EPOCHS_MAX = 65_536;
 
-export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEvents<BatchFact> {
+export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFileEvents<BatchFact> {
   /** Files written by compaction. */
   readonly #swapped = new WeakSet<FileContent>();
   /** Batches that no replica had before, and that are about to be added here. */
@@ -71,7 +71,7 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
   /** @param tracked maps each segment file to its replica */
   constructor(
     readonly node: number,
-    readonly folder: string,
+    readonly directory: string,
     readonly facts: PartitionFacts,
     disk: MachineDisk,
     private readonly tracked: Map<FileContent, LogReplica>,
@@ -81,8 +81,8 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
     super();
     const segments = (names: ReadonlyMap<string, TreeNode>) => this.#segments(names);
     this.#names = {
-      written: new DirectoryView(disk, folder, "entries", segments),
-      durable: new DirectoryView(disk, folder, "durable", segments),
+      written: new DirectoryView(disk, directory, "entries", segments),
+      durable: new DirectoryView(disk, directory, "durable", segments),
     };
     this.named();
     this.namesSynced();

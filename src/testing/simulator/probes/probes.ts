@@ -37,7 +37,7 @@ import type { Uncommitted } from "./uncommitted.js";
 interface Watched {
   readonly node: SimNode;
   readonly raft: RaftNode;
-  readonly quorumFolder: string;
+  readonly quorumDirectory: string;
 }
 
 export type Probes = ReturnType<typeof bareProbes> & { readonly room: RoomProbe; readonly injected: InjectedFaults };
@@ -104,11 +104,11 @@ export class ProbeObserver implements Observer {
     const { raft, logs, metadata, controllers } = this.probes;
     for (const node of run.cluster.nodes) {
       const { disk, name } = node.machine;
-      const quorumFolder = `${absolute(node.config.coordinator === "raft" ? node.config.metadataDirectory : DATA)}/quorum`;
-      const raftNode = new RaftNode(node.id, quorumFolder, disk, raft.facts, raft);
+      const quorumDirectory = `${absolute(node.config.coordinator === "raft" ? node.config.metadataDirectory : DATA)}/quorum`;
+      const raftNode = new RaftNode(node.id, quorumDirectory, disk, raft.facts, raft);
       raft.addNode(raftNode);
-      logs.addNode(node.id, disk, node.folders, () => node.offlineFolders);
-      const watched: Watched = { node, raft: raftNode, quorumFolder };
+      logs.addNode(node.id, disk, node.logDirs, () => node.offlineLogDirs);
+      const watched: Watched = { node, raft: raftNode, quorumDirectory };
       this.#byDisk.set(disk, watched);
       this.#byName.set(name, watched);
     }
@@ -203,8 +203,8 @@ export class ProbeObserver implements Observer {
   }
 
   named(disk: DiskIdentity, path: string): void {
-    this.#at(disk, ({ raft, node, quorumFolder }) => {
-      if (path.startsWith(quorumFolder)) raft.named();
+    this.#at(disk, ({ raft, node, quorumDirectory }) => {
+      if (path.startsWith(quorumDirectory)) raft.named();
       else this.probes.logs.named(node.id, path);
     });
   }

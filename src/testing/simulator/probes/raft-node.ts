@@ -5,7 +5,7 @@ import type { Membership } from "../../../controller/raft/types.js";
 import type { FileContent } from "../../sim-host/file-content.js";
 import type { TreeNode } from "../../sim-host/file-tree.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
-import { DirectoryView, numbered, RecordFolder, type View } from "./record-folder.js";
+import { DirectoryView, numbered, SegmentDirectory, type View } from "./segment-directory.js";
 import { Listeners } from "./listeners.js";
 import { type Placed, RecordFile, type RecordFileEvents, recordsOf } from "./record-file.js";
 
@@ -70,7 +70,7 @@ export class EntryFacts {
   }
 }
 
-export class RaftNode extends RecordFolder<EntryFact> implements RecordFileEvents<EntryFact> {
+export class RaftNode extends SegmentDirectory<EntryFact> implements RecordFileEvents<EntryFact> {
   key: VoterKey | null = null;
   vote: Vote | null = null;
   /** Durable snapshots, newest last. */
@@ -86,13 +86,13 @@ export class RaftNode extends RecordFolder<EntryFact> implements RecordFileEvent
 
   constructor(
     readonly id: number,
-    readonly folder: string,
+    readonly directory: string,
     private readonly disk: MachineDisk,
     private readonly facts: EntryFacts,
     private readonly events: RaftNodeEvents,
   ) {
     super();
-    const log = `${folder}/log`;
+    const log = `${directory}/log`;
     const segments = (names: ReadonlyMap<string, TreeNode>) => this.#segments(names);
     this.#names = {
       written: new DirectoryView(disk, log, "entries", segments),
@@ -169,7 +169,7 @@ export class RaftNode extends RecordFolder<EntryFact> implements RecordFileEvent
 
   /** Whether a restarted process would find a valid vote file, durable or not. */
   get findsVote(): boolean {
-    const file = this.disk.tree.find(`${this.folder}/log/vote`);
+    const file = this.disk.tree.find(`${this.directory}/log/vote`);
     return file?.kind === "file" && decodeVote(file.peek()) !== null;
   }
 
@@ -245,14 +245,14 @@ export class RaftNode extends RecordFolder<EntryFact> implements RecordFileEvent
   }
 
   #readIdentity(): void {
-    const file = this.disk.tree.find(`${this.folder}/meta.properties`);
+    const file = this.disk.tree.find(`${this.directory}/meta.properties`);
     const directory =
       file?.kind === "file" ? /^directory\.id=(\S+)$/m.exec(file.peek().toString("latin1"))?.[1] : undefined;
     this.key = directory === undefined ? null : `${this.id}/${directory}`;
   }
 
   #readVote(): void {
-    const file = this.disk.tree.durableFile(`${this.folder}/log/vote`);
+    const file = this.disk.tree.durableFile(`${this.directory}/log/vote`);
     if (file === this.#voteFile) return;
     this.#voteFile = file;
     this.vote = decodeVote(file?.peekDurable());

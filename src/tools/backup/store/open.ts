@@ -1,7 +1,7 @@
 /** Opens the store that a command line names. */
 import { absolutePath, environment, homePath } from "../../../platform/host/process/process.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import { FolderStore } from "./folder.js";
+import { DirectoryStore } from "./directory.js";
 import type { StoreOptions } from "./options.js";
 import type { Store } from "./store.js";
 
@@ -27,5 +27,5 @@ export async function openStore(
     throw new UsageError(
       "the backup location must be a directory or s3://bucket/prefix; specify the server with --s3-endpoint",
     );
-  return new FolderStore(absolutePath(homePath(location)));
+  return new DirectoryStore(absolutePath(homePath(location)));
 }

@@ -1,7 +1,7 @@
 /**
  * The interface of a backup store: objects with keys, in a directory or an S3 bucket.
  *
- *   openStore (open.ts) ──▶ folder.ts ──▶ platform/host/disk/private-folder.ts
+ *   openStore (open.ts) ──▶ directory.ts ──▶ platform/host/disk/private-directory.ts
  *                      └──▶ s3/bucket.ts ──▶ platform/host/http/client.ts
  *
  * A key consists of names joined by `/`, none of which is empty, `.` or `..`. No key may be the parent directory of

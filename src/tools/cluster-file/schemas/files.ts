@@ -4,7 +4,7 @@
  */
 import { decodeText } from "../../../platform/base/text-file.js";
 import { listed } from "../../../platform/format/lists.js";
-import { readInputFile, readInputFolder } from "../../../platform/host/disk/input-file.js";
+import { readInputFile, readInputDirectory } from "../../../platform/host/disk/input-file.js";
 import { absolutePath, pathBeside } from "../../../platform/host/process/process.js";
 import { SCHEMA_LIMITS, type SchemaType } from "../../../protocol/schemas/format.js";
 import type { Problem } from "../cluster-file.js";
@@ -128,20 +128,21 @@ class SchemaFiles {
 
   /** @returns the path of the file that provides the import, or null if none is found */
   #find(line: number, type: SchemaType, name: string, importers: readonly string[]): string | null {
-    const folders = importers.map((path) => pathBeside(path, ".."));
-    const [beside] = folders;
+    const directories = importers.map((path) => pathBeside(path, ".."));
+    const [beside] = directories;
     if (beside === undefined || /\p{Cc}/u.test(name)) return null;
     if (ABSOLUTE.test(name)) return type === "JSON" ? this.#findById(line, name, beside) : null;
     if (type === "AVRO") return this.#findAvro(line, name, beside);
     // Protobuf import paths are relative to the source root, which may be an ancestor directory.
-    const roots = type === "JSON" ? [beside] : [...folders, ...(name.includes("/") ? foldersAbove(beside) : [])];
+    const roots =
+      type === "JSON" ? [beside] : [...directories, ...(name.includes("/") ? directoriesAbove(beside) : [])];
     return roots.map((root) => pathBeside(root, name)).find(isFile) ?? null;
   }
 
   /** If several files define the type, selects the file that is named after the type. */
-  #findAvro(line: number, name: string, folder: string): string | null {
-    const outermost = this.#declaring(folder, "outermost", name);
-    const defining = outermost.length > 0 ? outermost : this.#declaring(folder, "listed", name);
+  #findAvro(line: number, name: string, directory: string): string | null {
+    const outermost = this.#declaring(directory, "outermost", name);
+    const defining = outermost.length > 0 ? outermost : this.#declaring(directory, "listed", name);
     const stems = [name, name.replace(/.*\./, "")].map((stem) => stem.toLowerCase());
     const named = defining.filter((file) => stems.includes(file.name.replace(/\.\w+$/, "").toLowerCase()));
     const [first, second] = named.length === 1 ? named : defining;
@@ -150,14 +151,14 @@ class SchemaFiles {
     throw new Mistake(line, `${all} define ${name}: rename the correct file to ${name}.avsc, or specify a reference`);
   }
 
-  #findById(line: number, id: string, folder: string): string | null {
-    const files = this.#declaring(folder, "id", id);
+  #findById(line: number, id: string, directory: string): string | null {
+    const files = this.#declaring(directory, "id", id);
     if (files.length <= 1) return files[0]?.path ?? null;
     throw new Mistake(line, `${listed(files.map(({ name }) => name))} have the $id ${id}: specify a reference`);
   }
 
-  #declaring(folder: string, kind: keyof Declared, name: string) {
-    const entries = readInputFolder(folder);
+  #declaring(directory: string, kind: keyof Declared, name: string) {
+    const entries = readInputDirectory(directory);
     const files = entries === null || "wrong" in entries ? [] : entries;
     return files.filter(
       ({ path }) => /\.(avsc|json|jsonschema)$/i.test(path) && this.#declaredIn(path)[kind].includes(name),
@@ -179,9 +180,9 @@ class SchemaFiles {
   }
 }
 
-function foldersAbove(folder: string): readonly string[] {
-  const parent = pathBeside(folder, "..");
-  return parent === folder ? [] : [parent, ...foldersAbove(parent)];
+function directoriesAbove(directory: string): readonly string[] {
+  const parent = pathBeside(directory, "..");
+  return parent === directory ? [] : [parent, ...directoriesAbove(parent)];
 }
 
 /** Also returns false if the read throws, for example because the name is too long for a path. */

@@ -4,7 +4,7 @@ import {
   CLEAN_SHUTDOWN,
   decodePartitionMetadata,
   JOURNAL,
-  parseFolderName,
+  parsePartitionDirName,
   PARTITION_METADATA,
 } from "../../../broker/log/files/file-names.js";
 import type { ClusterImage } from "../../../controller/metadata/cluster-image.js";
@@ -18,7 +18,7 @@ import { decodeSegmentHead, recordsOf } from "../../../controller/raft/store/sto
 import type { Disk } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
-import { listLog } from "../logs/kafka-folder.js";
+import { listLog } from "../logs/kafka-directory.js";
 import { readBatches, readingOf, type Reading } from "../logs/read-batches.js";
 import { filesOf } from "../logs/segment-files.js";
 import { FIRST_TERM } from "../steps/found-quorum.js";
@@ -31,26 +31,30 @@ export interface Written {
   readonly isExact: boolean;
 }
 
-export async function writtenSince(disk: Disk, folders: readonly string[], ends: readonly LogEnd[]): Promise<Written> {
+export async function writtenSince(
+  disk: Disk,
+  directories: readonly string[],
+  ends: readonly LogEnd[],
+): Promise<Written> {
   const before = new Map(
     ends.map(({ topicId, partition, end, markers = 0 }) => [`${topicId}/${partition}`, end + markers]),
   );
   const reading = readingOf(disk);
   const topics = new Map<string, number>();
   let isExact = true;
-  for (const folder of folders) {
-    const entries = await disk.list(folder);
+  for (const directory of directories) {
+    const entries = await disk.list(directory);
     const has = (wanted: string) => entries.some(({ name }) => name === wanted);
     isExact &&= has(CLEAN_SHUTDOWN) || !has(JOURNAL);
-    const committed = decodeCheckpoint(await disk.readFile(`${folder}/${HIGH_WATERMARKS}`));
+    const committed = decodeCheckpoint(await disk.readFile(`${directory}/${HIGH_WATERMARKS}`));
     for (const { name, kind } of entries) {
-      const log = kind === "directory" ? parseFolderName(name) : null;
+      const log = kind === "directory" ? parsePartitionDirName(name) : null;
       if (log === null) continue;
       const id = decodePartitionMetadata(
-        (await disk.readFile(`${folder}/${name}/${PARTITION_METADATA}`)) ?? Buffer.of(),
+        (await disk.readFile(`${directory}/${name}/${PARTITION_METADATA}`)) ?? Buffer.of(),
       );
       const from = before.get(`${id}/${log.partition}`) ?? 0;
-      const grown = await recordsFrom(reading, `${folder}/${name}`, from, committed?.get(name) ?? 0);
+      const grown = await recordsFrom(reading, `${directory}/${name}`, from, committed?.get(name) ?? 0);
       if (grown > 0) topics.set(log.topic, (topics.get(log.topic) ?? 0) + grown);
     }
   }
@@ -58,8 +62,8 @@ export async function writtenSince(disk: Disk, folders: readonly string[], ends:
 }
 
 /** Only the last segment is read, so transaction markers in earlier segments are counted as records. */
-async function recordsFrom(reading: Reading, folder: string, from: number, committed: number): Promise<number> {
-  const last = filesOf(folder, await listLog(reading.disk, folder), "log").at(-1);
+async function recordsFrom(reading: Reading, directory: string, from: number, committed: number): Promise<number> {
+  const last = filesOf(directory, await listLog(reading.disk, directory), "log").at(-1);
   let end = last?.base ?? 0;
   let markers = 0;
   const visit = ({ lastOffset, control }: BatchHeader) => {
@@ -96,8 +100,8 @@ const KEPT: readonly KeptType[] = [
 
 /** @returns null if the node has no metadata log: it is a broker, or a voter that has not received anything */
 export async function metadataSince(world: World, quorum: string): Promise<MetadataChanges | null> {
-  const folder = `${quorum}/log`;
-  const snapshots = new SnapshotFiles(world, folder);
+  const directory = `${quorum}/log`;
+  const snapshots = new SnapshotFiles(world, directory);
   const snapshot = await snapshots.newest();
   if (snapshot === null) return null;
   const loader = new SnapshotLoader();
@@ -105,8 +109,8 @@ export async function metadataSince(world: World, quorum: string): Promise<Metad
   const first = loader.finish();
   let image: ClusterImage = first;
   let index = snapshot.index;
-  for (const { name } of await world.disk.list(folder, (one) => /^\d{20}\.log$/.test(one))) {
-    const bytes = Buffer.from((await world.disk.readFile(`${folder}/${name}`)) ?? []);
+  for (const { name } of await world.disk.list(directory, (one) => /^\d{20}\.log$/.test(one))) {
+    const bytes = Buffer.from((await world.disk.readFile(`${directory}/${name}`)) ?? []);
     const head = decodeSegmentHead(bytes);
     for (const { entry } of head === null ? [] : recordsOf(bytes, head)) {
       if (entry.index !== index + 1) continue;

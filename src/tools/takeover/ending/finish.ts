@@ -4,13 +4,13 @@
  * impossible, and the command can resume after a crash.
  */
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
-import { isDeleted, parseFolderName } from "../../../broker/log/files/file-names.js";
+import { isDeleted, parsePartitionDirName } from "../../../broker/log/files/file-names.js";
 import { readSurvivor } from "../../../controller/raft/unsafe-recovery.js";
-import { OUR_FOLDER, ourFolderIn, type TakenOver } from "../../../node/taken-over.js";
+import { OUR_DIRECTORY, ourDirectoryIn, type TakenOver } from "../../../node/taken-over.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import type { Disk, DiskEntry } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
-import { readKafkaOwner } from "../logs/kafka-folder.js";
+import { readKafkaOwner } from "../logs/kafka-directory.js";
 import { decideLosses } from "../losses.js";
 import { writeRecord } from "../record.js";
 import { FIRST_TERM } from "../steps/found-quorum.js";
@@ -40,7 +40,7 @@ const IN_LOG =
 
 /** A `-stray` directory is kept, because Kafka set it aside for manual inspection. */
 const isLog = (name: string) =>
-  parseFolderName(name) !== null || isDeleted(name) || /\.[0-9a-f]{32}-future$/.test(name);
+  parsePartitionDirName(name) !== null || isDeleted(name) || /\.[0-9a-f]{32}-future$/.test(name);
 
 interface Listing {
   readonly path: string;
@@ -59,15 +59,15 @@ export function finishTakeover(world: World, source: Source, options: EndingOpti
       );
     const { record } = node;
     await checkComplete(world, node);
-    const folders = [...new Set(record.folders.map(({ from }) => from))];
+    const directories = [...new Set(record.folders.map(({ from }) => from))];
     const listings: Listing[] = [];
-    for (const from of record.state === "finished" ? [] : folders)
+    for (const from of record.state === "finished" ? [] : directories)
       listings.push(...(await listKafkas(disk, record, from)));
     const files = listings.flatMap((listing) => listing.files);
     const bytes = (isLinked: boolean) =>
       files.reduce((sum, file) => sum + ((file.isLinked ?? false) === isLinked ? file.bytes : 0), 0);
     const found: Finished = {
-      folders,
+      folders: directories,
       files: files.length,
       freedBytes: bytes(false),
       sharedBytes: bytes(true),
@@ -86,33 +86,33 @@ export function finishTakeover(world: World, source: Source, options: EndingOpti
     for (const [done, { path, files, unknown }] of listings.entries()) {
       options.onProgress?.({ step: "removing Kafka's files", done, all: listings.length });
       for (const { name } of files) await disk.unlink(`${path}/${name}`);
-      if (folders.includes(path) || unknown.length > 0) await disk.syncDirectory(path);
+      if (directories.includes(path) || unknown.length > 0) await disk.syncDirectory(path);
       else await disk.removeTree(path);
     }
-    for (const { from, into } of record.folders) if (into !== ourFolderIn(from)) await removeFence(disk, from);
+    for (const { from, into } of record.folders) if (into !== ourDirectoryIn(from)) await removeFence(disk, from);
     await writeRecord(disk, { ...record, state: "finished" });
     return { ...found, changed: true };
   });
 }
 
-export function removalLines({ folders, freedBytes, sharedBytes, warnings }: Finished): readonly string[] {
+export function removalLines({ folders: directories, freedBytes, sharedBytes, warnings }: Finished): readonly string[] {
   return [
-    `Kafka's files in ${folders.join(", ")} use ${sizeText(freedBytes + sharedBytes)}. Without them Kafka cannot be started again: removing them makes a rollback impossible for the whole cluster`,
+    `Kafka's files in ${directories.join(", ")} use ${sizeText(freedBytes + sharedBytes)}. Without them Kafka cannot be started again: removing them makes a rollback impossible for the whole cluster`,
     ...warnings,
   ];
 }
 
 /** Requires that the takeover has completed, and that the node has actually run in the new cluster. */
 async function checkComplete(world: World, { record }: TakenNode): Promise<void> {
-  const { state, folders } = record;
+  const { state, folders: directories } = record;
   if (state === "undoing")
     rejectTakeover("undoing", 'a rollback was started but has not completed: run "kontiki takeover undo" again');
   if (state === "begun" || state === "built")
     rejectTakeover("not-complete", 'the takeover is not complete: run "kontiki takeover" again on every node');
   if (state !== "done") return;
   let hasRun = false;
-  for (const { into } of folders) hasRun ||= await world.disk.exists(`${into}/boot-id`);
-  for (const { into } of folders) {
+  for (const { into } of directories) hasRun ||= await world.disk.exists(`${into}/boot-id`);
+  for (const { into } of directories) {
     const quorum = await readSurvivor(world, `${into}/quorum`);
     if (quorum !== null) hasRun = quorum.last.term > FIRST_TERM;
   }
@@ -141,7 +141,7 @@ async function listKafkas(disk: Disk, record: TakenOver, from: string): Promise<
       unknown: entries.filter((one) => !isKnown(one)).map(({ name }) => name),
     };
   };
-  const entries = await disk.list(from, (name) => name !== OUR_FOLDER && name !== "lost+found");
+  const entries = await disk.list(from, (name) => name !== OUR_DIRECTORY && name !== "lost+found");
   const logs = entries.filter(({ name, kind }) => kind === "directory" && isLog(name));
   const listings = [];
   for (const { name } of logs) listings.push(listing(`${from}/${name}`, await disk.list(`${from}/${name}`), IN_LOG));

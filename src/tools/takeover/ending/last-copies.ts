@@ -7,16 +7,16 @@
  *   lost.
  */
 import { decodeCheckpoint, LOG_STARTS, type OffsetCheckpoint } from "../../../broker/log/directory/checkpoint-file.js";
-import { decodePartitionMetadata, folderName, PARTITION_METADATA } from "../../../broker/log/files/file-names.js";
+import { decodePartitionMetadata, partitionDirName, PARTITION_METADATA } from "../../../broker/log/files/file-names.js";
 import { ClusterImage } from "../../../controller/metadata/cluster-image.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import { topicSetting, topicSettingValues } from "../../../controller/metadata/topic-settings.js";
 import { nodeId, type Uuid } from "../../../platform/base/ids.js";
-import { parentFolder } from "../../../platform/world/atomic-file.js";
+import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import type { World } from "../../../platform/world/world.js";
 import { readingOf, type Reading } from "../logs/read-batches.js";
-import { surveyFolder } from "../logs/survey-folder.js";
-import { verifyFolder } from "../logs/verify-folder.js";
+import { scanDirectory } from "../logs/scan-directory.js";
+import { verifyDirectory } from "../logs/verify-directory.js";
 import { lostRecords } from "../losses.js";
 import { FindingsBuilder } from "../plan/findings.js";
 import { lastCheckMs, overdueEnd } from "../plan/first-retention.js";
@@ -31,16 +31,16 @@ import { ANSWER_MS, type EndingOptions, type TakenNode } from "./taken-node.js";
 
 export async function lastCopies(world: World, node: TakenNode, options: EndingOptions): Promise<FindingsBuilder> {
   const check = new LogCheck(world, node, options);
-  for (const folder of new Map(node.record.folders.map((one) => [one.from, one])).values()) {
-    const { from } = folder;
-    const hasRun = await hasRunOn(world.disk, folder);
+  for (const directory of new Map(node.record.folders.map((one) => [one.from, one])).values()) {
+    const { from } = directory;
+    const hasRun = await hasRunOn(world.disk, directory);
     if (hasRun)
       check.findings.note(
         `Kafka has run on ${from} since the takeover: all records written to Kafka since then will be lost`,
       );
-    for (const { topic, problems } of await verifyFolder(world, from, options.onProgress))
+    for (const { topic, problems } of await verifyDirectory(world, from, options.onProgress))
       for (const detail of problems) check.findings.lose({ cause: "corrupt-log", subject: topic, detail });
-    const { survey } = await surveyFolder(world, from, options.onProgress, { depth: "quick" });
+    const { survey } = await scanDirectory(world, from, options.onProgress, { depth: "quick" });
     const stoppedMs = Math.min(node.record.atMs, survey.activeMs ?? Infinity);
     for (const [done, log] of survey.logs.entries()) {
       options.onProgress?.({ step: `comparing ${from}`, done, all: survey.logs.length });
@@ -71,20 +71,20 @@ class LogCheck {
     private readonly options: EndingOptions,
   ) {
     this.#reading = readingOf(world.disk);
-    this.#ends = new Map(node.ends.map((end) => [folderName(end.topic, end.partition), end]));
+    this.#ends = new Map(node.ends.map((end) => [partitionDirName(end.topic, end.partition), end]));
   }
 
   async run(log: LogSurvey, { from, stoppedMs, hasRun }: KafkaDirectory): Promise<void> {
     const { record } = this.node;
-    const name = folderName(log.topic, log.partition);
+    const name = partitionDirName(log.topic, log.partition);
     const stored = this.#ends.get(name);
     const id = log.topicId ?? stored?.topicId ?? derivedTopicId(record.clusterId, log.topic);
     const taken = stored?.topicId === id ? stored : null;
     const written = log.end - (taken?.end ?? (hasRun ? log.start : log.end));
     if (written > 0) this.findings.lose(lostRecords("kafka-ran", log, written));
 
-    const folder = await this.#replica(name, id);
-    if (folder === null) return this.#explainAbsence(log, id, taken !== null);
+    const directory = await this.#replica(name, id);
+    if (directory === null) return this.#explainAbsence(log, id, taken !== null);
     // A replica that could not lead may have an uncommitted tail, which Kafka would have truncated too.
     const committed = (taken?.isInSync ?? record.isAlone) === true ? log.end : (log.highWatermark ?? log.end);
     const served = {
@@ -92,13 +92,16 @@ class LogCheck {
       start: Math.max(log.start, taken?.start ?? 0),
       end: Math.min(committed, log.end - written),
     };
-    const visible = { ...served, start: Math.max(served.start, await this.#logStart(parentFolder(folder), name)) };
-    const { start, missing } = await compareLog(this.#reading, visible, folder);
+    const visible = {
+      ...served,
+      start: Math.max(served.start, await this.#logStart(parentDirectory(directory), name)),
+    };
+    const { start, missing } = await compareLog(this.#reading, visible, directory);
     if (missing > 0) this.findings.lose(lostRecords("records-missing", log, missing));
     else if (
       taken === null &&
       start < served.end &&
-      (await hasOtherBatch(this.#reading, `${from}/${name}`, folder, served.end - 1))
+      (await hasOtherBatch(this.#reading, `${from}/${name}`, directory, served.end - 1))
     )
       this.findings.lose(lostRecords("records-missing", log, served.end - start));
     if (start === served.start) return;
@@ -117,7 +120,7 @@ class LogCheck {
     if (replicas?.includes(nodeId(this.node.record.nodeId)) === true)
       return findings.lose(lostRecords("records-missing", log, offsets));
     const what = replicas === undefined ? "deleted since the takeover" : "assigned to other brokers";
-    findings.noteFor(folderName(log.topic, log.partition), (names) => `${what}: ${names}`);
+    findings.noteFor(partitionDirName(log.topic, log.partition), (names) => `${what}: ${names}`);
   }
 
   /** Considers only static retention settings, because a dynamic one came from Kafka or was changed deliberately. */
@@ -148,9 +151,9 @@ class LogCheck {
   }
 
   async #replica(name: string, id: Uuid): Promise<string | null> {
-    for (const folder of [...this.node.record.folders.map(({ into }) => into), ...this.node.added]) {
-      const bytes = await this.world.disk.readFile(`${folder}/${name}/${PARTITION_METADATA}`);
-      if (bytes !== null && decodePartitionMetadata(bytes) === id) return `${folder}/${name}`;
+    for (const directory of [...this.node.record.folders.map(({ into }) => into), ...this.node.added]) {
+      const bytes = await this.world.disk.readFile(`${directory}/${name}/${PARTITION_METADATA}`);
+      if (bytes !== null && decodePartitionMetadata(bytes) === id) return `${directory}/${name}`;
     }
     return null;
   }

@@ -4,26 +4,26 @@
  * that the takeover saved.
  */
 import { encodeCheckpoint, LOG_STARTS } from "../../../broker/log/directory/checkpoint-file.js";
-import { folderName } from "../../../broker/log/files/file-names.js";
+import { partitionDirName } from "../../../broker/log/files/file-names.js";
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { Disk } from "../../../platform/world/disk.js";
-import { readKafkaCheckpoints } from "../logs/kafka-folder.js";
+import { readKafkaCheckpoints } from "../logs/kafka-directory.js";
 import type { LogEnd } from "../stored.js";
-import type { FolderSurvey } from "../types.js";
+import type { DirectorySurvey } from "../types.js";
 
 /** The log start offsets at the takeover, by partition, for the logs that start earlier now. */
-export function lostStarts({ logs }: FolderSurvey, ends: readonly LogEnd[]): ReadonlyMap<string, number> {
-  const found = new Map(logs.map((log) => [folderName(log.topic, log.partition), log]));
+export function lostStarts({ logs }: DirectorySurvey, ends: readonly LogEnd[]): ReadonlyMap<string, number> {
+  const found = new Map(logs.map((log) => [partitionDirName(log.topic, log.partition), log]));
   const lost = new Map<string, number>();
   for (const { topic, topicId, partition, start } of ends) {
-    const log = found.get(folderName(topic, partition));
+    const log = found.get(partitionDirName(topic, partition));
     if (log !== undefined && (log.topicId ?? topicId) === topicId && log.start < start && start <= log.end)
-      lost.set(folderName(topic, partition), start);
+      lost.set(partitionDirName(topic, partition), start);
   }
   return lost;
 }
 
-export async function restoreStarts(disk: Disk, survey: FolderSurvey, ends: readonly LogEnd[]): Promise<void> {
+export async function restoreStarts(disk: Disk, survey: DirectorySurvey, ends: readonly LogEnd[]): Promise<void> {
   const lost = lostStarts(survey, ends);
   if (lost.size === 0) return disk.syncDirectory(survey.path); // an undo that was killed may have just renamed the file
   const { starts } = await readKafkaCheckpoints(disk, survey.path);

@@ -5,7 +5,7 @@ import { COMPACTED, EPOCH_CHECKPOINT } from "../../../broker/log/files/file-name
 import { LeaderEpochCache } from "../../../broker/log/leader-epoch-cache.js";
 import { DiskFault } from "../../../platform/world/disk.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
-import { listLog } from "../logs/kafka-folder.js";
+import { listLog } from "../logs/kafka-directory.js";
 import { readBatches, type Reading } from "../logs/read-batches.js";
 import { filesOf } from "../logs/segment-files.js";
 import { readText } from "../record.js";
@@ -22,10 +22,10 @@ export interface Comparison {
 }
 
 /** @param kafka only its offsets from `start` to `end` are compared */
-export async function compareLog(reading: Reading, kafka: LogSurvey, folder: string): Promise<Comparison> {
+export async function compareLog(reading: Reading, kafka: LogSurvey, directory: string): Promise<Comparison> {
   for (let attempt = 1; ; attempt++) {
     try {
-      const comparison = await compareOnce(reading, kafka, folder);
+      const comparison = await compareOnce(reading, kafka, directory);
       if (comparison.missing === 0 || attempt === ATTEMPTS) return comparison;
     } catch (error) {
       if (!(error instanceof DiskFault && error.code === "missing") || attempt === ATTEMPTS) throw error;
@@ -33,12 +33,12 @@ export async function compareLog(reading: Reading, kafka: LogSurvey, folder: str
   }
 }
 
-async function compareOnce(reading: Reading, kafka: LogSurvey, folder: string): Promise<Comparison> {
+async function compareOnce(reading: Reading, kafka: LogSurvey, directory: string): Promise<Comparison> {
   const { disk } = reading;
-  const files = filesOf(folder, await listLog(disk, folder), "log");
+  const files = filesOf(directory, await listLog(disk, directory), "log");
   const start = Math.max(kafka.start, files[0]?.base ?? 0);
-  const compactedTo = Number(await readText(disk, `${folder}/${COMPACTED}`)) || 0;
-  const epochs = LeaderEpochCache.decode((await disk.readFile(`${folder}/${EPOCH_CHECKPOINT}`)) ?? Buffer.of());
+  const compactedTo = Number(await readText(disk, `${directory}/${COMPACTED}`)) || 0;
+  const epochs = LeaderEpochCache.decode((await disk.readFile(`${directory}/${EPOCH_CHECKPOINT}`)) ?? Buffer.of());
   let reusedFrom = epochs?.entries.find(({ epoch }) => epoch > kafka.highestEpoch)?.start ?? Infinity;
 
   let [position, missing] = [start, 0];
@@ -75,8 +75,10 @@ export async function hasOtherBatch(reading: Reading, kafkas: string, ours: stri
     if (lastOffset >= offset) checksums.add(crc);
     return lastOffset < offset;
   };
-  for (const folder of [kafkas, ours]) {
-    const file = filesOf(folder, await listLog(reading.disk, folder), "log").findLast(({ base }) => base <= offset);
+  for (const directory of [kafkas, ours]) {
+    const file = filesOf(directory, await listLog(reading.disk, directory), "log").findLast(
+      ({ base }) => base <= offset,
+    );
     if (file !== undefined) await readBatches(reading, file, { checksums: false, visit });
   }
   return checksums.size > 1;

@@ -2,8 +2,8 @@
 import type { NodeConfig } from "../../../node/config.js";
 import type { SettingsSource } from "../../../node/load-settings.js";
 import {
-  foldersIn,
-  ourFolderIn,
+  directoriesIn,
+  ourDirectoryIn,
   parseTakenOver,
   relocated,
   TAKEOVER_FILE,
@@ -42,17 +42,17 @@ export interface TakenNode {
 
 /** @returns null if no takeover record exists @throws TakeoverRejected if the settings omit a migrated directory */
 async function findNode(disk: Disk, source: Source): Promise<TakenNode | null> {
-  const { data, metadata } = foldersIn(source.read().values, source.environment);
+  const { data, metadata } = directoriesIn(source.read().values, source.environment);
   const paths = [...new Set(metadata === null ? data : [...data, metadata])];
   const present = new Set<string>();
-  for (const path of paths.flatMap((one) => [one, ourFolderIn(one)])) if (await disk.exists(path)) present.add(path);
-  for (const folder of present) {
-    const text = await readText(disk, `${folder}/${TAKEOVER_FILE}`);
+  for (const path of paths.flatMap((one) => [one, ourDirectoryIn(one)])) if (await disk.exists(path)) present.add(path);
+  for (const directory of present) {
+    const text = await readText(disk, `${directory}/${TAKEOVER_FILE}`);
     if (text === null) continue;
-    const stored = parseTakenOver(text, `${folder}/${TAKEOVER_FILE}`);
+    const stored = parseTakenOver(text, `${directory}/${TAKEOVER_FILE}`);
     const record = relocated(stored, paths, (path) => present.has(path));
     if (record.folders.length === 0 || (record.folders.length < stored.folders.length && stored.state !== "undoing")) {
-      const all = stored.folders.map(({ from, into }) => (into === ourFolderIn(from) ? from : into)).join(", ");
+      const all = stored.folders.map(({ from, into }) => (into === ourDirectoryIn(from) ? from : into)).join(", ");
       rejectTakeover(
         "folder-missing",
         `the settings do not include all directories of the takeover: list ${all} in log.dirs again`,
@@ -79,7 +79,7 @@ export async function withNode<T>(
   if (before === null) return work(null);
   const locks: DiskLock[] = [];
   try {
-    for (const into of new Set(before.record.folders.map((folder) => folder.into))) {
+    for (const into of new Set(before.record.folders.map((directory) => directory.into))) {
       if (!(await disk.exists(into))) continue;
       const lock = await disk.lock(`${into}/${ENDING_LOCK}`);
       locks.push(

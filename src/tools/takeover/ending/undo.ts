@@ -9,22 +9,22 @@
  * 5. Delete the emptied directories.
  */
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
-import { folderName } from "../../../broker/log/files/file-names.js";
-import { ourFolderIn, parseTakenOver, TAKEOVER_FILE, type TakenOver } from "../../../node/taken-over.js";
+import { partitionDirName } from "../../../broker/log/files/file-names.js";
+import { ourDirectoryIn, parseTakenOver, TAKEOVER_FILE, type TakenOver } from "../../../node/taken-over.js";
 import { nodeId } from "../../../platform/base/ids.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import type { Disk, DiskLock } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { readKraft } from "../kraft/read-kraft.js";
-import { METADATA_FOLDER } from "../logs/kafka-folder.js";
-import { surveyFolder } from "../logs/survey-folder.js";
-import { allFolders, hasRunOn, readText, writeRecord } from "../record.js";
+import { METADATA_DIRECTORY } from "../logs/kafka-directory.js";
+import { scanDirectory } from "../logs/scan-directory.js";
+import { allDirectories, hasRunOn, readText, writeRecord } from "../record.js";
 import { placesOf } from "../settings/places.js";
 import { rejectTakeover } from "../steps/rejections.js";
 import { imageOf, Lookout } from "../steps/running-cluster.js";
 import type { LogEnd } from "../stored.js";
-import type { FolderSurvey } from "../types.js";
+import type { DirectorySurvey } from "../types.js";
 import { metadataSince, writtenSince } from "./changes-since.js";
 import { lostStarts, restoreStarts } from "./log-starts.js";
 import { type Loss, lossLines } from "./loss-lines.js";
@@ -46,23 +46,23 @@ export async function undoTakeover(world: World, source: Source, options: Ending
   const { disk } = world;
   const undone = await withNode(disk, source, async (node) => {
     if (node === null) return null;
-    const { state, origin, folders } = node.record;
+    const { state, origin, folders: directories } = node.record;
     if (state === "finishing" || state === "finished")
       rejectTakeover(
         "finished",
         'rollback is not possible: Kafka\'s files were removed by "kontiki takeover finish", or this node never had any',
       );
-    const locks = await lockFolders(disk, node);
+    const locks = await lockDirectories(disk, node);
     try {
       if (state !== "undoing") await checkClusterStopped(world, node.record, options);
       const surveys = state === "undoing" ? [] : await surveyKafkas(world, node.record, options);
       const loss = state === "undoing" ? null : await lossOf(world, node, surveys);
-      const result = { folders: folders.map(({ from }) => from), loss, origin, changed: options.ask !== null };
+      const result = { folders: directories.map(({ from }) => from), loss, origin, changed: options.ask !== null };
       if (options.ask === null) return { result, emptied: [] };
       if (loss !== null) await confirm(options.ask, lossLines(loss));
       for (const survey of surveys) await restoreStarts(disk, survey, node.ends);
       await removeOurs(disk, node.record);
-      return { result, emptied: folders };
+      return { result, emptied: directories };
     } finally {
       for (const lock of locks) await lock.release();
     }
@@ -96,24 +96,28 @@ async function checkClusterStopped(world: World, record: TakenOver, options: End
   );
 }
 
-async function surveyKafkas(world: World, record: TakenOver, options: EndingOptions): Promise<readonly FolderSurvey[]> {
+async function surveyKafkas(
+  world: World,
+  record: TakenOver,
+  options: EndingOptions,
+): Promise<readonly DirectorySurvey[]> {
   const surveys = [];
   for (const { from } of record.folders.filter(({ wasEmpty }) => wasEmpty !== true))
-    surveys.push((await surveyFolder(world, from, options.onProgress, { depth: "quick" })).survey);
+    surveys.push((await scanDirectory(world, from, options.onProgress, { depth: "quick" })).survey);
   return surveys;
 }
 
 /** Acquires the locks that a running node or takeover would hold. */
-async function lockFolders(disk: Disk, { record, added }: TakenNode): Promise<readonly DiskLock[]> {
+async function lockDirectories(disk: Disk, { record, added }: TakenNode): Promise<readonly DiskLock[]> {
   const locks: DiskLock[] = [];
   const ours = [...new Set([...record.folders.map(({ into }) => into), ...added])];
-  for (const folder of ours.flatMap((path) => [path, `${path}/quorum`])) {
-    if (!(await disk.exists(folder))) continue;
-    const lock = await disk.lock(`${folder}/.lock`);
+  for (const directory of ours.flatMap((path) => [path, `${path}/quorum`])) {
+    if (!(await disk.exists(directory))) continue;
+    const lock = await disk.lock(`${directory}/.lock`);
     if (lock !== null) locks.push(lock);
     else {
       for (const held of locks) await held.release();
-      rejectTakeover("in-use", `a node or a takeover is running on ${folder}: stop it first. Nothing was changed`);
+      rejectTakeover("in-use", `a node or a takeover is running on ${directory}: stop it first. Nothing was changed`);
     }
   }
   return locks;
@@ -122,7 +126,7 @@ async function lockFolders(disk: Disk, { record, added }: TakenNode): Promise<re
 async function lossOf(
   world: World,
   { record, ends, added }: TakenNode,
-  surveys: readonly FolderSurvey[],
+  surveys: readonly DirectorySurvey[],
 ): Promise<Loss> {
   const { disk } = world;
   const ours = [...new Set(record.folders.map(({ into }) => into))];
@@ -145,9 +149,10 @@ async function lossOf(
     );
   const hasRun = record.state === "done";
   let metadata = null;
-  for (const folder of hasRun ? [...ours, ...added] : []) metadata ??= await metadataSince(world, `${folder}/quorum`);
+  for (const directory of hasRun ? [...ours, ...added] : [])
+    metadata ??= await metadataSince(world, `${directory}/quorum`);
   const used = [];
-  for (const folder of added) if (await disk.exists(`${folder}/${META_PROPERTIES}`)) used.push(folder);
+  for (const directory of added) if (await disk.exists(`${directory}/${META_PROPERTIES}`)) used.push(directory);
   const written = hasRun ? await writtenSince(disk, [...ours, ...used], ends) : { topics: {}, isExact: true };
   const { nodeId, atMs, isAlone = false } = record;
   const restoredStarts = surveys.flatMap((survey) => [...lostStarts(survey, ends).keys()]);
@@ -157,61 +162,63 @@ async function lossOf(
 /** @returns a description of the missing data, or null if Kafka's files still contain all migrated data */
 async function faultInKafkas(
   world: World,
-  { folders, origin }: TakenOver,
+  { folders: directories, origin }: TakenOver,
   ends: readonly LogEnd[],
-  surveys: readonly FolderSurvey[],
+  surveys: readonly DirectorySurvey[],
 ): Promise<string | null> {
   const { disk } = world;
   const logs = new Map(
-    surveys.flatMap((survey) => survey.logs).map((log) => [folderName(log.topic, log.partition), log]),
+    surveys.flatMap((survey) => survey.logs).map((log) => [partitionDirName(log.topic, log.partition), log]),
   );
   let hasRunSince = false;
-  const kafkas = folders.filter(({ wasEmpty }) => wasEmpty !== true);
+  const kafkas = directories.filter(({ wasEmpty }) => wasEmpty !== true);
   let hasMetadata = origin !== "kraft" || kafkas.length === 0;
-  for (const folder of kafkas) {
-    const { from } = folder;
+  for (const directory of kafkas) {
+    const { from } = directory;
     if (!(await disk.exists(`${from}/${META_PROPERTIES}`))) return `${from}/${META_PROPERTIES} is missing`;
-    hasRunSince ||= await hasRunOn(disk, folder);
-    if (origin === "kraft" && (await disk.exists(`${from}/${METADATA_FOLDER}`)))
+    hasRunSince ||= await hasRunOn(disk, directory);
+    if (origin === "kraft" && (await disk.exists(`${from}/${METADATA_DIRECTORY}`)))
       hasMetadata = (await readKraft(world, from)).rank[0] >= 0;
   }
-  if (!hasMetadata) return `${METADATA_FOLDER} is missing or corrupt`;
+  if (!hasMetadata) return `${METADATA_DIRECTORY} is missing or corrupt`;
   const isWhole = ({ topic, partition, end, bytes }: LogEnd) => {
-    const log = logs.get(folderName(topic, partition));
+    const log = logs.get(partitionDirName(topic, partition));
     // If Kafka has run since the takeover, it may have deleted records legitimately.
     return hasRunSince || (log !== undefined && log.end >= end && log.bytes >= bytes);
   };
-  const broken = ends.filter((log) => !isWhole(log)).map(({ topic, partition }) => folderName(topic, partition));
+  const broken = ends.filter((log) => !isWhole(log)).map(({ topic, partition }) => partitionDirName(topic, partition));
   return broken.length === 0 ? null : `records are missing in ${someNames(broken)}`;
 }
 
 /** The bookkeeping files that an otherwise empty Kontiki directory may contain. */
 const isFrame = (name: string) => /^(\.lock(\..*)?|takeover\.json(\.tmp)?|lost\+found)$/.test(name);
 
-const isEmpty = async (disk: Disk, folder: string) => (await disk.list(folder, (name) => !isFrame(name))).length === 0;
+const isEmpty = async (disk: Disk, directory: string) =>
+  (await disk.list(directory, (name) => !isFrame(name))).length === 0;
 
 async function removeOurs(disk: Disk, record: TakenOver): Promise<void> {
-  const folders = [];
-  for (const folder of record.folders) if (await disk.exists(`${folder.into}/${TAKEOVER_FILE}`)) folders.push(folder);
-  await writeRecord(disk, { ...record, state: "undoing" }, folders);
-  for (const { into } of folders.toReversed()) {
+  const directories = [];
+  for (const directory of record.folders)
+    if (await disk.exists(`${directory.into}/${TAKEOVER_FILE}`)) directories.push(directory);
+  await writeRecord(disk, { ...record, state: "undoing" }, directories);
+  for (const { into } of directories.toReversed()) {
     for (const { name, kind } of await disk.list(into, (name) => !isFrame(name)))
       await (kind === "directory" ? disk.removeTree(`${into}/${name}`) : disk.unlink(`${into}/${name}`));
     await disk.syncDirectory(into);
   }
-  for (const { from, into } of record.folders) if (into !== ourFolderIn(from)) await removeFence(disk, from);
+  for (const { from, into } of record.folders) if (into !== ourDirectoryIn(from)) await removeFence(disk, from);
   for (const { into } of record.folders.toReversed())
     if (await disk.exists(into)) await unlinkDurably(disk, `${into}/${TAKEOVER_FILE}`);
 }
 
 /** Deletes the `kontiki` directory if it is empty. Always fsyncs the parent, in case a killed process deleted it. */
 export async function removeFence(disk: Disk, from: string): Promise<void> {
-  if (await isEmpty(disk, ourFolderIn(from))) await disk.removeTree(ourFolderIn(from));
+  if (await isEmpty(disk, ourDirectoryIn(from))) await disk.removeTree(ourDirectoryIn(from));
   await syncIfThere(disk, from);
 }
 
-async function syncIfThere(disk: Disk, folder: string): Promise<void> {
-  if (await disk.exists(folder)) await disk.syncDirectory(folder);
+async function syncIfThere(disk: Disk, directory: string): Promise<void> {
+  if (await disk.exists(directory)) await disk.syncDirectory(directory);
 }
 
 /**
@@ -219,15 +226,15 @@ async function syncIfThere(disk: Disk, folder: string): Promise<void> {
  * record, or an undo after deleting its last.
  */
 async function withoutRecord(disk: Disk, source: Source, { ask }: EndingOptions): Promise<Undone> {
-  const folders = [];
-  const places = allFolders(await placesOf(disk, source.read().values, source.environment, null));
+  const directories = [];
+  const places = allDirectories(await placesOf(disk, source.read().values, source.environment, null));
   if (!(await Promise.all(places.map(({ from }) => disk.exists(from)))).includes(true))
     rejectTakeover(
       "no-data",
       `directory ${someNames(places.map(({ from }) => from))} does not exist: check --config and log.dirs`,
     );
   for (const { from } of places) {
-    const fence = ourFolderIn(from);
+    const fence = ourDirectoryIn(from);
     if (!(await disk.exists(fence))) continue;
     if (!(await isEmpty(disk, fence)))
       rejectTakeover(
@@ -236,11 +243,11 @@ async function withoutRecord(disk: Disk, source: Source, { ask }: EndingOptions)
       );
     const lock = await disk.lock(`${fence}/.lock`);
     await (lock ?? rejectTakeover("in-use", `a takeover is running on ${fence}: stop it first`)).release();
-    folders.push(from);
+    directories.push(from);
   }
   for (const { from, into } of ask === null ? [] : places) {
     await syncIfThere(disk, into);
     await removeFence(disk, from);
   }
-  return { folders, loss: null, origin: null, changed: ask !== null && folders.length > 0 };
+  return { folders: directories, loss: null, origin: null, changed: ask !== null && directories.length > 0 };
 }

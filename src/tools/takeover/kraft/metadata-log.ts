@@ -22,10 +22,10 @@ export interface Replayed extends Snapshot, LogEnd {
   readonly notes: readonly string[];
 }
 
-/** @param names the files in `folder` @param snapshot its state is modified in place @throws Unreadable */
+/** @param names the files in `directory` @param snapshot its state is modified in place @throws Unreadable */
 export async function replayLog(
   disk: Disk,
-  folder: string,
+  directory: string,
   names: readonly string[],
   snapshot: Snapshot & LogEnd,
 ): Promise<Replayed> {
@@ -38,10 +38,10 @@ export async function replayLog(
     const name = `${String(base).padStart(20, "0")}.log`;
     if (base > replay.next) throw gap(Math.max(replay.next, snapshot.end), base);
     if (base < replay.next) throw damaged(`${name} overlaps the segment before it`);
-    const tornBytes = await replaySegment(disk, folder, name, replay);
+    const tornBytes = await replaySegment(disk, directory, name, replay);
     // A truncated earlier segment is detected as a gap before the next segment.
     if (tornBytes > 0 && base === bases.at(-1))
-      notes.push(`${folder}/${name} ends in ${counted(tornBytes, "byte")} of an unfinished write, which is ignored`);
+      notes.push(`${directory}/${name} ends in ${counted(tornBytes, "byte")} of an unfinished write, which is ignored`);
   }
   // Kafka names a producer snapshot after the log end offset at a shutdown or roll, and deletes it on truncation.
   const reached = basesOf(names, "snapshot").at(-1) ?? 0;
@@ -57,8 +57,8 @@ function basesOf(names: readonly string[], suffix: string): readonly number[] {
 }
 
 /** @returns the number of trailing bytes that are not a valid batch */
-async function replaySegment(disk: Disk, folder: string, name: string, replay: Replay): Promise<number> {
-  const file = disk.open(`${folder}/${name}`, { readOnly: true });
+async function replaySegment(disk: Disk, directory: string, name: string, replay: Replay): Promise<number> {
+  const file = disk.open(`${directory}/${name}`, { readOnly: true });
   try {
     const to = file.size();
     for (let from = 0; ;) {

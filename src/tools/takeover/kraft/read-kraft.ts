@@ -13,7 +13,7 @@ import type { World } from "../../../platform/world/world.js";
 import { CodecError } from "../../../protocol/records/codec-support.js";
 import { RecordFault } from "../../../protocol/records/record.js";
 import { ProtocolError } from "../../../protocol/wire/schema.js";
-import { METADATA_FOLDER } from "../logs/kafka-folder.js";
+import { METADATA_DIRECTORY } from "../logs/kafka-directory.js";
 import type { KafkaCluster, Rejection, Voter } from "../types.js";
 import { describeState } from "./describe-state.js";
 import { KraftState } from "./kraft-state.js";
@@ -28,19 +28,19 @@ const ATTEMPTS = 3;
 
 /**
  * If the metadata cannot be read completely, returns one rejection, no topics, and the rank [-1, -1n].
- * @param folder Kafka's `metadata.log.dir`, or the first of its `log.dirs`
+ * @param directory Kafka's `metadata.log.dir`, or the first of its `log.dirs`
  * @param listener selects each voter's endpoint; the fallback is the voter's first endpoint
  */
 export async function readKraft(
   { disk }: Pick<World, "disk">,
-  folder: string,
+  directory: string,
   listener: string | null = null,
 ): Promise<KafkaCluster> {
   let clusterId = "";
   for (let attempt = 1; ; attempt++) {
     try {
-      clusterId = await clusterIdOf(disk, folder);
-      const { state, voters, epoch, end, notes } = await replayFolder(disk, folder);
+      clusterId = await clusterIdOf(disk, directory);
+      const { state, voters, epoch, end, notes } = await replayDirectory(disk, directory);
       const described = describeState(state);
       return {
         ...described,
@@ -53,7 +53,7 @@ export async function readKraft(
     } catch (error) {
       if (error instanceof DiskFault && error.code === "missing" && attempt < ATTEMPTS) continue;
       const { code, message } = rejectionOf(error);
-      const rejection = { code, message: `Kafka's metadata in ${folder}/${METADATA_FOLDER} ${message}` };
+      const rejection = { code, message: `Kafka's metadata in ${directory}/${METADATA_DIRECTORY} ${message}` };
       const nothing = describeState(new KraftState());
       return { ...nothing, origin: "kraft", clusterId, rank: [-1, -1n], voters: [], refusals: [rejection] };
     }
@@ -78,15 +78,15 @@ function missing(what: string): Unreadable {
   );
 }
 
-async function clusterIdOf(disk: Disk, folder: string): Promise<string> {
-  const bytes = await disk.readFile(`${folder}/${META_PROPERTIES}`);
+async function clusterIdOf(disk: Disk, directory: string): Promise<string> {
+  const bytes = await disk.readFile(`${directory}/${META_PROPERTIES}`);
   const id = bytes === null ? undefined : metaValues(Buffer.from(bytes).toString("utf8")).get("cluster.id");
   if (id === undefined || id === "") throw missing(`the parent directory has no ${META_PROPERTIES} with a cluster.id`);
   return id;
 }
 
-async function replayFolder(disk: Disk, folder: string): Promise<Replayed> {
-  const path = `${folder}/${METADATA_FOLDER}`;
+async function replayDirectory(disk: Disk, directory: string): Promise<Replayed> {
+  const path = `${directory}/${METADATA_DIRECTORY}`;
   const names = (await disk.list(path)).map(({ name }) => name);
   const snapshots = snapshotsAmong(names);
   if (snapshots.length === 0 && !names.some((name) => name.endsWith(".log")))
@@ -104,7 +104,7 @@ async function replayFolder(disk: Disk, folder: string): Promise<Replayed> {
     ...replayed.notes,
   ];
   if (!replayed.state.isEmpty) return { ...replayed, notes };
-  const state = snapshot.state.isEmpty ? await bootstrapState(disk, folder) : snapshot.state;
+  const state = snapshot.state.isEmpty ? await bootstrapState(disk, directory) : snapshot.state;
   return {
     ...replayed,
     state,
@@ -125,9 +125,9 @@ async function newestWhole<Named extends LogEnd & { readonly name: string }>(
 }
 
 /** Before Kafka 4.4, the initial feature levels and users are stored in `bootstrap.checkpoint`. */
-async function bootstrapState(disk: Disk, folder: string): Promise<KraftState> {
-  if (!(await disk.exists(`${folder}/${BOOTSTRAP}`))) return new KraftState();
-  const whole = await readSnapshot(disk, `${folder}/${BOOTSTRAP}`);
+async function bootstrapState(disk: Disk, directory: string): Promise<KraftState> {
+  if (!(await disk.exists(`${directory}/${BOOTSTRAP}`))) return new KraftState();
+  const whole = await readSnapshot(disk, `${directory}/${BOOTSTRAP}`);
   if (whole === null) throw damaged(`its log is empty, and ${BOOTSTRAP} is incomplete`);
   return whole.state;
 }

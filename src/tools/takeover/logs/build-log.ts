@@ -31,7 +31,7 @@ export interface Building extends Reading {
 export interface PlannedLog {
   readonly log: FoundLog;
   readonly topic: PlannedTopic;
-  readonly folder: string;
+  readonly directory: string;
   /** Segments up to this offset are linked. */
   readonly committed: number;
   readonly markers: readonly PlannedMarker[];
@@ -40,19 +40,19 @@ export interface PlannedLog {
 /** @returns the files that have to be synced */
 export async function buildLog(
   building: Building,
-  { log, topic, folder, committed, markers }: PlannedLog,
+  { log, topic, directory, committed, markers }: PlannedLog,
 ): Promise<readonly string[]> {
   const { disk } = building;
   const written: string[] = [];
   const write = (name: string, bytes: Uint8Array) => {
-    writeSmallFile(disk, `${folder}/${name}`, bytes);
-    written.push(`${folder}/${name}`);
+    writeSmallFile(disk, `${directory}/${name}`, bytes);
+    written.push(`${directory}/${name}`);
   };
-  await disk.makeDirectory(folder);
+  await disk.makeDirectory(directory);
   write(PARTITION_METADATA, encodePartitionMetadata(topic.id));
   for (const segment of log.segments) {
     const { base, file } = segment;
-    const path = `${folder}/${segmentName(base, "log")}`;
+    const path = `${directory}/${segmentName(base, "log")}`;
     const isLinked = mayLink(segment, committed) && (await disk.link?.(file.path, path)) === true;
     if (!isLinked) await copySegment(building, segment, path);
     written.push(path); // Kafka may not have fsynced the segment

@@ -1,6 +1,6 @@
 /** Finds the producer epoch in which each open transaction began. Producer snapshots have only the latest epoch. */
 import { groupBy } from "../../../platform/base/group-by.js";
-import { parentFolder } from "../../../platform/world/atomic-file.js";
+import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import type { OpenTransaction } from "../types.js";
 import { KafkaIndexes } from "./kafka-indexes.js";
@@ -32,7 +32,7 @@ async function headersAt(
     if (wanted.delete(header.baseOffset)) headers.push(header);
     return wanted.size > 0;
   };
-  const indexes = KafkaIndexes.open(reading.disk, parentFolder(file.path), file.base);
+  const indexes = KafkaIndexes.open(reading.disk, parentDirectory(file.path), file.base);
   const hint = (await indexes?.positionBefore(offsets[0] ?? 0).finally(() => indexes.close())) ?? 0;
   if (hint > 0) await readBatches(reading, { path: file.path, bytes, sparseFrom: hint }, { checksums: false, visit });
   // The index has no checksum, and can be incomplete after a crash.

@@ -3,16 +3,16 @@ import { segmentName } from "../../../broker/log/files/file-names.js";
 import { OFFSET_ENTRY_BYTES } from "../../../broker/log/read/offset-index.js";
 import type { OffsetEntry } from "../../../broker/log/read/paged-index.js";
 import { TIME_ENTRY_BYTES, type TimeEntry } from "../../../broker/log/read/time-index.js";
-import { parentFolder } from "../../../platform/world/atomic-file.js";
+import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
 import type { SegmentFile } from "./segment-files.js";
 import type { IndexBytes } from "./segment-indexes.js";
 
 export class KafkaIndexes {
   /** Null if a file is missing, cannot be opened, or ends within an entry. */
-  static open(disk: Disk, folder: string, base: number): KafkaIndexes | null {
-    const offsets = openIndex(disk, `${folder}/${segmentName(base, "index")}`, OFFSET_ENTRY_BYTES);
-    const times = openIndex(disk, `${folder}/${segmentName(base, "timeindex")}`, TIME_ENTRY_BYTES);
+  static open(disk: Disk, directory: string, base: number): KafkaIndexes | null {
+    const offsets = openIndex(disk, `${directory}/${segmentName(base, "index")}`, OFFSET_ENTRY_BYTES);
+    const times = openIndex(disk, `${directory}/${segmentName(base, "timeindex")}`, TIME_ENTRY_BYTES);
     if (offsets !== null && times !== null) return new KafkaIndexes(base, offsets, times);
     offsets?.close();
     times?.close();
@@ -80,7 +80,7 @@ function openIndex(disk: Disk, path: string, entryBytes: number): DiskFile | nul
 /** Kafka's indexes with offsets relative to `base`. They are not linked, because a node changes indexes in place. */
 export async function copyOfIndexes(disk: Disk, file: SegmentFile, base: number): Promise<IndexBytes | null> {
   const read = async (suffix: string, entryBytes: number, offsetAt: number) => {
-    const found = await disk.readFile(`${parentFolder(file.path)}/${segmentName(file.base, suffix)}`);
+    const found = await disk.readFile(`${parentDirectory(file.path)}/${segmentName(file.base, suffix)}`);
     if (found === null || base === file.base) return found;
     const bytes = Buffer.from(found);
     for (let at = offsetAt; at + 4 <= bytes.length; at += entryBytes)

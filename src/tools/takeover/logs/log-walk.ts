@@ -67,7 +67,7 @@ export interface Walking extends Reading, SurveyOptions {
 
 export interface WalkedLog {
   readonly topic: string;
-  readonly folder: string;
+  readonly directory: string;
   readonly stoppedCleanly: boolean;
   readonly recoveryPoint: number;
   readonly highWatermark: number;
@@ -105,7 +105,7 @@ export class LogWalk {
   }
 
   async run(files: readonly (SegmentFile & { readonly isSwap?: true })[]): Promise<void> {
-    const { stoppedCleanly, recoveryPoint, folder, topic, maySkim } = this.log;
+    const { stoppedCleanly, recoveryPoint, directory, topic, maySkim } = this.log;
     const { depth, isRunning = false } = this.walking;
     let later = files.reduce((sum, { bytes }) => sum + bytes, 0);
     for (const [i, file] of files.entries()) {
@@ -137,7 +137,7 @@ export class LogWalk {
         const cut = later + (reason === "zeros" ? 0 : file.bytes - position);
         if (cut > 0)
           this.notes.push(
-            `${folder} is truncated to offset ${this.end}, as in Kafka's log recovery: ${sizeText(cut)} ${WARNING.fromTornWrite} to the end of the log are omitted`,
+            `${directory} is truncated to offset ${this.end}, as in Kafka's log recovery: ${sizeText(cut)} ${WARNING.fromTornWrite} to the end of the log are omitted`,
           );
       }
       return;
@@ -246,12 +246,12 @@ export class LogWalk {
 
   #corrupt(problem: string): Rejection {
     this.problems.push(problem);
-    return damagedLog(this.log.folder, problem);
+    return damagedLog(this.log.directory, problem);
   }
 
   #unusable(offset: number, what: string): Rejection {
-    this.problems.push(`${this.log.folder} has a batch with ${what} at offset ${offset}`);
-    return oddBatch(this.log.folder, offset, what);
+    this.problems.push(`${this.log.directory} has a batch with ${what} at offset ${offset}`);
+    return oddBatch(this.log.directory, offset, what);
   }
 
   #keep(indexes: IndexBytes): IndexBytes | null {

@@ -11,17 +11,17 @@ export function oldFormat(topic: string): Rejection {
   };
 }
 
-export function damagedLog(folder: string, what: string): Rejection {
+export function damagedLog(directory: string, what: string): Rejection {
   return {
     code: "damaged-log",
-    message: `${what}, and truncating the log there would lose records. If another broker has an in-sync replica of this partition, move ${folder} out of log.dirs and start Kafka, which replicates the partition again. Otherwise use kontiki copy for the records that Kafka can still read`,
+    message: `${what}, and truncating the log there would lose records. If another broker has an in-sync replica of this partition, move ${directory} out of log.dirs and start Kafka, which replicates the partition again. Otherwise use kontiki copy for the records that Kafka can still read`,
   };
 }
 
-export function oddBatch(folder: string, offset: number, what: string): Rejection {
+export function oddBatch(directory: string, offset: number, what: string): Rejection {
   return {
     code: "unusable-batch",
-    message: `${folder} has a batch with ${what} at offset ${offset}, which Kontiki cannot store. Let Kafka delete the segment that contains the batch, or write the topic's records to a new topic`,
+    message: `${directory} has a batch with ${what} at offset ${offset}, which Kontiki cannot store. Let Kafka delete the segment that contains the batch, or write the topic's records to a new topic`,
   };
 }
 
@@ -34,12 +34,12 @@ export function wrongIndex(problem: string, segmentPath: string): Rejection {
 }
 
 export function shortLog(
-  folder: string,
+  directory: string,
   { end, recoveryPoint }: { readonly end: number; readonly recoveryPoint: number },
 ): Rejection {
   return {
     code: "short-log",
-    message: `${folder} ends at offset ${end}, but the broker had flushed the log up to offset ${recoveryPoint}: files are missing. Restore the files, or let the broker recover the log. ${RESTART}`,
+    message: `${directory} ends at offset ${end}, but the broker had flushed the log up to offset ${recoveryPoint}: files are missing. Restore the files, or let the broker recover the log. ${RESTART}`,
   };
 }
 
@@ -63,7 +63,7 @@ export function unrecovered(path: string): Rejection {
   return { code: "not-recovered", message: `${path} shows that the node has records to recover or repair. ${RESTART}` };
 }
 
-export function changedFolder(path: string): Rejection {
+export function changedDirectory(path: string): Rejection {
   return {
     code: "folder-changed",
     message: `the files in ${path} have changed since they were read: make sure that Kafka is stopped, and run the takeover again`,

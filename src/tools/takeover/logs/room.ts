@@ -2,14 +2,14 @@
 import { DEFAULT_RESERVE, reserveBytesOf } from "../../../broker/log/directory/room.js";
 import { ENTRY_BYTES } from "../../../broker/log/producers/transactions.js";
 import { sizeText } from "../../../platform/format/sizes.js";
-import { parentFolder } from "../../../platform/world/atomic-file.js";
+import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import { spaceOf, type Disk, type DiskSpace } from "../../../platform/world/disk.js";
 import type { Findings, Rejection } from "../types.js";
 import { WARNING } from "../warnings.js";
 import type { FoundSegment } from "./log-walk.js";
 import { INDEX_INTERVAL_BYTES } from "./segment-indexes.js";
 import { sideBySide } from "./side-by-side.js";
-import type { SurveyedFolder } from "./survey-folder.js";
+import type { ScannedDirectory } from "./scan-directory.js";
 import type { FoundLog } from "./survey-log.js";
 
 const BLOCK_BYTES = 4096;
@@ -72,7 +72,7 @@ export async function diskNeeds(
 }
 
 /** Writes nothing, so it may not detect a file system without hard links. The build tests a link and checks again. */
-export function expectedNeeds(disk: Disk, found: SurveyedFolder, into: string): Promise<DiskNeeds> {
+export function expectedNeeds(disk: Disk, found: ScannedDirectory, into: string): Promise<DiskNeeds> {
   const logs = found.logs.map((log) => ({ log, committed: disk.link === undefined ? -1 : log.linkedTo }));
   return diskNeeds(disk, logs, into);
 }
@@ -137,6 +137,6 @@ export function checkSpace(into: string, needs: DiskNeeds, space: DiskSpace): Fi
 
 async function nearestExisting(disk: Disk, path: string): Promise<string> {
   let existing = path;
-  while (existing !== parentFolder(existing) && !(await disk.exists(existing))) existing = parentFolder(existing);
+  while (existing !== parentDirectory(existing) && !(await disk.exists(existing))) existing = parentDirectory(existing);
   return existing;
 }

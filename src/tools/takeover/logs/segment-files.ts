@@ -13,23 +13,23 @@ export interface SegmentFile {
   readonly modifiedMs: number;
 }
 
-export function filesOf(folder: string, entries: readonly DiskEntry[], suffix: string): readonly SegmentFile[] {
+export function filesOf(directory: string, entries: readonly DiskEntry[], suffix: string): readonly SegmentFile[] {
   return entries.flatMap(({ name, bytes, modifiedMs }) => {
     const parsed = parseSegmentName(name);
-    return parsed?.suffix === suffix ? [{ base: parsed.base, path: `${folder}/${name}`, bytes, modifiedMs }] : [];
+    return parsed?.suffix === suffix ? [{ base: parsed.base, path: `${directory}/${name}`, bytes, modifiedMs }] : [];
   });
 }
 
 /** Returns the segments oldest first. A corrupt swap file is included, and is detected when the log is read. */
 export async function segmentFiles(
   reading: Reading,
-  folder: string,
+  directory: string,
   entries: readonly DiskEntry[],
 ): Promise<readonly (SegmentFile & { readonly isSwap?: true })[]> {
-  let segments: readonly (SegmentFile & { readonly isSwap?: true })[] = filesOf(folder, entries, "log");
+  let segments: readonly (SegmentFile & { readonly isSwap?: true })[] = filesOf(directory, entries, "log");
   // A segment split creates its swap files from last to first. They are valid only once all of them exist.
-  const unfinished = filesOf(folder, entries, "log.cleaned")[0]?.base ?? Infinity;
-  for (const swap of filesOf(folder, entries, "log.swap").filter(({ base }) => base < unfinished)) {
+  const unfinished = filesOf(directory, entries, "log.cleaned")[0]?.base ?? Infinity;
+  for (const swap of filesOf(directory, entries, "log.swap").filter(({ base }) => base < unfinished)) {
     let last = swap.base;
     await readBatches(reading, swap, {
       checksums: true,

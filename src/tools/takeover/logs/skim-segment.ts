@@ -39,7 +39,7 @@ export interface SkimmedSegment {
 }
 
 export interface SkimContext {
-  readonly folder: string;
+  readonly directory: string;
   readonly start: number;
   readonly highWatermark: number;
   readonly epochs: LeaderEpochCache;
@@ -56,7 +56,7 @@ export async function skimSegment(
   context: SkimContext,
 ): Promise<SkimmedSegment | null> {
   if (file.bytes < SEGMENT_MIN_BYTES) return null;
-  const indexes = KafkaIndexes.open(reading.disk, context.folder, file.base);
+  const indexes = KafkaIndexes.open(reading.disk, context.directory, file.base);
   if (indexes === null) return null;
   return new Skim(reading, file, context, indexes).run().finally(() => indexes.close());
 }
@@ -164,7 +164,7 @@ class Skim {
   }
 
   #readFile(base: number, suffix: string): Promise<Uint8Array | null> {
-    return this.reading.disk.readFile(`${this.context.folder}/${segmentName(base, suffix)}`);
+    return this.reading.disk.readFile(`${this.context.directory}/${segmentName(base, suffix)}`);
   }
 }
 

@@ -4,7 +4,7 @@ import {
   COMPACTED,
   decodePartitionMetadata,
   EPOCH_CHECKPOINT,
-  folderName,
+  partitionDirName,
   LOST,
   PARTITION_METADATA,
   SUSPECT,
@@ -20,7 +20,7 @@ import type { Findings, LogSurvey, Rejection } from "../types.js";
 import { WARNING } from "../warnings.js";
 import { CoordinatorRecords } from "./coordinator-records.js";
 import { withFirstEpochs } from "./first-epochs.js";
-import { withPlainLines, type KafkaCheckpoints } from "./kafka-folder.js";
+import { withPlainLines, type KafkaCheckpoints } from "./kafka-directory.js";
 import { LogWalk, SEGMENT_OFFSETS_MAX, type FoundSegment, type Walking } from "./log-walk.js";
 import { ProducerReplay } from "./producer-replay.js";
 import { shortLog, unreadableTopicId, unrecovered } from "./rejections.js";
@@ -56,21 +56,21 @@ export interface LogPlace {
 /** @throws DiskFault "missing" if a Kafka that still runs has removed one of `entries` */
 export async function surveyLog(walking: Walking, place: LogPlace, entries: readonly DiskEntry[]): Promise<FoundLog> {
   const { topic, partition, stoppedCleanly, checkpoints } = place;
-  const key = folderName(topic, partition);
-  const folder = `${place.path}/${key}`;
+  const key = partitionDirName(topic, partition);
+  const directory = `${place.path}/${key}`;
   const has = (name: string) => entries.some((entry) => entry.name === name);
   const read = (name: string) => {
-    const bytes = has(name) ? readSmallFile(walking.disk, `${folder}/${name}`) : null;
+    const bytes = has(name) ? readSmallFile(walking.disk, `${directory}/${name}`) : null;
     return bytes === null || bytes.length === 0 ? null : withPlainLines(bytes);
   };
 
-  const all = await segmentFiles(walking, folder, entries);
+  const all = await segmentFiles(walking, directory, entries);
   const start = Math.max(checkpoints.starts.get(key) ?? 0, all[0]?.base ?? 0);
   const files = all.slice(all.findLastIndex(({ base }) => base <= start));
   const first = files[0]?.base ?? start;
   const recoveryPoint = checkpoints.recoveryPoints.get(key) ?? 0;
   const highWatermark = Math.max(start, checkpoints.highWatermarks.get(key) ?? 0);
-  const snapshots = filesOf(folder, entries, "snapshot");
+  const snapshots = filesOf(directory, entries, "snapshot");
   const producers = new ProducerReplay(walking.disk, { snapshots, first, highWatermark });
   const records = CoordinatorRecords.of(topic);
   if (records !== null) await initCodecs();
@@ -81,7 +81,7 @@ export async function surveyLog(walking: Walking, place: LogPlace, entries: read
     walking,
     {
       topic,
-      folder,
+      directory,
       stoppedCleanly,
       recoveryPoint,
       highWatermark,
@@ -105,7 +105,7 @@ export async function surveyLog(walking: Walking, place: LogPlace, entries: read
   });
   const lowered = falls.map(
     (fall) =>
-      `${folder}: ${WARNING.epochFalls} to ${fall.epoch} at offset ${fall.start}, as happens in a recreated topic. Earlier records keep their offsets and content, and are assigned that epoch`,
+      `${directory}: ${WARNING.epochFalls} to ${fall.epoch} at offset ${fall.start}, as happens in a recreated topic. Earlier records keep their offsets and content, and are assigned that epoch`,
   );
   const producerFiles = isVoid ? [] : [...walk.snapshots, ...producers.filesAt(end)];
   const epochs = walk.epochs.settle(kafkasEpochs, { start, end });
@@ -113,13 +113,13 @@ export async function surveyLog(walking: Walking, place: LogPlace, entries: read
   const id = idFile === null ? NO_UUID : decodePartitionMetadata(idFile);
   const ownMark = Number(/^\d+$/.exec(read(COMPACTED)?.toString() ?? "")?.[0] ?? 0);
   const cleanedTo = Math.max(checkpoints.cleaned.get(key) ?? 0, ownMark);
-  const stored = records?.findings(folder) ?? { refusals: [], notes: [] };
+  const stored = records?.findings(directory) ?? { refusals: [], notes: [] };
 
   const rejections: Rejection[] = [...stored.refusals, ...walk.wrongIndexes];
   if (walk.rejection !== null) rejections.push(walk.rejection);
-  else if (end < recoveryPoint) rejections.push(shortLog(folder, { end, recoveryPoint }));
-  if (id === null) rejections.push(unreadableTopicId(`${folder}/${PARTITION_METADATA}`));
-  for (const marker of [SYNC_FAILED, UNSYNCED].filter(has)) rejections.push(unrecovered(`${folder}/${marker}`));
+  else if (end < recoveryPoint) rejections.push(shortLog(directory, { end, recoveryPoint }));
+  if (id === null) rejections.push(unreadableTopicId(`${directory}/${PARTITION_METADATA}`));
+  for (const marker of [SYNC_FAILED, UNSYNCED].filter(has)) rejections.push(unrecovered(`${directory}/${marker}`));
   return {
     refusals: rejections,
     notes: [...walk.notes, ...lowered, ...stored.notes],

@@ -9,9 +9,9 @@ import { missingNodes } from "./missing-nodes.js";
 
 /** The checks that need only one node's scan results. */
 export function checkNode(cluster: KafkaCluster, survey: NodeSurvey, findings: FindingsBuilder): void {
-  const { nodeId, folders } = survey;
+  const { nodeId, folders: directories } = survey;
   const copy = hasCopy(survey) ? survey.cluster : cluster;
-  const ids = [survey.clusterId, copy.clusterId, ...folders.map(({ clusterId }) => clusterId)];
+  const ids = [survey.clusterId, copy.clusterId, ...directories.map(({ clusterId }) => clusterId)];
   const other = ids.find((id) => id !== null && id !== cluster.clusterId);
   if (other !== undefined)
     findings.reject(
@@ -23,10 +23,10 @@ export function checkNode(cluster: KafkaCluster, survey: NodeSurvey, findings: F
       "other-origin",
       `node ${nodeId} has "${copy.origin}" metadata, but other nodes have "${cluster.origin}" metadata: finish the migration in Kafka first, or use the settings that each node last ran with`,
     );
-  for (const folder of folders.filter((one) => one.nodeId !== null && one.nodeId !== nodeId))
+  for (const directory of directories.filter((one) => one.nodeId !== null && one.nodeId !== nodeId))
     findings.reject(
       "other-node",
-      `${folder.path} belongs to node ${folder.nodeId}, but is configured on node ${nodeId}: correct node.id or log.dirs`,
+      `${directory.path} belongs to node ${directory.nodeId}, but is configured on node ${nodeId}: correct node.id or log.dirs`,
     );
   if (!survey.roles.broker && brokersWithReplicas(cluster).includes(nodeId))
     findings.reject(

@@ -119,9 +119,11 @@ function findingsOf(surveys: readonly NodeSurvey[], counting: KafkaCluster | nul
 }
 
 /** A scan with errors may have skipped logs, which must not be reported again as missing. */
-function hasAllLogs({ roles, refusals: rejections, folders }: NodeSurvey): boolean {
+function hasAllLogs({ roles, refusals: rejections, folders: directories }: NodeSurvey): boolean {
   return (
-    roles.broker && (folders.length > 0 || rejections.length === 0) && folders.every((one) => one.refusals.length === 0)
+    roles.broker &&
+    (directories.length > 0 || rejections.length === 0) &&
+    directories.every((one) => one.refusals.length === 0)
   );
 }
 

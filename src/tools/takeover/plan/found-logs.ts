@@ -9,7 +9,7 @@ import { derivedTopicId } from "./topic-id.js";
 
 export interface FoundLog extends LogSurvey {
   readonly nodeId: NodeId;
-  readonly folder: string;
+  readonly logDir: string;
   readonly stoppedCleanly: boolean;
   readonly activeMs: number | undefined;
 }
@@ -21,9 +21,9 @@ export interface FoundTopic extends KafkaTopic {
 }
 
 export function logsOf(surveys: readonly NodeSurvey[]): readonly FoundLog[] {
-  return surveys.flatMap(({ nodeId, folders }) =>
-    folders.flatMap(({ path, stoppedCleanly, activeMs, logs }) =>
-      logs.map((log) => ({ ...log, nodeId, folder: path, stoppedCleanly, activeMs })),
+  return surveys.flatMap(({ nodeId, folders: directories }) =>
+    directories.flatMap(({ path, stoppedCleanly, activeMs, logs }) =>
+      logs.map((log) => ({ ...log, nodeId, logDir: path, stoppedCleanly, activeMs })),
     ),
   );
 }
@@ -69,7 +69,7 @@ function matchTopic(
   for (const copies of groupBy(own, placeOf).values())
     for (const log of copies.length > 1 ? copies : [])
       findings.rejectFor(
-        `${placeOf(log)} in ${log.folder}`,
+        `${placeOf(log)} in ${log.logDir}`,
         "duplicate-log",
         (names) =>
           `a broker has two logs for the same partition, which would also prevent Kafka from starting: ${names}. Move the older log out of log.dirs`,

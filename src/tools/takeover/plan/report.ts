@@ -33,10 +33,10 @@ export function clusterReport(
       ...cluster.brokers.map(({ id }) => id),
       ...surveys.filter(({ roles }) => roles.broker).map(({ nodeId }) => nodeId),
     ]),
-    nodes: surveys.map(({ nodeId, roles, folders }) => ({
+    nodes: surveys.map(({ nodeId, roles, folders: directories }) => ({
       id: nodeId,
       isBroker: roles.broker,
-      stoppedCleanly: folders.every(({ stoppedCleanly }) => stoppedCleanly),
+      stoppedCleanly: directories.every(({ stoppedCleanly }) => stoppedCleanly),
     })),
     topics: topics.length,
     partitions: sum(topics.map((topic) => topic.partitions.length)),

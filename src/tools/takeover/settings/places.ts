@@ -1,13 +1,13 @@
 /** Finds Kafka's directories from a node's settings, their owner, and the Kontiki directories that replace them. */
-import { isKafkas } from "../../../broker/log/directory/folder-owner.js";
+import { isKafkas } from "../../../broker/log/directory/directory-owner.js";
 import { META_PROPERTIES, metaValues } from "../../../broker/log/directory/meta-properties.js";
 import { listOf } from "../../../controller/metadata/setting-value.js";
 import { SettingsError } from "../../../node/settings.js";
-import { foldersIn, ourFolderIn } from "../../../node/taken-over.js";
+import { directoriesIn, ourDirectoryIn } from "../../../node/taken-over.js";
 import { absolutePath } from "../../../platform/host/process/process.js";
 import type { Disk } from "../../../platform/world/disk.js";
-import { METADATA_FOLDER } from "../logs/kafka-folder.js";
-import { allFolders, readText } from "../record.js";
+import { METADATA_DIRECTORY } from "../logs/kafka-directory.js";
+import { allDirectories, readText } from "../record.js";
 import type { Origin, TakeoverSetup } from "../types.js";
 
 export type Places = Pick<TakeoverSetup, "folders" | "metadata">;
@@ -18,20 +18,20 @@ const FROM = "kontiki.takeover.from";
 
 /** @param kafka Kafka's settings, if they are separate from the node's @throws SettingsError */
 export async function placesOf(disk: Disk, own: Given, environment: Environment, kafka: Given | null): Promise<Places> {
-  const { data, metadata } = foldersIn(own, environment);
+  const { data, metadata } = directoriesIn(own, environment);
   const [first] = data;
   if (first === undefined) throw new SettingsError("log.dirs is required: set it to Kafka's log directories");
   const sources = listOf(own.get(FROM) ?? "").map((path) => absolutePath(path));
   const [firstSource] = sources;
   if (firstSource === undefined) {
-    const inside = (from: string) => ({ from, into: ourFolderIn(from) });
+    const inside = (from: string) => ({ from, into: ourDirectoryIn(from) });
     return { folders: data.map(inside), metadata: inside(metadata ?? first) };
   }
   if (new Set(sources).size !== data.length || sources.length !== data.length)
     throw new SettingsError(
       `${FROM} and log.dirs list ${new Set(sources).size} and ${data.length} directories: specify one Kafka log directory for each entry of log.dirs, in the same order`,
     );
-  const apart = kafka === null ? null : foldersIn(kafka, environment).metadata;
+  const apart = kafka === null ? null : directoriesIn(kafka, environment).metadata;
   const candidates = apart === null ? sources : [...sources, apart];
   for (const from of candidates) {
     const into = [...data, metadata ?? first].find((path) => isWithin(path, from) || isWithin(from, path));
@@ -39,15 +39,15 @@ export async function placesOf(disk: Disk, own: Given, environment: Environment,
       throw new SettingsError(`${FROM}: ${from} and ${into} overlap: use a directory that is separate from Kafka's`);
   }
   let from = firstSource;
-  for (const path of candidates) if (await disk.exists(`${path}/${METADATA_FOLDER}`)) from = path;
+  for (const path of candidates) if (await disk.exists(`${path}/${METADATA_DIRECTORY}`)) from = path;
   return {
     folders: sources.map((source, i) => ({ from: source, into: data[i] ?? first })),
     metadata: { from, into: metadata ?? first },
   };
 }
 
-const isWithin = (path: string, folder: string) =>
-  `${path}/`.replaceAll("\\", "/").startsWith(`${folder}/`.replaceAll("\\", "/"));
+const isWithin = (path: string, directory: string) =>
+  `${path}/`.replaceAll("\\", "/").startsWith(`${directory}/`.replaceAll("\\", "/"));
 
 export interface Owner {
   readonly path: string;
@@ -58,12 +58,12 @@ export interface Owner {
 
 /** Reads the first `meta.properties` found. Returns null if no directory has one. */
 export async function ownerOf(disk: Disk, places: Places): Promise<Owner | null> {
-  for (const { from: path } of allFolders(places)) {
+  for (const { from: path } of allDirectories(places)) {
     const meta = await readText(disk, `${path}/${META_PROPERTIES}`);
     if (meta === null) continue;
     const values = metaValues(meta);
     const id = values.get("node.id") ?? values.get("broker.id") ?? "";
-    const names = (await disk.list(path, (name) => !/-\d+$/.test(name) || name === METADATA_FOLDER)).map(
+    const names = (await disk.list(path, (name) => !/-\d+$/.test(name) || name === METADATA_DIRECTORY)).map(
       ({ name }) => name,
     );
     const kafka = values.get("version") === "0" ? "kafka-zookeeper" : "kafka-kraft";
@@ -71,7 +71,7 @@ export async function ownerOf(disk: Disk, places: Places): Promise<Owner | null>
       path,
       nodeId: /^\d+$/.test(id) ? Number(id) : null,
       writer: isKafkas({ path, names, meta }) ? kafka : "kontiki",
-      hasMetadataLog: await disk.exists(`${places.metadata.from}/${METADATA_FOLDER}`),
+      hasMetadataLog: await disk.exists(`${places.metadata.from}/${METADATA_DIRECTORY}`),
     };
   }
   return null;

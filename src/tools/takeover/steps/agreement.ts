@@ -30,9 +30,9 @@ export function isDecidedOn({ nodes }: Agreement, present: readonly Participant[
   return nodes.length === present.length && nodes.every(isPresent);
 }
 
-/** @param folder the directory's index in `log.dirs`, or "quorum" */
-export function directoryIdOf(agreementId: Uuid, node: NodeId, folder: number | "quorum"): Uuid {
-  const bytes = createHash("sha256").update(`${agreementId}/${node}/${folder}`).digest().subarray(0, 16);
+/** @param directory the directory's index in `log.dirs`, or "quorum" */
+export function directoryIdOf(agreementId: Uuid, node: NodeId, directory: number | "quorum"): Uuid {
+  const bytes = createHash("sha256").update(`${agreementId}/${node}/${directory}`).digest().subarray(0, 16);
   bytes[0] = (bytes.readUInt8(0) & 0x7f) | 0x01; // like a random id: not reserved, and no leading dash
   return uuidFromBytes(bytes);
 }

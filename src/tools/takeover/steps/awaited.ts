@@ -33,7 +33,9 @@ export function emptyBrokers(surveys: readonly NodeSurvey[]): readonly Rejection
   const cluster = countingCopy(surveys);
   const brokers = cluster === null ? [] : brokersWithReplicas(cluster);
   return surveys
-    .filter(({ nodeId, roles, folders }) => roles.broker && folders.length === 0 && brokers.includes(nodeId))
+    .filter(
+      ({ nodeId, roles, folders: directories }) => roles.broker && directories.length === 0 && brokers.includes(nodeId),
+    )
     .map(({ nodeId }) => ({
       code: "empty-broker",
       message: `broker ${nodeId} has assigned replicas, but none of Kafka's files: mount its volume. If the volume is lost, exclude the broker with --without ${nodeId} (in a container: KONTIKI_TAKEOVER_WITHOUT) on every node; it then joins as an empty broker`,

@@ -7,7 +7,7 @@ import type { KafkaCluster, NodeSurvey } from "../types.js";
 
 /** @param later the metadata after the logs were read; null if Kafka is stopped */
 export function withoutChangedTopics(survey: NodeSurvey, later: KafkaCluster | null): NodeSurvey {
-  const { cluster, folders, notes } = survey;
+  const { cluster, folders: directories, notes } = survey;
   if (cluster === null || later === null) return survey;
   const [before, after] = [assignmentsOf(cluster), assignmentsOf(later)];
   const changed = new Set([...before.keys(), ...after.keys()].filter((name) => before.get(name) !== after.get(name)));
@@ -18,7 +18,10 @@ export function withoutChangedTopics(survey: NodeSurvey, later: KafkaCluster | n
       topics: cluster.topics.filter(({ name }) => !changed.has(name)),
       deleted: [...(cluster.deleted ?? []), ...(later.deleted ?? [])],
     },
-    folders: folders.map((folder) => ({ ...folder, logs: folder.logs.filter(({ topic }) => !changed.has(topic)) })),
+    folders: directories.map((directory) => ({
+      ...directory,
+      logs: directory.logs.filter(({ topic }) => !changed.has(topic)),
+    })),
     notes:
       changed.size === 0
         ? notes

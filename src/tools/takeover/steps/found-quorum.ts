@@ -13,7 +13,7 @@ import { readIdentity, writeIdentity } from "../../../controller/raft/store/iden
 import { writeFirstVote } from "../../../controller/raft/store/raft-store.js";
 import { SnapshotFiles } from "../../../controller/raft/store/snapshot-files.js";
 import type { NodeId } from "../../../platform/base/ids.js";
-import { makeDirectoryDurably, parentFolder } from "../../../platform/world/atomic-file.js";
+import { makeDirectoryDurably, parentDirectory } from "../../../platform/world/atomic-file.js";
 import { DiskFault } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { firstRecords } from "../plan/first-records.js";
@@ -24,15 +24,15 @@ import { directoryIdOf, type Agreement } from "./agreement.js";
 export const FIRST_TERM = 1;
 
 /** Initializes the quorum directory of a voter other than the coordinator. */
-export async function joinQuorum(world: World, folder: string, agreement: Agreement, nodeId: NodeId): Promise<void> {
-  await beginFolder(world, folder, 0);
-  await identify(world, folder, agreement, nodeId);
+export async function joinQuorum(world: World, directory: string, agreement: Agreement, nodeId: NodeId): Promise<void> {
+  await initDirectory(world, directory, 0);
+  await identify(world, directory, agreement, nodeId);
 }
 
 /** Writing the identity file, the last step, is the takeover's commit point. Until then, this call can be repeated. */
 export async function foundQuorum(
   world: World,
-  folder: string,
+  directory: string,
   agreement: Agreement,
   built: readonly NodeBuilt[],
 ): Promise<void> {
@@ -49,29 +49,29 @@ export async function foundQuorum(
     directoryId: directoryIdOf(agreement.id, voter.id, "quorum"),
   }));
 
-  await beginFolder(world, folder, FIRST_TERM);
-  const snapshots = new SnapshotFiles(world, `${folder}/log`);
+  await initDirectory(world, directory, FIRST_TERM);
+  const snapshots = new SnapshotFiles(world, `${directory}/log`);
   if ((await snapshots.write(point, { voters, learners: [] }, snapshotBlocks(image))) === null)
-    throw new DiskFault("full", folder, "not enough disk space for the cluster's metadata");
-  await identify(world, folder, agreement, agreement.founder);
+    throw new DiskFault("full", directory, "not enough disk space for the cluster's metadata");
+  await identify(world, directory, agreement, agreement.founder);
 }
 
 /** Whether `foundQuorum` has passed its commit point in this directory. If so, the commit is durable on return. */
-export async function isFounded(world: World, folder: string, agreement: Agreement): Promise<boolean> {
-  const identity = await readIdentity(world, folder);
+export async function isFounded(world: World, directory: string, agreement: Agreement): Promise<boolean> {
+  const identity = await readIdentity(world, directory);
   if (identity?.directoryId !== directoryIdOf(agreement.id, agreement.founder, "quorum")) return false;
-  await world.disk.syncDirectory(folder); // the process may have been killed between the rename and its sync
+  await world.disk.syncDirectory(directory); // the process may have been killed between the rename and its sync
   return true;
 }
 
-async function beginFolder(world: World, folder: string, term: number): Promise<void> {
-  await world.disk.removeTree(folder);
-  await world.disk.syncDirectory(parentFolder(folder));
-  await makeDirectoryDurably(world.disk, folder);
-  await writeFirstVote(world, `${folder}/log`, { term, votedFor: null });
+async function initDirectory(world: World, directory: string, term: number): Promise<void> {
+  await world.disk.removeTree(directory);
+  await world.disk.syncDirectory(parentDirectory(directory));
+  await makeDirectoryDurably(world.disk, directory);
+  await writeFirstVote(world, `${directory}/log`, { term, votedFor: null });
 }
 
-function identify(world: World, folder: string, { id, plan }: Agreement, nodeId: NodeId): Promise<void> {
+function identify(world: World, directory: string, { id, plan }: Agreement, nodeId: NodeId): Promise<void> {
   const directoryId = directoryIdOf(id, nodeId, "quorum");
-  return writeIdentity(world, folder, { clusterId: plan.clusterId, nodeId, directoryId, starts: 0 });
+  return writeIdentity(world, directory, { clusterId: plan.clusterId, nodeId, directoryId, starts: 0 });
 }

@@ -70,7 +70,7 @@ export class Gathering {
   async run(): Promise<void> {
     const { node } = this;
     const agreement = this.#agreement;
-    if (agreement !== null && node.builtBy !== null && (await isFounded(node.world, node.quorumFolder, agreement))) {
+    if (agreement !== null && node.builtBy !== null && (await isFounded(node.world, node.quorumDirectory, agreement))) {
       await node.checkFoundedFiles();
       this.#end = { kind: "founded", agreementId: agreement.id };
       await this.#inform().finally(() => this.#close());
@@ -167,7 +167,7 @@ export class Gathering {
   async #found(agreement: Agreement, seats: readonly Seat[]): Promise<void> {
     const built = seats.flatMap((seat) => seat.built?.report ?? []);
     this.#isFounding = true;
-    await foundQuorum(this.node.world, this.node.quorumFolder, agreement, built);
+    await foundQuorum(this.node.world, this.node.quorumDirectory, agreement, built);
     this.#endWith({ kind: "founded", agreementId: agreement.id });
   }
 

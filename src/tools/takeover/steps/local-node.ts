@@ -10,14 +10,14 @@
  */
 import { listOf } from "../../../controller/metadata/setting-value.js";
 import { readIdentity } from "../../../controller/raft/store/identity.js";
-import { ourFolderIn, TAKEOVER_FILE, type TakenOver } from "../../../node/taken-over.js";
+import { ourDirectoryIn, TAKEOVER_FILE, type TakenOver } from "../../../node/taken-over.js";
 import { assert } from "../../../platform/base/assert.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import { makeDirectoryDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { DiskLock } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
-import { buildFolder } from "../logs/build-folder.js";
-import { allFolders, newRecord, writeRecord } from "../record.js";
+import { buildDirectory } from "../logs/build-directory.js";
+import { allDirectories, newRecord, writeRecord } from "../record.js";
 import { filesStamp, stillRunning } from "../still-running.js";
 import { PLAN_FILE, readPlan, removePlan, writeEnds, writePlan, type StoredPlan } from "../stored.js";
 import type { NodeBuilt, Rejection, TakeoverSetup } from "../types.js";
@@ -49,7 +49,7 @@ export class LocalNode {
     private record: TakenOver | null,
   ) {}
 
-  get quorumFolder(): string {
+  get quorumDirectory(): string {
     return `${this.setup.metadata.into}/quorum`;
   }
 
@@ -67,7 +67,7 @@ export class LocalNode {
     if (this.record === null) return;
     await this.#lock();
     // A file that was renamed just before a crash is visible now, but may not be durable.
-    for (const folder of this.#locks.keys()) await this.world.disk.syncDirectory(folder);
+    for (const directory of this.#locks.keys()) await this.world.disk.syncDirectory(directory);
     this.stored = await readPlan(this.world.disk, homeOf(this.setup));
   }
 
@@ -75,7 +75,7 @@ export class LocalNode {
   async survey(): Promise<LocalSurvey> {
     const { world, setup, options, source } = this;
     const local = await (this.#survey ??= surveyNode(world, setup, { ...options, source }));
-    rejectIfAny([...local.survey.refusals, ...(await occupiedFolders(world, setup, this.record))]);
+    rejectIfAny([...local.survey.refusals, ...(await occupiedDirectories(world, setup, this.record))]);
     return local;
   }
 
@@ -93,7 +93,8 @@ export class LocalNode {
     const { nodeId, roles } = setup;
     const { agreement } = stored;
     const directories = await this.#buildLogs(agreement);
-    if (roles.controller && nodeId !== agreement.founder) await joinQuorum(world, this.quorumFolder, agreement, nodeId);
+    if (roles.controller && nodeId !== agreement.founder)
+      await joinQuorum(world, this.quorumDirectory, agreement, nodeId);
     const quorumDirectory = roles.controller ? directoryIdOf(agreement.id, nodeId, "quorum") : null;
     const built = { nodeId, directories, quorumDirectory };
     await writeRecord(world.disk, { ...this.record, state: "built" });
@@ -136,7 +137,7 @@ export class LocalNode {
   async begin(clusterId: string, stored: StoredPlan | null): Promise<void> {
     const { world, setup } = this;
     const { disk } = world;
-    rejectIfAny(await occupiedFolders(world, setup, this.record));
+    rejectIfAny(await occupiedDirectories(world, setup, this.record));
     await this.#lock();
     const isAlone = stored?.agreement.nodes.length === 1;
     const settledLosses = stored?.agreement.plan.settledLosses;
@@ -146,12 +147,12 @@ export class LocalNode {
       ...(isAlone && { isAlone }),
     };
     await writeRecord(disk, this.record);
-    for (const { from } of this.source.kind === "kafka" ? allFolders(setup) : [])
-      await makeDirectoryDurably(disk, ourFolderIn(from));
+    for (const { from } of this.source.kind === "kafka" ? allDirectories(setup) : [])
+      await makeDirectoryDurably(disk, ourDirectoryIn(from));
     await this.#keep(stored); // before emptying the directories, so that no earlier plan counts as built
 
     this.notes.length = 0;
-    for (const { into } of allFolders(setup)) {
+    for (const { into } of allDirectories(setup)) {
       for (const { name, kind } of await disk.list(into, (name) => !isOwnFile(name)))
         await (kind === "directory" ? disk.removeTree(`${into}/${name}`) : disk.unlink(`${into}/${name}`));
       await disk.syncDirectory(into);
@@ -163,16 +164,16 @@ export class LocalNode {
     const { world, setup, options } = this;
     const { nodeId } = setup;
     const { onProgress = () => undefined } = options;
-    const { folders } = await this.survey();
+    const { folders: scannedDirectories } = await this.survey();
     const directories = [];
-    for (const [index, { found, into }] of folders.entries()) {
+    for (const [index, { found, into }] of scannedDirectories.entries()) {
       const directoryId = directoryIdOf(id, nodeId, index);
-      const { notes } = await buildFolder(world, found, { into, nodeId, directoryId, plan, onProgress });
+      const { notes } = await buildDirectory(world, found, { into, nodeId, directoryId, plan, onProgress });
       directories.push(directoryId);
       this.notes.push(...notes);
     }
     const topics = new Map(plan.topics.map((topic) => [topic.name, topic]));
-    const logs = folders.flatMap(({ found }) => found.survey.logs);
+    const logs = scannedDirectories.flatMap(({ found }) => found.survey.logs);
     const ends = logs.flatMap(({ topic, topicId, partition, start, end, bytes }) => {
       const planned = topics.get(topic);
       const isTaken = planned?.partitions[partition]?.replicas.includes(nodeId) === true;
@@ -187,7 +188,7 @@ export class LocalNode {
 
   async finish(state: "done" | "finished"): Promise<void> {
     assert(this.record !== null, "a takeover has begun");
-    for (const { into } of allFolders(this.setup))
+    for (const { into } of allDirectories(this.setup))
       await writeFileAtomically(this.world.disk, `${into}/${WARNING_FILE}`, Buffer.from(WARNING));
     this.record = { ...this.record, state };
     await writeRecord(this.world.disk, this.record);
@@ -212,7 +213,7 @@ export class LocalNode {
   /** Acquires the same locks as a running broker. */
   async #lock(): Promise<void> {
     const { disk } = this.world;
-    for (const { into } of allFolders(this.setup).filter(({ into }) => !this.#locks.has(into))) {
+    for (const { into } of allDirectories(this.setup).filter(({ into }) => !this.#locks.has(into))) {
       await makeDirectoryDurably(disk, into);
       const lock = await disk.lock(`${into}/.lock`);
       if (lock === null)
@@ -235,13 +236,13 @@ function isOwnFile(name: string): boolean {
 }
 
 /** The build empties Kontiki's directories, so they must contain only files that a takeover wrote. */
-export async function occupiedFolders(
+export async function occupiedDirectories(
   world: World,
   setup: TakeoverSetup,
   record: TakenOver | null,
 ): Promise<readonly Rejection[]> {
   const rejections = [];
-  for (const { into } of allFolders(setup)) {
+  for (const { into } of allDirectories(setup)) {
     const names = (await world.disk.list(into, (name) => !isOwnFile(name))).map(({ name }) => name);
     const isBegun = record !== null && (await world.disk.exists(`${into}/${TAKEOVER_FILE}`));
     const hasRun = names.includes("boot-id") || ((await readIdentity(world, `${into}/quorum`))?.starts ?? 0) > 0;

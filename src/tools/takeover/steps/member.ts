@@ -120,9 +120,9 @@ async function converse(
 }
 
 /** Kafka may have been restarted while the takeover was interrupted. */
-async function checkLogStarts({ world, setup }: LocalNode, { folders }: NodeSurvey): Promise<void> {
+async function checkLogStarts({ world, setup }: LocalNode, { folders: directories }: NodeSurvey): Promise<void> {
   const ends = (await readEnds(world.disk, homeOf(setup))) ?? [];
-  if (folders.every((folder) => lostStarts(folder, ends).size === 0)) return;
+  if (directories.every((directory) => lostStarts(directory, ends).size === 0)) return;
   const message =
     'a failed start of Kafka has erased its log start offsets, so deleted records would reappear: run "kontiki takeover undo" on every node to restore the offsets, and repeat the takeover';
   rejectTakeover("log-starts-lost", message);

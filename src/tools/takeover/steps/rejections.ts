@@ -31,8 +31,8 @@ export function ofNode(id: NodeId, rejections: readonly Rejection[]): readonly R
   return rejections.map(({ code, message }) => ({ code, message: `node ${id}: ${message}` }));
 }
 
-export function noData({ folders, metadata }: TakeoverSetup): Rejection {
-  const paths = (folders.length > 0 ? folders : [metadata]).map(({ from }) => from).join(", ");
+export function noData({ folders: directories, metadata }: TakeoverSetup): Rejection {
+  const paths = (directories.length > 0 ? directories : [metadata]).map(({ from }) => from).join(", ");
   return {
     code: "no-kafka-data",
     message: `found nothing to take over in ${paths}: check that Kafka's volume is mounted, and that log.dirs or kontiki.takeover.from points to the directory with its meta.properties. To create a new cluster, start the node without a takeover`,

@@ -1,6 +1,6 @@
 /** Scans one node's Kafka log directories and its copy of the metadata. Read-only. */
 import { createHash } from "node:crypto";
-import { isKafkas, ownerOf } from "../../../broker/log/directory/folder-owner.js";
+import { isKafkas, ownerOf } from "../../../broker/log/directory/directory-owner.js";
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import { commaList, named } from "../../../platform/format/lists.js";
@@ -10,10 +10,10 @@ import { readKraft } from "../kraft/read-kraft.js";
 import { downtimeNote } from "../logs/downtime.js";
 import type { SurveyOptions } from "../logs/log-walk.js";
 import { expectedNeeds, spaceFindings } from "../logs/room.js";
-import { rejectionsAcross, surveyFolder, type SurveyedFolder } from "../logs/survey-folder.js";
+import { rejectionsAcross, scanDirectory, type ScannedDirectory } from "../logs/scan-directory.js";
 import { brokersWithReplicas } from "../plan/metadata-copy.js";
 import { surveySettings } from "../plan/survey-settings.js";
-import { allFolders, readRecord, readText } from "../record.js";
+import { allDirectories, readRecord, readText } from "../record.js";
 import { votersText } from "../settings/new-quorum.js";
 import { filesStamp, stillRunning } from "../still-running.js";
 import {
@@ -24,7 +24,7 @@ import {
   type Rejection,
   type TakeoverSetup,
 } from "../types.js";
-import { kontikiDirectoryRejections } from "../zookeeper/kontiki-folder.js";
+import { kontikiDirectoryRejections } from "../zookeeper/kontiki-shutdown-check.js";
 import { readZooKeeper } from "../zookeeper/read-zookeeper.js";
 import { withoutChangedTopics } from "./changed-topics.js";
 import { pack } from "./line.js";
@@ -48,27 +48,27 @@ export interface LocalSurvey {
 }
 
 interface SurveyedInto {
-  readonly found: SurveyedFolder;
+  readonly found: ScannedDirectory;
   readonly into: string;
 }
 
 export async function lookAtSource(disk: Disk, setup: TakeoverSetup): Promise<Source> {
-  const folders = [];
-  for (const { from: path } of allFolders(setup)) {
+  const directories = [];
+  for (const { from: path } of allDirectories(setup)) {
     const names = (await disk.list(path)).map(({ name }) => name);
     const meta = await readText(disk, `${path}/${META_PROPERTIES}`);
     const { nodeId: owner, clusterId } = ownerOf({ path, names, meta });
-    folders.push({ path, names, meta, owner, clusterId });
+    directories.push({ path, names, meta, owner, clusterId });
   }
-  const formatted = folders.filter(({ meta }) => meta !== null);
-  const clusterId = formatted.find((folder) => folder.clusterId !== null)?.clusterId ?? null;
-  const hasQuorum = folders.some(({ names }) => names.includes("quorum"));
+  const formatted = directories.filter(({ meta }) => meta !== null);
+  const clusterId = formatted.find((directory) => directory.clusterId !== null)?.clusterId ?? null;
+  const hasQuorum = directories.some(({ names }) => names.includes("quorum"));
   const isOurs = hasQuorum || (formatted.length > 0 && setup.origin !== "kontiki-zookeeper");
-  if (isOurs && !folders.some(isKafkas)) return { kind: "ours", clusterId, rejections: [] };
-  const hasLogs = folders.some(({ names }) => names.some((name) => /-\d+$/.test(name)));
+  if (isOurs && !directories.some(isKafkas)) return { kind: "ours", clusterId, rejections: [] };
+  const hasLogs = directories.some(({ names }) => names.some((name) => /-\d+$/.test(name)));
   if (formatted.length === 0 && !hasLogs) return { kind: "empty", clusterId, rejections: [] };
 
-  const rejections = folders.flatMap(({ path, meta, owner, clusterId: its }): Rejection[] => {
+  const rejections = directories.flatMap(({ path, meta, owner, clusterId: its }): Rejection[] => {
     if (meta === null) {
       const message = `${path} has no ${META_PROPERTIES}: mount its disk, or restore that file. If the disk is lost or Kafka never used it, remove the directory from the settings`;
       return [{ code: "folder-missing", message }];
@@ -110,8 +110,8 @@ export async function surveyNode(
   if (cluster !== null) rejections.push(...unnamedVoters(setup, cluster, options.without));
   // The takeover is downtime for clients, so only a dry run reads every batch.
   const how: SurveyOptions = { depth: isDryRun ? "full" : "quick", isRunning: running.refusals.length > 0 };
-  const folders = (await attempt(() => surveyFolders(world, setup, options, how))) ?? [];
-  const disks = await folderFindings(world, setup, folders, how);
+  const directories = (await attempt(() => scanDirectories(world, setup, options, how))) ?? [];
+  const disks = await directoryFindings(world, setup, directories, how);
   rejections.push(...disks.refusals);
   const survey: NodeSurvey = {
     nodeId: setup.nodeId,
@@ -122,13 +122,18 @@ export async function surveyNode(
     clusterId: source.clusterId,
     cluster,
     settings: surveySettings(setup.kafkaSettings, options.nodeSettings),
-    folders: folders.map(({ found }) => found.survey),
+    folders: directories.map(({ found }) => found.survey),
     refusals: rejections,
     notes: [...running.notes, ...disks.notes],
   };
   const later =
     how.isRunning === true && cluster !== null ? await attempt(() => readCluster(world, setup, options)) : null;
-  return { survey: withoutChangedTopics(survey, later), stamp, digest: digestOf(setup, survey, stamp), folders };
+  return {
+    survey: withoutChangedTopics(survey, later),
+    stamp,
+    digest: digestOf(setup, survey, stamp),
+    folders: directories,
+  };
 }
 
 const SILENT_MS = 3_000;
@@ -155,31 +160,31 @@ function unnamedVoters(setup: TakeoverSetup, cluster: KafkaCluster, without: rea
   return [{ code: "no-voters", message }];
 }
 
-async function surveyFolders(
+async function scanDirectories(
   world: World,
   setup: TakeoverSetup,
   { onProgress }: Pick<TakeoverOptions, "onProgress">,
   how: SurveyOptions,
 ): Promise<readonly SurveyedInto[]> {
-  const folders = [];
+  const directories = [];
   for (const { from, into } of setup.roles.broker ? setup.folders : []) {
     if (await world.disk.exists(`${from}/${META_PROPERTIES}`))
-      folders.push({ found: await surveyFolder(world, from, onProgress, how), into });
+      directories.push({ found: await scanDirectory(world, from, onProgress, how), into });
   }
-  return folders;
+  return directories;
 }
 
-async function folderFindings(
+async function directoryFindings(
   world: World,
   setup: TakeoverSetup,
-  folders: readonly SurveyedInto[],
+  scannedDirectories: readonly SurveyedInto[],
   { depth, isRunning = false }: SurveyOptions,
 ): Promise<Findings> {
   const directories = [];
-  const rejections = [...rejectionsAcross(folders.map(({ found }) => found))];
+  const rejections = [...rejectionsAcross(scannedDirectories.map(({ found }) => found))];
   // Files from an earlier run still use disk space. The build deletes them and then checks the space itself.
   const isBegun = (await readRecord(world.disk, setup)) !== null;
-  for (const { found, into } of folders) {
+  for (const { found, into } of scannedDirectories) {
     directories.push({ into, needs: await expectedNeeds(world.disk, found, into) });
     if (setup.origin === "kontiki-zookeeper")
       rejections.push(...(await kontikiDirectoryRejections(world, found.survey.path)));
@@ -188,8 +193,8 @@ async function folderFindings(
   if (!isBegun) rejections.push(...space.refusals);
   const notes = [...space.notes];
   const allNeeds = directories.map(({ needs }) => needs);
-  const logs = folders.flatMap(({ found }) => found.logs);
-  if (depth === "full" && folders.length > 0) notes.push(downtimeNote(logs, allNeeds, isRunning));
+  const logs = scannedDirectories.flatMap(({ found }) => found.logs);
+  if (depth === "full" && scannedDirectories.length > 0) notes.push(downtimeNote(logs, allNeeds, isRunning));
   return { refusals: rejections, notes };
 }
 
@@ -197,6 +202,6 @@ async function folderFindings(
 function digestOf(setup: TakeoverSetup, { settings, cluster }: NodeSurvey, stamp: string): string {
   const { roles, voters, overlay } = setup;
   const metadata = cluster && { ...cluster, rank: null, notes: null };
-  const facts = { kind: "digest", roles, voters, overlay, folders: allFolders(setup), settings, metadata, stamp };
+  const facts = { kind: "digest", roles, voters, overlay, folders: allDirectories(setup), settings, metadata, stamp };
   return createHash("sha256").update(pack(facts)).digest("hex");
 }

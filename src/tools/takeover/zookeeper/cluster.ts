@@ -5,7 +5,7 @@ import { nodeId } from "../../../platform/base/ids.js";
 import type { KafkaCluster, Origin, Rejection } from "../types.js";
 import { WARNING } from "../warnings.js";
 import { JsonNode, unreadable } from "./json.js";
-import { ACL_TREES, CONFIG_FOLDERS, readKafkaKept } from "./kafka-kept.js";
+import { ACL_TREES, CONFIG_PATHS, readKafkaKept } from "./kafka-kept.js";
 import { readFeatureLevel, readKontikiKept } from "./kontiki-kept.js";
 import { readTopics } from "./topics.js";
 import { childrenOf, find, rejectTakeover, type Znode, type ZnodeTree } from "./tree.js";
@@ -21,9 +21,10 @@ export const WANTED: readonly (readonly [path: string, levels: number])[] = [
     (path) => [path, 0] as const,
   ),
   ...[paths.DELETIONS, paths.REGISTRATIONS, TOKENS, OLD_CONSUMERS].map((path) => [path, 1] as const),
-  ...[...new Set([...CONFIG_FOLDERS, ...paths.CONFIG_TYPES.map(paths.configFolder)]), ...Object.values(ACL_TREES)].map(
-    (path) => [path, 3] as const,
-  ),
+  ...[
+    ...new Set([...CONFIG_PATHS, ...paths.CONFIG_TYPES.map(paths.configParentPath)]),
+    ...Object.values(ACL_TREES),
+  ].map((path) => [path, 3] as const),
   [paths.TOPICS, 4],
   [paths.BROKERS, 1],
 ];
@@ -84,9 +85,9 @@ export function clusterOf(tree: ZnodeTree, { origin, deletesTopics, where }: Exp
   };
 }
 
-function readBrokers(root: Znode, folder: string): KafkaCluster["brokers"] {
-  const brokers = childrenOf(root, folder).flatMap(([name, node]) => {
-    const broker = JsonNode.of(`${folder}/${name}`, node);
+function readBrokers(root: Znode, parentPath: string): KafkaCluster["brokers"] {
+  const brokers = childrenOf(root, parentPath).flatMap(([name, node]) => {
+    const broker = JsonNode.of(`${parentPath}/${name}`, node);
     if (!/^\d+$/.test(name) || Number(name) >= 2 ** 31) unreadable(broker.path, "name");
     if (broker.has("unregistered")) return [];
     return [{ id: nodeId(Number(name)), rack: broker.has("rack") ? broker.text("rack") : null }];

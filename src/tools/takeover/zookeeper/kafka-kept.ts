@@ -11,7 +11,7 @@ import { JsonNode, unreadable } from "./json.js";
 import { childrenOf, type Znode } from "./tree.js";
 
 export const ACL_TREES = { literal: "/kafka-acl", prefixed: "/kafka-acl-extended/prefixed" } as const;
-export const CONFIG_FOLDERS = ["topics", "brokers", "users", "clients", "ips"].map((name) => `/config/${name}`);
+export const CONFIG_PATHS = ["topics", "brokers", "users", "clients", "ips"].map((name) => `/config/${name}`);
 
 const DEFAULT = "<default>";
 /** The format of a dynamic password that was encrypted with `password.encoder.secret`. */
@@ -41,9 +41,9 @@ export function readKafkaKept(
   return { kept, notes: [...reading.notes, ...notes] };
 }
 
-function configsIn(root: Znode, folder: string) {
-  return childrenOf(root, folder).map(([name, node]) => {
-    const path = `${folder}/${name}`;
+function configsIn(root: Znode, parentPath: string) {
+  return childrenOf(root, parentPath).map(([name, node]) => {
+    const path = `${parentPath}/${name}`;
     return { name, path, values: Object.entries(JsonNode.of(path, node).object("config").texts()) };
   });
 }
@@ -62,9 +62,9 @@ function readBrokers({ root, builder, notes }: Reading): void {
 }
 
 /** A user's znode holds both credentials and quotas. The user's per-client quotas are in child znodes. */
-function readEntities(reading: Reading, folder: string, entityType: string, above: NamedEntity): void {
+function readEntities(reading: Reading, parentPath: string, entityType: string, above: NamedEntity): void {
   const { root, builder, notes } = reading;
-  for (const { name, path, values } of configsIn(root, folder)) {
+  for (const { name, path, values } of configsIn(root, parentPath)) {
     const entityName = name === DEFAULT ? null : decodeName(path, name);
     const entity = [...above, { entityType, entityName }];
     for (const [key, value] of values) {
@@ -92,9 +92,9 @@ function decodeName(path: string, name: string): string {
 /** An unreadable ACL rejects the takeover, because dropping it might admit a client that it denied. */
 function readAcls({ root, builder, notes }: Reading, pattern: Acl["pattern"]): void {
   for (const [typeName] of childrenOf(root, ACL_TREES[pattern])) {
-    const folder = `${ACL_TREES[pattern]}/${typeName}`;
-    for (const [name, node] of childrenOf(root, folder)) {
-      const path = `${folder}/${name}`;
+    const parentPath = `${ACL_TREES[pattern]}/${typeName}`;
+    for (const [name, node] of childrenOf(root, parentPath)) {
+      const path = `${parentPath}/${name}`;
       const type = named(RESOURCE_CODES, typeName) ?? unreadable(path, "resource type");
       for (const entry of JsonNode.of(path, node).objects("acls")) {
         builder.acl({

@@ -8,7 +8,7 @@ import { childrenOf, find, rejectTakeover, type Znode } from "./tree.js";
 /** @param topics the migrated topics; settings of other topics are leftovers @throws TakeoverRejected */
 export function readKontikiKept(root: Znode, topics: ReadonlySet<string>): Kept[] {
   return paths.CONFIG_TYPES.flatMap((type) =>
-    childrenOf(root, paths.configFolder(type)).flatMap(([nodeName, node]): Kept[] => {
+    childrenOf(root, paths.configParentPath(type)).flatMap(([nodeName, node]): Kept[] => {
       const name = paths.configName(nodeName);
       const config = JsonNode.of(paths.configPath(type, name), node).object("config");
       const isLeft = type === "topic" && !topics.has(name);

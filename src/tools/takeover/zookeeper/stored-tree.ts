@@ -23,13 +23,13 @@ interface StoredFile {
   readonly zxid: bigint;
 }
 
-/** @param folders `dataDir` and `dataLogDir` of one server, in any order @throws TakeoverRejected */
+/** @param directories `dataDir` and `dataLogDir` of one server, in any order @throws TakeoverRejected */
 export async function readStoredTree(
   { disk, clock }: Pick<World, "disk" | "clock">,
-  folders: readonly string[],
+  directories: readonly string[],
   chroot: string,
 ): Promise<ZnodeTree> {
-  const files = await listFiles(disk, folders);
+  const files = await listFiles(disk, directories);
   const snapshots = files.filter(({ kind }) => kind === "snapshot");
   const logs = files.filter(({ kind }) => kind === "log");
   const { snapshot, zxid: start } = await newestSnapshot(disk, snapshots);
@@ -61,17 +61,17 @@ export async function readStoredTree(
   if (logged < (snapshots.at(-1)?.zxid ?? 0n))
     rejectTakeover(
       "zookeeper-files",
-      `${folders.join(" and ")} ${folders.length === 1 ? "lacks" : "lack"} ZooKeeper's newest transaction logs: specify its dataLogDir too, as in --zookeeper-data DATA_DIR,DATA_LOG_DIR. If the server has no dataLogDir, ${OTHER_WAY}`,
+      `${directories.join(" and ")} ${directories.length === 1 ? "lacks" : "lack"} ZooKeeper's newest transaction logs: specify its dataLogDir too, as in --zookeeper-data DATA_DIR,DATA_LOG_DIR. If the server has no dataLogDir, ${OTHER_WAY}`,
     );
   return { root: find(snapshot.root, chroot), zxid, isLive: false };
 }
 
 /** Returns the snapshots and logs, sorted by zxid. */
-async function listFiles(disk: Disk, folders: readonly string[]): Promise<StoredFile[]> {
+async function listFiles(disk: Disk, directories: readonly string[]): Promise<StoredFile[]> {
   const files = new Map<string, StoredFile>();
-  for (const folder of folders) {
+  for (const directory of directories) {
     let count = 0;
-    for (const place of PLACES.map((below) => `${folder.replace(/\/+$/, "")}${below}`)) {
+    for (const place of PLACES.map((below) => `${directory.replace(/\/+$/, "")}${below}`)) {
       for (const { name } of await disk.list(place, (name) => FILE_NAME.test(name))) {
         const [, kind = "", zxid = ""] = FILE_NAME.exec(name) ?? [];
         files.set(`${place}/${name}`, { path: `${place}/${name}`, kind, zxid: BigInt(`0x${zxid}`) });
@@ -81,7 +81,7 @@ async function listFiles(disk: Disk, folders: readonly string[]): Promise<Stored
     if (count === 0)
       rejectTakeover(
         "zookeeper-files",
-        `${folder} contains no Apache ZooKeeper files: set --zookeeper-data to the directory that contains version-2. The files of "kontiki zookeeper" are not supported: start that server, and omit the option`,
+        `${directory} contains no Apache ZooKeeper files: set --zookeeper-data to the directory that contains version-2. The files of "kontiki zookeeper" are not supported: start that server, and omit the option`,
       );
   }
   return [...files.values()].sort((a, b) => Number(a.zxid - b.zxid));

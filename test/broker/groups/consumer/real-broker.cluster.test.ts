@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { startCluster } from "../../../../src/node/cluster.js";
 import type { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
 import { createTopic } from "../../../../src/tools/cluster/topics.js";
-import { makeTemporaryFolder, removeFolder } from "../../../../src/platform/host/disk/temporary.js";
+import { makeTemporaryDirectory, removeDirectory } from "../../../../src/platform/host/disk/temporary.js";
 import { errorName } from "../../../../src/protocol/wire/errors.js";
 import {
   FindCoordinatorRequest,
@@ -60,7 +60,7 @@ async function until(client: KafkaClient, members: readonly Member[], holds: () 
 }
 
 test("members share new topics and partitions, and keep their assignments across a node restart", async () => {
-  const data = await makeTemporaryFolder("consumer-group-");
+  const data = await makeTemporaryDirectory("consumer-group-");
   const settings = { "offsets.topic.num.partitions": 1, "group.consumer.assignment.interval.ms": 0 };
   const one = new Member("one", { subscribedTopicNames: ["orders"] });
   const two = new Member("two", { subscribedTopicRegex: "orders.*" });
@@ -93,6 +93,6 @@ test("members share new topics and partitions, and keep their assignments across
     expect(members.map(({ epoch, owned }) => ({ epoch, owned }))).toEqual(before);
   } finally {
     await cluster.close();
-    await removeFolder(data);
+    await removeDirectory(data);
   }
 });

@@ -14,7 +14,7 @@ import { loadMetadata } from "../../../../src/controller/zookeeper/coordination/
 import {
   brokerPath,
   CONTROLLER_EPOCH,
-  FOLDERS,
+  PARENT_ZNODES,
   topicPath,
 } from "../../../../src/controller/zookeeper/coordination/paths.js";
 import { create, transactionsOf } from "../../../../src/controller/zookeeper/coordination/transactions.js";
@@ -35,7 +35,7 @@ class Written extends RandomRun {
 
   prepare(): void {
     const client = new TreeClient();
-    for (const path of [...FOLDERS, CONTROLLER_EPOCH]) client.now([create(path)]);
+    for (const path of [...PARENT_ZNODES, CONTROLLER_EPOCH]) client.now([create(path)]);
     this.client = client;
     const { image } = this;
     this.write(image.with({ featureLevel: 0 }), image, new ChangeLog());

@@ -1,7 +1,7 @@
 /** Rules, users and quotas lie in ZooKeeper like all other metadata, also where an older build has made the cluster. */
 import { afterEach, expect, test } from "vitest";
 import type { SecurityAlteration } from "../../../../src/controller/coordination/admin.js";
-import { configFolder } from "../../../../src/controller/zookeeper/coordination/paths.js";
+import { configParentPath } from "../../../../src/controller/zookeeper/coordination/paths.js";
 import { TestEnsemble } from "./world.js";
 
 const RULE = "allow read * User:CN=Al B,O=x/y";
@@ -39,7 +39,7 @@ test("a cluster of an older build gets the security znodes with the first broker
   cluster = new TestEnsemble(2);
   await cluster.up(1, 2);
   const client = cluster.client();
-  for (const type of SECURITY) expect(await client.delete(configFolder(type))).toMatchObject({ ok: true });
+  for (const type of SECURITY) expect(await client.delete(configParentPath(type))).toMatchObject({ ok: true });
   const follower = cluster.controllers()[0] === 1 ? 2 : 1;
   cluster.sim.machine(`b${follower}`).crash();
   cluster.start(follower);

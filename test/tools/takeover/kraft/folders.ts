@@ -6,7 +6,7 @@ import { buildBatch } from "../../../../src/protocol/records/builder.js";
 import { CONTROL_TYPES, type ControlType } from "../../../../src/protocol/records/control.js";
 import type { Message } from "../../../../src/protocol/wire/schema.js";
 import { readKraft } from "../../../../src/tools/takeover/kraft/read-kraft.js";
-import { METADATA_FOLDER } from "../../../../src/tools/takeover/logs/kafka-folder.js";
+import { METADATA_DIRECTORY } from "../../../../src/tools/takeover/logs/kafka-directory.js";
 import { DiskView, MemoryDisk } from "../../../broker/log/memory-disk.js";
 
 /** By their paths below Kafka's folder. */
@@ -47,9 +47,9 @@ export const without = (files: Files, pattern: RegExp): Files =>
   Object.fromEntries(Object.entries(files).filter(([path]) => !pattern.test(path)));
 
 const digits = (n: number, count: number) => String(n).padStart(count, "0");
-export const segment = (base: number, suffix = "log") => `${METADATA_FOLDER}/${digits(base, 20)}.${suffix}`;
+export const segment = (base: number, suffix = "log") => `${METADATA_DIRECTORY}/${digits(base, 20)}.${suffix}`;
 export const checkpoint = (end: number, epoch: number) =>
-  `${METADATA_FOLDER}/${digits(end, 20)}-${digits(epoch, 10)}.checkpoint`;
+  `${METADATA_DIRECTORY}/${digits(end, 20)}-${digits(epoch, 10)}.checkpoint`;
 
 export const record = <T, In>(type: number, message: Message<T, In>, fields: NoInfer<In>): Uint8Array =>
   Buffer.concat([Buffer.of(1, type, message.versions[1]), message.toBytes(fields, message.versions[1])]);

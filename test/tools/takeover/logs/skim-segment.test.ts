@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { offset } from "../../../../src/platform/base/ids.js";
 import { FIELD_AT } from "../../../../src/protocol/records/batch.js";
-import { buildFolder } from "../../../../src/tools/takeover/logs/build-folder.js";
-import { surveyFolder } from "../../../../src/tools/takeover/logs/survey-folder.js";
-import { verifyFolder } from "../../../../src/tools/takeover/logs/verify-folder.js";
+import { buildDirectory } from "../../../../src/tools/takeover/logs/build-directory.js";
+import { scanDirectory } from "../../../../src/tools/takeover/logs/scan-directory.js";
+import { verifyDirectory } from "../../../../src/tools/takeover/logs/verify-directory.js";
 import { NOW, readAll } from "../../../broker/log/world.js";
 import { KafkaLog } from "./kafka-log.js";
 import { batchAt, batches, checkpoint, flipped, KAFKA, logName, OURS, Stage, stoppedAt, type Files } from "./stage.js";
@@ -43,7 +43,7 @@ function randomFiles(seed: number): Files {
 async function served(files: Files, depth: "quick" | "full") {
   const stage = new Stage(files);
   const found = await stage.survey(depth);
-  await stage.run(() => buildFolder(stage.world, found, stage.options));
+  await stage.run(() => buildDirectory(stage.world, found, stage.options));
   const { log } = await stage.open();
   const times = [];
   for (let ms = 0; ms < 300; ms += 60) times.push(await stage.run(() => log.findTimestamp(NOW + ms, log.end)));
@@ -103,7 +103,7 @@ test.each([1, 3])("takeover and start read under 2 percent of an active segment,
   const stage = new Stage({ ...kafka.stop(), "replication-offset-checkpoint": checkpoint(298) });
   const read = watchReads(stage);
   const found = await stage.survey();
-  await stage.run(() => buildFolder(stage.world, found, stage.options));
+  await stage.run(() => buildDirectory(stage.world, found, stage.options));
   const { log } = await stage.open();
   expect(await stage.run(() => log.findTimestamp(NOW + 300, log.end))).toBeNull();
   expect([log.end, log.parts.state.segments[0]?.max?.timestampMs]).toEqual([300, NOW + 299]);
@@ -133,7 +133,7 @@ test.each<[string, (files: Files) => Files, string]>([
   const stage = new Stage({ ...files, ...change(files) });
   expect(await stage.refusals()).toEqual([]);
   expect((await stage.survey("full")).survey.refusals[0]?.message).toContain(problem);
-  expect(await stage.run(() => verifyFolder(stage.world, KAFKA))).toEqual([
+  expect(await stage.run(() => verifyDirectory(stage.world, KAFKA))).toEqual([
     { topic: "t", partition: 0, problems: [expect.stringContaining(problem)] },
   ]);
   const advised = new Stage({ ...files, ...change(files), [logName(0, "index")]: null });
@@ -168,7 +168,7 @@ test("a segment that Kafka compacts after it was listed is not called corrupt", 
     if (path.endsWith(logName(0))) for (const bytes of cleaned.splice(0)) stage.machine.disk.replaceFile(path, bytes);
   });
   const { survey } = await stage.run(() =>
-    surveyFolder(stage.world, KAFKA, undefined, { depth: "full", isRunning: true }),
+    scanDirectory(stage.world, KAFKA, undefined, { depth: "full", isRunning: true }),
   );
   expect(survey).toMatchObject({ refusals: [], logs: [{ end: 6, bytes: batches(2, 4).length }] });
 });
@@ -180,7 +180,7 @@ test.each([
 ])("the active segment of a running Kafka has %s", async (_, rest, codes) => {
   const stage = new Stage({ [logName(0)]: Buffer.concat([batches(0), rest]) });
   const { survey, logs } = await stage.run(() =>
-    surveyFolder(stage.world, KAFKA, undefined, { depth: "full", isRunning: true }),
+    scanDirectory(stage.world, KAFKA, undefined, { depth: "full", isRunning: true }),
   );
   expect([survey.refusals.map(({ code }) => code), survey.notes]).toEqual([codes, []]);
   expect(logs[0]?.segments[0]?.file.bytes).toBe(batches(0).length); // it will be linked, not copied

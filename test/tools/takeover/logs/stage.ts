@@ -9,8 +9,8 @@ import type { DiskOptions } from "../../../../src/testing/sim-host/machine-disk.
 import type { Machine } from "../../../../src/testing/sim-host/machine.js";
 import { Simulation } from "../../../../src/testing/sim-host/simulation.js";
 import type { SimWorld } from "../../../../src/testing/sim-host/world.js";
-import { buildFolder } from "../../../../src/tools/takeover/logs/build-folder.js";
-import { surveyFolder } from "../../../../src/tools/takeover/logs/survey-folder.js";
+import { buildDirectory } from "../../../../src/tools/takeover/logs/build-directory.js";
+import { scanDirectory } from "../../../../src/tools/takeover/logs/scan-directory.js";
 import type { TakeoverPlan } from "../../../../src/tools/takeover/types.js";
 import { NOW, SETTINGS, TOPIC_ID } from "../../../broker/log/world.js";
 
@@ -93,7 +93,7 @@ export class Stage {
   }
 
   survey(depth: "quick" | "full" = "quick") {
-    return this.run(() => surveyFolder(this.world, KAFKA, undefined, { depth }));
+    return this.run(() => scanDirectory(this.world, KAFKA, undefined, { depth }));
   }
 
   async refusals(): Promise<readonly string[]> {
@@ -118,7 +118,7 @@ export class Stage {
   /** The power fails right behind it. */
   async takeOver() {
     const found = await this.survey();
-    const built = await this.run(() => buildFolder(this.world, found, this.options));
+    const built = await this.run(() => buildDirectory(this.world, found, this.options));
     this.machine.powerLoss("none");
     this.boot();
     return { ...built, survey: found.survey };

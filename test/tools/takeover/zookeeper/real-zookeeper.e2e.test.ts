@@ -41,7 +41,7 @@ test.runIf(process.env.TEST_KONTIKI_ZOOKEEPER === "all").each([
     ...{ snapCount: 100, preAllocSize: 256, tickTime: 2_000, "snapshot.compression.method": method },
     ...Object.fromEntries(logs.map((path) => ["dataLogDir", path])),
   };
-  const running = await startRealZooKeeper(world, { program, servers, folder, settings });
+  const running = await startRealZooKeeper(world, { program, servers, directory: folder, settings });
   const config = { servers: running.servers.map(({ port }) => ({ host: "127.0.0.1", port })), chroot: "" };
   try {
     for (let round = 0; round < 3; round++) {

@@ -50,7 +50,7 @@ export function sight({ cluster, probes }: Stage) {
     log(id: number): readonly string[] {
       const folder = cluster
         .node(id)
-        .machine.disk.tree.find(probes.logs.replica(id, TOPIC, 0)?.folder ?? `${DATA}/${TOPIC}-0`);
+        .machine.disk.tree.find(probes.logs.replica(id, TOPIC, 0)?.directory ?? `${DATA}/${TOPIC}-0`);
       if (folder?.kind !== "directory") return [];
       const values: string[] = [];
       for (const name of [...folder.entries.keys()].sort()) {

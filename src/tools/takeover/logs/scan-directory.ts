@@ -1,27 +1,27 @@
 /**
  * Scans one of Kafka's log directories. Read-only.
  *
- *   kafka-folder.ts ─▶ per partition: segment-files.ts ─▶ log-walk.ts ─▶ survey-log.ts ─▶ build-folder.ts
+ *   kafka-directory.ts ─▶ per partition: segment-files.ts ─▶ log-walk.ts ─▶ survey-log.ts ─▶ build-directory.ts
  */
 import { HIGH_WATERMARKS } from "../../../broker/log/directory/checkpoint-file.js";
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
 import {
   CLEAN_SHUTDOWN,
-  folderName,
+  partitionDirName,
   JOURNAL,
-  parseFolderName,
+  parsePartitionDirName,
   SYNC_FAILED,
   UNSYNCED,
 } from "../../../broker/log/files/file-names.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { DiskFault, type DiskEntry } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
-import type { FolderSurvey, OnProgress, Rejection } from "../types.js";
+import type { DirectorySurvey, OnProgress, Rejection } from "../types.js";
 import { WARNING } from "../warnings.js";
-import { listFolder, listLog, readKafkaCheckpoints, readKafkaOwner } from "./kafka-folder.js";
+import { listDirectory, listLog, readKafkaCheckpoints, readKafkaOwner } from "./kafka-directory.js";
 import type { SurveyOptions, Walking } from "./log-walk.js";
 import { readingOf } from "./read-batches.js";
-import { changedFolder, unreadableCheckpoint, unrecovered } from "./rejections.js";
+import { changedDirectory, unreadableCheckpoint, unrecovered } from "./rejections.js";
 import { filesOf } from "./segment-files.js";
 import { unopenedFile } from "./segment-indexes.js";
 import { sideBySide } from "./side-by-side.js";
@@ -35,9 +35,9 @@ const INDEXES_MAX_BYTES = 256 * 1024 * 1024;
  */
 const ATTEMPTS = { full: 3, all: 12 } as const;
 
-export interface SurveyedFolder {
+export interface ScannedDirectory {
   /** The part that is sent to the coordinator. */
-  readonly survey: FolderSurvey;
+  readonly survey: DirectorySurvey;
   /** See `fingerprintOf`. */
   readonly fingerprint: string;
   readonly logs: readonly FoundLog[];
@@ -45,13 +45,13 @@ export interface SurveyedFolder {
   readonly futures: readonly string[];
 }
 
-export async function surveyFolder(
+export async function scanDirectory(
   { disk }: Pick<World, "disk">,
   path: string,
   onProgress: OnProgress = () => undefined,
   options: SurveyOptions = { depth: "full" },
-): Promise<SurveyedFolder> {
-  const { entries, logs: listed, fingerprint } = await listFolder(disk, path);
+): Promise<ScannedDirectory> {
+  const { entries, logs: listed, fingerprint } = await listDirectory(disk, path);
   const owner = await readKafkaOwner(disk, path);
   const checkpoints = await readKafkaCheckpoints(disk, path);
   const names = entries.map(({ name }) => name);
@@ -70,8 +70,8 @@ export async function surveyFolder(
     onRead: (bytes) => onProgress({ step, done: Math.min(all, (done += bytes)), all }),
   };
   const found = await sideBySide([...listed], LOGS_AT_ONCE, async ([name, files]) => {
-    const which = parseFolderName(name);
-    if (which === null || folderName(which.topic, which.partition) !== name) return [];
+    const which = parsePartitionDirName(name);
+    if (which === null || partitionDirName(which.topic, which.partition) !== name) return [];
     return surveyPatiently(walking, { path, ...which, stoppedCleanly, checkpoints }, files);
   });
   onProgress({ step, done: all, all });
@@ -83,7 +83,7 @@ export async function surveyFolder(
     ...[SYNC_FAILED, UNSYNCED, ...(stoppedCleanly ? [] : [JOURNAL])]
       .filter((name) => names.includes(name))
       .map((name) => unrecovered(`${path}/${name}`)),
-    ...(found.includes(null) ? [changedFolder(path)] : []),
+    ...(found.includes(null) ? [changedDirectory(path)] : []),
     ...logs.flatMap((log) => log.refusals),
   ];
   const strays = names.filter((name) => name.endsWith("-stray"));
@@ -117,18 +117,18 @@ async function surveyPatiently(
   listed: readonly DiskEntry[],
 ): Promise<readonly FoundLog[] | null> {
   const { disk } = walking;
-  const folder = `${place.path}/${folderName(place.topic, place.partition)}`;
-  let entries = walking.isRunning === true ? await listLog(disk, folder) : listed;
+  const directory = `${place.path}/${partitionDirName(place.topic, place.partition)}`;
+  let entries = walking.isRunning === true ? await listLog(disk, directory) : listed;
   for (let attempt = 0; attempt < ATTEMPTS.all; attempt++) {
     const isHurried = attempt >= ATTEMPTS.full && walking.depth === "full";
     const log = await surveyLog(isHurried ? { ...walking, depth: "quick" } : walking, place, entries).catch(
       nullIfMissing,
     );
-    const note = `${folder} kept changing while it was read, so only the ends of its closed segments were checked`;
+    const note = `${directory} kept changing while it was read, so only the ends of its closed segments were checked`;
     if (log?.refusals.length === 0) return [isHurried ? { ...log, notes: [...log.notes, note] } : log];
-    if (!(await disk.exists(folder))) return [];
+    if (!(await disk.exists(directory))) return [];
     const before = entries;
-    entries = await listLog(disk, folder);
+    entries = await listLog(disk, directory);
     if (log !== null && isOnlyAppended(before, entries)) return [log];
   }
   return null;
@@ -159,9 +159,11 @@ function withoutOwner(path: string): Rejection {
 const FUTURE = /^(.+)\.[0-9a-f]{32}-future$/;
 
 /** Checks across all of a node's log directories for a future replica that is the partition's only local copy. */
-export function rejectionsAcross(folders: readonly SurveyedFolder[]): readonly Rejection[] {
-  const held = new Set(folders.flatMap(({ survey }) => survey.logs.map((log) => folderName(log.topic, log.partition))));
-  return folders.flatMap(({ survey, futures }) =>
+export function rejectionsAcross(directories: readonly ScannedDirectory[]): readonly Rejection[] {
+  const held = new Set(
+    directories.flatMap(({ survey }) => survey.logs.map((log) => partitionDirName(log.topic, log.partition))),
+  );
+  return directories.flatMap(({ survey, futures }) =>
     futures
       .filter((name) => !held.has(FUTURE.exec(name)?.[1] ?? ""))
       .map((name) => ({

@@ -19,7 +19,7 @@ const SYNCS_MAX = 8;
 /** Throttles the copy after `bytes` were copied. Resolves when it may continue. @throws MoveEnded */
 export type Pace = (bytes: number) => Promise<void>;
 
-export class FolderCopy {
+export class DirectoryCopy {
   readonly #copied = new Map<string, FileState>();
   /** The files that have been written but not yet synced. */
   #open: DiskFile[] = [];
@@ -29,7 +29,7 @@ export class FolderCopy {
     readonly log: PartitionLog,
     readonly source: Side,
     readonly target: Side,
-    readonly folder: string,
+    readonly directory: string,
   ) {}
 
   /** The segment bytes copied so far, and the approximate number of offsets remaining. */
@@ -48,7 +48,7 @@ export class FolderCopy {
   /** Determines what remains to be copied. Must run in the log's serial queue. */
   async plan(): Promise<CopyPlan> {
     const { state, files } = this.log.parts;
-    const entries = await this.source.wait(this.source.services.disk.list(files.folder));
+    const entries = await this.source.wait(this.source.services.disk.list(files.directory));
     const segments = new Map(
       state.segments.map(({ base, file }) => [base, { file, truncations: file.truncations, bytes: file.size() }]),
     );
@@ -68,13 +68,13 @@ export class FolderCopy {
     try {
       for (const name of plan.remove) {
         this.#copied.delete(name);
-        await this.target.wait(disk.unlink(`${this.folder}/${name}`));
+        await this.target.wait(disk.unlink(`${this.directory}/${name}`));
       }
       for (const file of plan.copy) {
         await this.#copy(file, buffer, pace, job);
         if (this.#open.length >= SYNCS_MAX) await this.#syncAndClose();
       }
-      await Promise.all([this.#syncAndClose(), this.target.wait(disk.syncDirectory(this.folder))]);
+      await Promise.all([this.#syncAndClose(), this.target.wait(disk.syncDirectory(this.directory))]);
     } finally {
       this.#close();
     }
@@ -95,7 +95,7 @@ export class FolderCopy {
     pace: Pace,
     job: PacedJob | null,
   ): Promise<void> {
-    const copy = this.target.services.disk.open(`${this.folder}/${name}`, { create: true });
+    const copy = this.target.services.disk.open(`${this.directory}/${name}`, { create: true });
     this.#open.push(copy);
     if (copy.size() > from) copy.truncate(from);
     this.#copied.set(name, { name, bytes: from, version });

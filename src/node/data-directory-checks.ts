@@ -5,12 +5,12 @@
 import { errorMessage } from "../platform/base/realm.js";
 import { quoted } from "../platform/format/shell.js";
 import { MORE_FILES } from "../platform/host/disk/fault.js";
-import { listFolder } from "../platform/host/disk/temporary.js";
+import { listDirectory } from "../platform/host/disk/temporary.js";
 import { mountPoints, type WriteObstacle, writeObstacle } from "../platform/host/process/container.js";
 import { pathBeside, readTextFile } from "../platform/host/process/process.js";
-import { UnusableLogDirectory, ownershipProblem, type FolderView } from "../broker/log/directory/folder-owner.js";
+import { UnusableLogDirectory, ownershipProblem, type DirectoryView } from "../broker/log/directory/directory-owner.js";
 import { META_PROPERTIES } from "../broker/log/directory/meta-properties.js";
-import { parseFolderName } from "../broker/log/files/file-names.js";
+import { parsePartitionDirName } from "../broker/log/files/file-names.js";
 import type { Coordinator } from "../controller/metadata/setting-layers.js";
 import type { BrokerConfig, NodeConfig } from "./config.js";
 import { IGNORE_KAFKA, kafkaBeside } from "./kafka-beside.js";
@@ -21,7 +21,7 @@ import { findTakenOver, takeoverProblem } from "./taken-over.js";
  * Checks ownership without writing anything.
  * @throws `UnusableLogDirectory` if the directories belong to another node
  */
-export function checkFolders(config: ProcessConfig): void {
+export function checkDirectories(config: ProcessConfig): void {
   const { nodeId, dataDirectory } = config;
   const metadataDirectory = config.coordinator === "raft" ? config.metadataDirectory : dataDirectory;
   const taken = findTakenOver([...config.dataDirectories, metadataDirectory]);
@@ -59,9 +59,9 @@ export function checkFolders(config: ProcessConfig): void {
  * @throws `UnusableLogDirectory` if the node would start empty next to Kafka's data
  */
 export function checkVolumes(config: ProcessConfig, mounts = mountPoints()): string | null {
-  const folders = [...config.dataDirectories, ...(config.coordinator === "raft" ? [config.metadataDirectory] : [])];
-  if (config.settings.flag(IGNORE_KAFKA) || findTakenOver(folders) !== null) return null;
-  const beside = kafkaBeside(folders, { mounts, look: lookIfReadable });
+  const directories = [...config.dataDirectories, ...(config.coordinator === "raft" ? [config.metadataDirectory] : [])];
+  if (config.settings.flag(IGNORE_KAFKA) || findTakenOver(directories) !== null) return null;
+  const beside = kafkaBeside(directories, { mounts, look: lookIfReadable });
   if (beside?.isRejected === true) throw new UnusableLogDirectory(beside.message);
   return beside?.message ?? null;
 }
@@ -104,10 +104,10 @@ function isAlone({ nodeId, roles, voters, mayBootstrap }: NodeConfig): boolean {
  * Detects the coordination mode from the `node-N` subdirectories. Returns null if there are none or the mode is
  * unclear, since a single node may store its metadata elsewhere.
  */
-export function coordinatorBelow(folder: string): Coordinator | null {
-  const names = listFolder(folder) ?? [];
+export function coordinatorBelow(directory: string): Coordinator | null {
+  const names = listDirectory(directory) ?? [];
   if (names.includes(OWN_ZOOKEEPER)) return "zookeeper";
-  const nodes = names.filter((name) => /^node-\d+$/.test(name)).map((name) => look(`${folder}/${name}`));
+  const nodes = names.filter((name) => /^node-\d+$/.test(name)).map((name) => look(`${directory}/${name}`));
   if (nodes.some((node) => node.names.includes("quorum"))) return "raft";
   return nodes.filter(({ meta }) => /^cluster\.id=./m.test(meta ?? "")).length > 1 ? "zookeeper" : null;
 }
@@ -126,12 +126,13 @@ export function fewFiles(limit: number | null, logs: number): string | null {
 }
 
 export function countLogs({ dataDirectories }: BrokerConfig): number {
-  return dataDirectories.flatMap((path) => listFolder(path) ?? []).filter((name) => parseFolderName(name) !== null)
-    .length;
+  return dataDirectories
+    .flatMap((path) => listDirectory(path) ?? [])
+    .filter((name) => parsePartitionDirName(name) !== null).length;
 }
 
 /** Treats an unreadable directory as empty, because a broker with several disks starts even if one has failed. */
-function lookIfReadable(path: string): FolderView {
+function lookIfReadable(path: string): DirectoryView {
   try {
     return look(path);
   } catch {
@@ -139,8 +140,8 @@ function lookIfReadable(path: string): FolderView {
   }
 }
 
-function look(path: string): FolderView {
-  const names = listFolder(path) ?? [];
+function look(path: string): DirectoryView {
+  const names = listDirectory(path) ?? [];
   if (!names.includes(META_PROPERTIES)) return { path, names, meta: null };
   try {
     return { path, names, meta: readTextFile(`${path}/${META_PROPERTIES}`) };

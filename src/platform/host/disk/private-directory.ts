@@ -5,7 +5,7 @@ import { randomBytes } from "node:crypto";
 import * as fs from "node:fs/promises";
 import * as path from "node:path";
 import { errorCode } from "../../base/realm.js";
-import { makeFolder, syncHandle } from "./file-quirks.js";
+import { makeDirectories, syncHandle } from "./file-quirks.js";
 
 const READ_BYTES = 1024 * 1024;
 /** A concurrent `remove` may delete an empty directory right after it was created. */
@@ -29,7 +29,7 @@ export interface ListedFile {
 export const isUnfinished = (key: string): boolean => /(^|\/)\.[\da-f]{16}\.partial$/.test(key);
 
 /** Keys are relative paths with `/`. Node's errors are passed through. */
-export class PrivateFolder {
+export class PrivateDirectory {
   /** The highest directory that may need an fsync: the root, or the parent of the first directory created for it. */
   #top: Promise<string> | null = null;
 
@@ -37,8 +37,8 @@ export class PrivateFolder {
 
   async create(key: string): Promise<NewFile> {
     const target = path.join(this.root, key);
-    const folder = path.dirname(target);
-    const temporary = path.join(folder, `.${randomBytes(8).toString("hex")}.partial`);
+    const directory = path.dirname(target);
+    const temporary = path.join(directory, `.${randomBytes(8).toString("hex")}.partial`);
     const top = await (this.#top ??= this.#createRoot());
     const file = await openNew(temporary);
     return {
@@ -48,8 +48,8 @@ export class PrivateFolder {
         await file.close();
         await fs.rename(temporary, target);
         // Fsync every level, because another writer may have created a directory and not yet synced it.
-        for (let at = folder; ; at = path.dirname(at)) {
-          await syncFolder(at);
+        for (let at = directory; ; at = path.dirname(at)) {
+          await syncDirectory(at);
           if (at === top || at === path.dirname(at)) return;
         }
       },
@@ -79,9 +79,9 @@ export class PrivateFolder {
   /** Lists files in no particular order, including unfinished files. */
   async list(prefix: string): Promise<ListedFile[]> {
     const files: ListedFile[] = [];
-    const visit = async (folder: string): Promise<void> => {
-      for (const name of (await unlessGone(fs.readdir(path.join(this.root, folder)))) ?? []) {
-        const key = folder + name;
+    const visit = async (directory: string): Promise<void> => {
+      for (const name of (await unlessGone(fs.readdir(path.join(this.root, directory)))) ?? []) {
+        const key = directory + name;
         // Only root may read `lost+found`, which exists at the top of a volume.
         if (!key.startsWith(prefix) || key === "lost+found") continue;
         const found = await unlessGone(fs.stat(path.join(this.root, key)));
@@ -98,7 +98,7 @@ export class PrivateFolder {
   async remove(key: string): Promise<void> {
     const target = path.join(this.root, key);
     if ((await unlessGone(fs.unlink(target))) === null) return;
-    await unlessGone(syncFolder(path.dirname(target)));
+    await unlessGone(syncDirectory(path.dirname(target)));
     try {
       for (let at = path.dirname(target); at.length > this.root.length; at = path.dirname(at)) await fs.rmdir(at);
     } catch {
@@ -108,7 +108,7 @@ export class PrivateFolder {
 
   async #createRoot(): Promise<string> {
     try {
-      const first = await makeFolder(this.root, 0o700);
+      const first = await makeDirectories(this.root, 0o700);
       return first === undefined ? this.root : path.dirname(first);
     } catch (error) {
       this.#top = null;
@@ -120,7 +120,7 @@ export class PrivateFolder {
 async function openNew(file: string): Promise<fs.FileHandle> {
   for (let attempt = 1; ; attempt++) {
     try {
-      await makeFolder(path.dirname(file), 0o700);
+      await makeDirectories(path.dirname(file), 0o700);
       return await fs.open(file, "wx", 0o600);
     } catch (error) {
       // A recursive mkdir reports ENOTDIR if a directory is removed concurrently.
@@ -130,9 +130,9 @@ async function openNew(file: string): Promise<fs.FileHandle> {
   }
 }
 
-async function syncFolder(folder: string): Promise<void> {
+async function syncDirectory(directory: string): Promise<void> {
   if (process.platform === "win32") return; // Windows cannot open a directory
-  const handle = await fs.open(folder, "r");
+  const handle = await fs.open(directory, "r");
   try {
     await syncHandle(handle);
   } catch (error) {

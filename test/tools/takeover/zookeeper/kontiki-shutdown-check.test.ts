@@ -1,6 +1,6 @@
 /** A folder of Kontiki is taken over only where its segments have all that was acknowledged. */
 import { expect, test } from "vitest";
-import { kontikiDirectoryRejections } from "../../../../src/tools/takeover/zookeeper/kontiki-folder.js";
+import { kontikiDirectoryRejections } from "../../../../src/tools/takeover/zookeeper/kontiki-shutdown-check.js";
 import { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
 
 const CLEAN = ".kafka_cleanshutdown";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { encodePartitionMetadata } from "../../../../src/broker/log/files/file-names.js";
-import { buildFolder } from "../../../../src/tools/takeover/logs/build-folder.js";
+import { buildDirectory } from "../../../../src/tools/takeover/logs/build-directory.js";
 import { downtimeNote } from "../../../../src/tools/takeover/logs/downtime.js";
 import { checkSpace, expectedNeeds, lackOfRoom } from "../../../../src/tools/takeover/logs/room.js";
 import { readAll } from "../../../broker/log/world.js";
@@ -80,7 +80,7 @@ test.each(["before", "during"])("an append by Kafka %s the build is noticed", as
   const found = await stage.survey();
   const append = () => stage.world.disk.open(`${KAFKA}/${logName(4)}`).writeAt(batches(4, 6).length, [batches(8)]);
   if (when === "before") append();
-  const built = stage.run(() => buildFolder(stage.world, found, { ...stage.options, onProgress: append }));
+  const built = stage.run(() => buildDirectory(stage.world, found, { ...stage.options, onProgress: append }));
   await expect(built).rejects.toMatchObject({ refusals: [{ code: "folder-changed" }] });
   expect(stage.checksums(OURS).join()).not.toContain("cleanshutdown");
 });
@@ -92,9 +92,11 @@ test("neither a folder in which a node has run nor Kafka's own is built in", asy
   const before = [stage.checksums(), stage.checksums(OURS)];
   const found = await stage.survey();
   for (const into of [OURS, KAFKA])
-    await expect(stage.run(() => buildFolder(stage.world, found, { ...stage.options, into }))).rejects.toMatchObject({
-      refusals: [{ code: "folder-in-use" }],
-    });
+    await expect(stage.run(() => buildDirectory(stage.world, found, { ...stage.options, into }))).rejects.toMatchObject(
+      {
+        refusals: [{ code: "folder-in-use" }],
+      },
+    );
   expect([stage.checksums(), stage.checksums(OURS)]).toEqual(before);
 });
 
@@ -107,7 +109,7 @@ test("after a crash at any call the folder is whole or not marked as clean, and 
     const before = stage.checksums();
     if (count % 3 === 0) await stage.takeOver();
     const found = await stage.survey();
-    const build = () => buildFolder(stage.world, found, stage.options);
+    const build = () => buildDirectory(stage.world, found, stage.options);
     hasEnded = await stage.crashIn(count, count % 4 === 0 ? "kill" : "power", build);
     if (stage.checksums(OURS).join().includes("cleanshutdown ")) expect(stage.checksums(OURS)).toEqual(whole);
     await stage.takeOver();

@@ -9,12 +9,12 @@ import {
   type OffsetCheckpoint,
 } from "../../../broker/log/directory/checkpoint-file.js";
 import { META_PROPERTIES, metaValues } from "../../../broker/log/directory/meta-properties.js";
-import { CLEAN_SHUTDOWN, parseFolderName } from "../../../broker/log/files/file-names.js";
+import { CLEAN_SHUTDOWN, parsePartitionDirName } from "../../../broker/log/files/file-names.js";
 import { nodeId, type NodeId } from "../../../platform/base/ids.js";
 import type { Disk, DiskEntry } from "../../../platform/world/disk.js";
 import { sideBySide } from "./side-by-side.js";
 
-export const METADATA_FOLDER = "__cluster_metadata-0";
+export const METADATA_DIRECTORY = "__cluster_metadata-0";
 const KAFKAS_CLEANED = "cleaner-offset-checkpoint";
 const LISTS_AT_ONCE = 16;
 
@@ -63,7 +63,7 @@ export async function readKafkaCheckpoints(disk: Disk, path: string): Promise<Ka
   };
 }
 
-export interface FolderListing {
+export interface DirectoryListing {
   readonly entries: readonly DiskEntry[];
   /** The files in each partition's directory, excluding indexes. */
   readonly logs: ReadonlyMap<string, readonly DiskEntry[]>;
@@ -79,10 +79,10 @@ const WATCHED: ReadonlySet<string> = new Set([
   HIGH_WATERMARKS,
 ]);
 
-export async function listFolder(disk: Disk, path: string): Promise<FolderListing> {
+export async function listDirectory(disk: Disk, path: string): Promise<DirectoryListing> {
   const entries = await disk.list(path);
   const names = entries
-    .filter(({ kind, name }) => kind === "directory" && parseFolderName(name) !== null)
+    .filter(({ kind, name }) => kind === "directory" && parsePartitionDirName(name) !== null)
     .map(({ name }) => name);
   const logs = new Map(
     await sideBySide(names, LISTS_AT_ONCE, async (name) => [name, await listLog(disk, `${path}/${name}`)] as const),
@@ -94,16 +94,16 @@ export async function listFolder(disk: Disk, path: string): Promise<FolderListin
     hash.update(`${name}/\n`);
     files.forEach(add);
   }
-  logs.delete(METADATA_FOLDER);
+  logs.delete(METADATA_DIRECTORY);
   return { entries, logs, fingerprint: hash.digest("hex") };
 }
 
-export async function listLog(disk: Disk, folder: string): Promise<readonly DiskEntry[]> {
-  const entries = await disk.list(folder, (name) => !/index|\.deleted$/.test(name));
+export async function listLog(disk: Disk, directory: string): Promise<readonly DiskEntry[]> {
+  const entries = await disk.list(directory, (name) => !/index|\.deleted$/.test(name));
   return entries.filter(({ kind }) => kind === "file");
 }
 
 /** See `FolderListing.fingerprint`. It reads no file. */
 export async function fingerprintOf(disk: Disk, path: string): Promise<string> {
-  return (await listFolder(disk, path)).fingerprint;
+  return (await listDirectory(disk, path)).fingerprint;
 }

@@ -7,7 +7,7 @@ import { readBatchHeader, stampBase } from "../../../../src/protocol/records/bat
 import { buildBatch } from "../../../../src/protocol/records/builder.js";
 import { initCodecs } from "../../../../src/protocol/records/codecs.js";
 import { buildMarker } from "../../../../src/protocol/records/control.js";
-import { rejectionsAcross } from "../../../../src/tools/takeover/logs/survey-folder.js";
+import { rejectionsAcross } from "../../../../src/tools/takeover/logs/scan-directory.js";
 import { NOW, readAll } from "../../../broker/log/world.js";
 import { goldenFile, goldenFolders, goldenList } from "../../../golden.js";
 import { batchAt, batches, checkpoint, flipped, logName, Stage, stoppedAt, type Files } from "./stage.js";

@@ -1,6 +1,6 @@
 /** A backup store in a local directory. Each object is a file that only its owner can read. */
 import { errorCode, errorMessage } from "../../../platform/base/realm.js";
-import { isUnfinished, PrivateFolder } from "../../../platform/host/disk/private-folder.js";
+import { isUnfinished, PrivateDirectory } from "../../../platform/host/disk/private-directory.js";
 import { byKey, checkKey, getWhole, type Range, type Store, type StoredObject, StoreError } from "./store.js";
 
 const ADVICE: { readonly [code: string]: string } = {
@@ -14,17 +14,17 @@ const ADVICE: { readonly [code: string]: string } = {
   EISDIR: "the path is a directory, not a file",
 };
 
-export class FolderStore implements Store {
-  readonly #folder: PrivateFolder;
+export class DirectoryStore implements Store {
+  readonly #directory: PrivateDirectory;
 
   /** @param location an absolute path, which the first put creates */
   constructor(readonly location: string) {
-    this.#folder = new PrivateFolder(location);
+    this.#directory = new PrivateDirectory(location);
   }
 
   async put(key: string, content: Uint8Array | AsyncIterable<Uint8Array>): Promise<void> {
     checkKey(key);
-    const file = await this.#attempt("write", key, this.#folder.create(key));
+    const file = await this.#attempt("write", key, this.#directory.create(key));
     try {
       for await (const chunk of Symbol.asyncIterator in content ? content : [content])
         await this.#attempt("write", key, file.append(chunk));
@@ -42,7 +42,7 @@ export class FolderStore implements Store {
   async *stream(key: string, { start, end }: Range = { start: 0, end: Infinity }): AsyncIterable<Uint8Array> {
     checkKey(key);
     try {
-      yield* this.#folder.read(key, start, end);
+      yield* this.#directory.read(key, start, end);
     } catch (error) {
       if (errorCode(error) === "ENOENT") throw new StoreError("missing", `${this.location}/${key} does not exist`);
       throw this.#failure("read", key, error);
@@ -51,17 +51,17 @@ export class FolderStore implements Store {
 
   async list(prefix: string): Promise<readonly StoredObject[]> {
     if (prefix.includes("/")) checkKey(prefix.slice(0, prefix.lastIndexOf("/")));
-    const files = await this.#attempt("list", prefix, this.#folder.list(prefix));
+    const files = await this.#attempt("list", prefix, this.#directory.list(prefix));
     return files.filter(({ key }) => !isUnfinished(key)).sort(byKey);
   }
 
   async remove(key: string): Promise<void> {
     checkKey(key);
-    await this.#attempt("remove", key, this.#folder.remove(key));
+    await this.#attempt("remove", key, this.#directory.remove(key));
   }
 
   async removeUnfinished(beforeMs: number): Promise<number> {
-    const files = await this.#attempt("list", "", this.#folder.list(""));
+    const files = await this.#attempt("list", "", this.#directory.list(""));
     const old = files.filter(({ key, modifiedMs }) => isUnfinished(key) && modifiedMs < beforeMs);
     for (const { key } of old) await this.remove(key);
     return old.length;

@@ -12,7 +12,7 @@ import {
 } from "../../../broker/log/directory/checkpoint-file.js";
 import { BOOT_ID, writeCleanShutdown } from "../../../broker/log/directory/directory-start.js";
 import { META_PROPERTIES, writeMetaProperties } from "../../../broker/log/directory/meta-properties.js";
-import { CLEAN_SHUTDOWN, folderName, parseFolderName } from "../../../broker/log/files/file-names.js";
+import { CLEAN_SHUTDOWN, partitionDirName, parsePartitionDirName } from "../../../broker/log/files/file-names.js";
 import { syncFile } from "../../../broker/log/files/small-files.js";
 import type { NodeId, Uuid } from "../../../platform/base/ids.js";
 import { someNames } from "../../../platform/format/lists.js";
@@ -22,13 +22,13 @@ import type { World } from "../../../platform/world/world.js";
 import { FIRST_BROKER_EPOCH, TakeoverRejected, type OnProgress, type Rejection, type TakeoverPlan } from "../types.js";
 import { WARNING } from "../warnings.js";
 import { buildLog, canLink, type Building, type PlannedLog } from "./build-log.js";
-import { fingerprintOf } from "./kafka-folder.js";
+import { fingerprintOf } from "./kafka-directory.js";
 import { readingOf } from "./read-batches.js";
-import { changedFolder } from "./rejections.js";
+import { changedDirectory } from "./rejections.js";
 import { diskNeeds, lackOfRoom } from "./room.js";
 import { unopenedFile } from "./segment-indexes.js";
 import { sideBySide } from "./side-by-side.js";
-import type { SurveyedFolder } from "./survey-folder.js";
+import type { ScannedDirectory } from "./scan-directory.js";
 import type { FoundLog } from "./survey-log.js";
 
 const LOGS_AT_ONCE = 8;
@@ -43,7 +43,7 @@ export interface BuildOptions {
   readonly onProgress?: OnProgress;
 }
 
-export interface BuiltFolder {
+export interface BuiltDirectory {
   readonly directoryId: Uuid;
   readonly notes: readonly string[];
   readonly linkedBytes: number;
@@ -51,11 +51,11 @@ export interface BuiltFolder {
 }
 
 /** The directory is durable on return. @throws TakeoverRejected or DiskFault, after which the call may be retried */
-export async function buildFolder(
+export async function buildDirectory(
   { disk }: Pick<World, "disk">,
-  found: SurveyedFolder,
+  found: ScannedDirectory,
   options: BuildOptions,
-): Promise<BuiltFolder> {
+): Promise<BuiltDirectory> {
   const { into, nodeId, directoryId, plan, onProgress } = options;
   rejectIfAny(found.survey.refusals);
   await checkUnchanged(disk, found);
@@ -80,9 +80,9 @@ export async function buildFolder(
   const syncs = [
     ...files.map((path) => () => syncFile(disk, path)),
     ...logs.map(
-      ({ folder }) =>
+      ({ directory }) =>
         () =>
-          disk.syncDirectory(folder),
+          disk.syncDirectory(directory),
     ),
   ];
   let done = 0;
@@ -97,7 +97,7 @@ export async function buildFolder(
 }
 
 /** Tests hard links with one segment, skipping segments that are on another file system or have another owner. */
-async function hasLinks(disk: Disk, { logs }: SurveyedFolder, into: string): Promise<boolean> {
+async function hasLinks(disk: Disk, { logs }: ScannedDirectory, into: string): Promise<boolean> {
   for (const { file } of logs.flatMap(({ segments }) => segments))
     if ((await disk.mayLink?.(file.path, into)) !== false) return canLink(disk, file.path, into);
   return false;
@@ -107,27 +107,27 @@ function rejectIfAny(rejections: readonly Rejection[]): void {
   if (rejections.length > 0) throw new TakeoverRejected(rejections);
 }
 
-async function checkUnchanged(disk: Disk, { survey, fingerprint }: SurveyedFolder): Promise<void> {
-  if ((await fingerprintOf(disk, survey.path)) !== fingerprint) rejectIfAny([changedFolder(survey.path)]);
+async function checkUnchanged(disk: Disk, { survey, fingerprint }: ScannedDirectory): Promise<void> {
+  if ((await fingerprintOf(disk, survey.path)) !== fingerprint) rejectIfAny([changedDirectory(survey.path)]);
 }
 
 /** Deletes the logs of an earlier build. Fails if the directory has a partition that Kafka's directory lacks. */
-async function clear(disk: Disk, found: SurveyedFolder, into: string): Promise<void> {
+async function clear(disk: Disk, found: ScannedDirectory, into: string): Promise<void> {
   const names = (await disk.list(into)).map(({ name }) => name);
-  const folders = names.filter((name) => parseFolderName(name) !== null);
+  const directories = names.filter((name) => parsePartitionDirName(name) !== null);
   const kafkas = new Set(found.logs.map(keyOf));
   const isSource = names.includes(META_PROPERTIES) && (await fingerprintOf(disk, into)) === found.fingerprint;
-  if (names.includes(BOOT_ID) || isSource || folders.some((name) => !kafkas.has(name))) {
+  if (names.includes(BOOT_ID) || isSource || directories.some((name) => !kafkas.has(name))) {
     const message = `${into} contains data that was not written by a takeover of ${found.survey.path}: move the data elsewhere, or choose another directory`;
     rejectIfAny([{ code: "folder-in-use", message }]);
   }
   await makeDirectoryDurably(disk, into);
   await unlinkDurably(disk, `${into}/${CLEAN_SHUTDOWN}`);
-  await sideBySide(folders, LOGS_AT_ONCE, (name) => disk.removeTree(`${into}/${name}`));
+  await sideBySide(directories, LOGS_AT_ONCE, (name) => disk.removeTree(`${into}/${name}`));
 }
 
 function plannedLogs(
-  found: SurveyedFolder,
+  found: ScannedDirectory,
   { plan, nodeId, into }: BuildOptions,
   links: boolean,
 ): { readonly logs: readonly PlannedLog[]; readonly notes: readonly string[] } {
@@ -146,7 +146,7 @@ function plannedLogs(
       logs.push({
         log,
         topic,
-        folder: `${into}/${keyOf(log)}`,
+        directory: `${into}/${keyOf(log)}`,
         committed: links ? committed : -1,
         markers: isr.includes(nodeId) ? markers : [],
       });
@@ -177,5 +177,5 @@ async function writeCheckpoints(disk: Disk, into: string, logs: readonly Planned
 }
 
 function keyOf({ survey }: FoundLog): string {
-  return folderName(survey.topic, survey.partition);
+  return partitionDirName(survey.topic, survey.partition);
 }

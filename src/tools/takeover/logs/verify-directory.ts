@@ -1,7 +1,7 @@
 /** Reads the batches that the takeover has skipped, while Kafka's files still exist. */
 import type { World } from "../../../platform/world/world.js";
 import type { OnProgress } from "../types.js";
-import { surveyFolder } from "./survey-folder.js";
+import { scanDirectory } from "./scan-directory.js";
 
 export interface LogProblems {
   readonly topic: string;
@@ -10,12 +10,12 @@ export interface LogProblems {
 }
 
 /** The logs with a corrupt header, an old message format, or an index that contradicts their batches. */
-export async function verifyFolder(
+export async function verifyDirectory(
   world: Pick<World, "disk">,
   from: string,
   onProgress?: OnProgress,
 ): Promise<readonly LogProblems[]> {
-  const { logs } = await surveyFolder(world, from, onProgress, { depth: "full" });
+  const { logs } = await scanDirectory(world, from, onProgress, { depth: "full" });
   return logs
     .filter(({ problems }) => problems.length > 0)
     .map(({ survey: { topic, partition }, problems }) => ({ topic, partition, problems }));

@@ -21,7 +21,7 @@ export interface SegmentFile {
   readonly isLinked: boolean;
 }
 
-export class LogFolder {
+export class RecoveryDirectory {
   /** The file sizes by name, as found at the start of recovery. */
   readonly files = new Map<string, number>();
   /** Whether files were added or removed since the directory was last synced. */

@@ -9,7 +9,7 @@ export class UnusableLogDirectory extends Error {
   override readonly name = "LogDirectoryRefused";
 }
 
-export interface FolderView {
+export interface DirectoryView {
   readonly path: string;
   /** The directory's entries. Empty if it does not exist yet. */
   readonly names: readonly string[];
@@ -17,31 +17,31 @@ export interface FolderView {
   readonly meta: string | null;
 }
 
-export interface NodeFolders {
+export interface NodeDirectories {
   readonly node: NodeId;
-  readonly data: FolderView;
+  readonly data: DirectoryView;
   /** The directory that contains or will contain the quorum directory. Defaults to `data`. */
-  readonly metadata: FolderView;
+  readonly metadata: DirectoryView;
   /** The parent directories of `data` and `metadata`. */
-  readonly above: readonly FolderView[];
+  readonly above: readonly DirectoryView[];
   /** The quorum directory, or null if the node is not a controller. */
-  readonly quorum: FolderView | null;
+  readonly quorum: DirectoryView | null;
   /** Whether this node is the only voter, and would therefore bootstrap a new cluster if its metadata were missing. */
   readonly alone: boolean;
 }
 
 /** Returns an error message with a remedy if this node must not start in these directories, otherwise null. */
-export function ownershipProblem({ node, data, metadata, above, quorum, alone }: NodeFolders): string | null {
-  for (const folder of [data, metadata, ...above]) {
-    if (isKafkas(folder)) {
-      const { nodeId, clusterId } = ownerOf(folder);
-      return `${folder.path} belongs to Apache Kafka (node ${nodeId ?? "unknown"} of cluster ${clusterId ?? "unknown"}), but this is Kontiki node ${node}: set log.dirs to a separate, empty directory, or migrate Kafka's data as described in "kontiki takeover --help" (in a container: KONTIKI_TAKEOVER=true). Nothing was written, so Kafka can still use the directory`;
+export function ownershipProblem({ node, data, metadata, above, quorum, alone }: NodeDirectories): string | null {
+  for (const directory of [data, metadata, ...above]) {
+    if (isKafkas(directory)) {
+      const { nodeId, clusterId } = ownerOf(directory);
+      return `${directory.path} belongs to Apache Kafka (node ${nodeId ?? "unknown"} of cluster ${clusterId ?? "unknown"}), but this is Kontiki node ${node}: set log.dirs to a separate, empty directory, or migrate Kafka's data as described in "kontiki takeover --help" (in a container: KONTIKI_TAKEOVER=true). Nothing was written, so Kafka can still use the directory`;
     }
   }
-  for (const folder of [data, metadata, ...(quorum === null ? [] : [quorum])]) {
-    const { nodeId } = ownerOf(folder);
+  for (const directory of [data, metadata, ...(quorum === null ? [] : [quorum])]) {
+    const { nodeId } = ownerOf(directory);
     if (nodeId !== null && nodeId !== String(node))
-      return `${folder.path} belongs to node ${nodeId}, but this is node ${node}: set log.dirs to a separate directory for each node, or restore node.id=${nodeId}`;
+      return `${directory.path} belongs to node ${nodeId}, but this is node ${node}: set log.dirs to a separate directory for each node, or restore node.id=${nodeId}`;
   }
   const cluster = ownerOf(data).clusterId;
   if (cluster === null || quorum === null) return null;
@@ -63,14 +63,17 @@ const KAFKAS: ReadonlySet<string> = new Set([
   "cleaner-offset-checkpoint",
 ]);
 
-export function isKafkas({ names, meta }: FolderView): boolean {
+export function isKafkas({ names, meta }: DirectoryView): boolean {
   return (
     names.some((name) => KAFKAS.has(name)) ||
     (meta !== null && (/^#(\s*$|\w{3} \w{3} \d\d )/m.test(meta) || metaValues(meta).has("broker.id")))
   );
 }
 
-export function ownerOf({ meta }: FolderView): { readonly nodeId: string | null; readonly clusterId: string | null } {
+export function ownerOf({ meta }: DirectoryView): {
+  readonly nodeId: string | null;
+  readonly clusterId: string | null;
+} {
   const values = metaValues(meta ?? "");
   return {
     nodeId: values.get("node.id") ?? values.get("broker.id") ?? null,

@@ -12,11 +12,11 @@ const ASK_AGAIN_MS = 300;
  * A volume fails, and recovers when the fault ends. With `remounted`, the node is killed at that point and the volume
  * loses unsynced data, although the machine does not reboot.
  */
-export const folderFails: FaultInjector = {
+export const logDirFails: FaultInjector = {
   effects: ["volume-failed"],
   draw: drawn(500, 25_000, oneNode, (seeded) => ({ folder: seeded.below(2), remounted: seeded.chance(0.5) })),
   inject: (stage) =>
-    onEachFolder(stage, (node, path) => {
+    onEachLogDir(stage, (node, path) => {
       const volume = node.machine.disk.volume(path);
       volume.failed = true;
       stage.onEnd(() => {
@@ -32,7 +32,7 @@ export const folderFails: FaultInjector = {
  * A volume fails, and is replaced with an empty volume as soon as the cluster can tolerate the loss. The node can keep
  * running if it has taken the directory offline, and is restarted otherwise.
  */
-export const folderLost: FaultInjector = {
+export const logDirLost: FaultInjector = {
   effects: ["volume-replaced"],
   draw: drawn(5_000, 25_000, oneNode, (seeded) => ({
     folder: seeded.below(2),
@@ -40,12 +40,12 @@ export const folderLost: FaultInjector = {
     restart: seeded.chance(0.6) ? "none" : "kill",
   })),
   inject: (stage) =>
-    onEachFolder(stage, (node, path) => {
+    onEachLogDir(stage, (node, path) => {
       const volume = node.machine.disk.volume(path);
       const replace = () => {
         if (node.machine.disk.volume(path) !== volume) return; // the whole disk has been wiped
         if (!stage.damage.mayDamage(node.id)) return stage.later(ASK_AGAIN_MS, replace);
-        if (stage.word("restart", ["none", "kill"]) === "kill" || !node.offlineFolders.includes(path))
+        if (stage.word("restart", ["none", "kill"]) === "kill" || !node.offlineLogDirs.includes(path))
           node.machine.crash();
         stage.damage.replaceVolume(node.id, path);
       };
@@ -93,11 +93,11 @@ export const killWhileMoving: FaultInjector = {
  * Fails one log directory on each of the fault's nodes. Skips nodes that already have a failed directory, because a
  * broker exits when it loses its last one.
  */
-function onEachFolder(stage: FaultContext, fail: (node: SimNode, path: string) => void): void {
+function onEachLogDir(stage: FaultContext, fail: (node: SimNode, path: string) => void): void {
   for (const node of stage.fault.nodes.map((id) => stage.cluster.node(id))) {
     const mounted = node.volumes.slice(1);
     const path = mounted[stage.number("folder", 0) % mounted.length];
-    const hasFailed = node.offlineFolders.length > 0 || mounted.some((one) => node.machine.disk.volume(one).failed);
-    if (path !== undefined && node.folders.length > 1 && !hasFailed) fail(node, path);
+    const hasFailed = node.offlineLogDirs.length > 0 || mounted.some((one) => node.machine.disk.volume(one).failed);
+    if (path !== undefined && node.logDirs.length > 1 && !hasFailed) fail(node, path);
   }
 }

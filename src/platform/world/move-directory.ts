@@ -2,11 +2,11 @@
  * Moves directories that cannot be renamed. overlayfs cannot rename a directory of a lower layer, as in an image with
  * prepared topics, but it can rename the files inside.
  */
-import { parentFolder } from "./atomic-file.js";
+import { parentDirectory } from "./atomic-file.js";
 import { DiskFault, type Disk } from "./disk.js";
 
 /** @returns false, without changing anything, if the file system cannot rename this directory */
-export async function tryRenameFolder(disk: Disk, from: string, to: string): Promise<boolean> {
+export async function tryRenameDirectory(disk: Disk, from: string, to: string): Promise<boolean> {
   try {
     await disk.rename(from, to);
     return true;
@@ -16,7 +16,7 @@ export async function tryRenameFolder(disk: Disk, from: string, to: string): Pro
   }
 }
 
-export interface FolderMove {
+export interface DirectoryMove {
   readonly from: string;
   readonly to: string;
   /** The file that marks the directory as usable. It is moved durably before any other file. */
@@ -30,13 +30,13 @@ export interface FolderMove {
  * resumes the move. As after a rename, the caller syncs the parent.
  * @throws DiskFault "full": overlayfs copies each file that it renames
  */
-export async function moveFiles(disk: Disk, { from, to, first, except }: FolderMove): Promise<void> {
+export async function moveFiles(disk: Disk, { from, to, first, except }: DirectoryMove): Promise<void> {
   const syncBoth = async () => {
     await disk.syncDirectory(to);
     await disk.syncDirectory(from);
   };
   await disk.makeDirectory(to);
-  await disk.syncDirectory(parentFolder(to));
+  await disk.syncDirectory(parentDirectory(to));
   if (first !== undefined && (await disk.exists(`${from}/${first}`)))
     await disk.rename(`${from}/${first}`, `${to}/${first}`);
   await syncBoth();

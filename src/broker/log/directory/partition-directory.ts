@@ -3,13 +3,13 @@ import type { Uuid } from "../../../platform/base/ids.js";
 import { isFull, type Disk, type DiskEntry } from "../../../platform/world/disk.js";
 import { decodePartitionMetadata, encodePartitionMetadata, isStray, PARTITION_METADATA } from "../files/file-names.js";
 import { readSmallFile, syncFile, writeSmallFile, writeTail } from "../files/small-files.js";
-import { FolderTaken } from "../types.js";
+import { DirectoryTaken } from "../types.js";
 
 // Each partition directory stores its topic id in `partition.metadata`.
 
 /** Returns null if the directory has no readable topic id. */
-export function readTopicId(disk: Disk, folder: string): string | null {
-  const bytes = readSmallFile(disk, `${folder}/${PARTITION_METADATA}`);
+export function readTopicId(disk: Disk, directory: string): string | null {
+  const bytes = readSmallFile(disk, `${directory}/${PARTITION_METADATA}`);
   return bytes === null ? null : decodePartitionMetadata(bytes);
 }
 
@@ -19,25 +19,25 @@ export function hasRecords(entries: readonly DiskEntry[]): boolean {
 }
 
 /** Creates the directory and its topic id file. The caller must sync both the directory and its parent. */
-export async function createPartitionFolder(disk: Disk, folder: string, topicId: Uuid): Promise<void> {
-  await disk.makeDirectory(folder);
+export async function createPartitionDirectory(disk: Disk, directory: string, topicId: Uuid): Promise<void> {
+  await disk.makeDirectory(directory);
   try {
-    writeSmallFile(disk, `${folder}/${PARTITION_METADATA}`, encodePartitionMetadata(topicId));
+    writeSmallFile(disk, `${directory}/${PARTITION_METADATA}`, encodePartitionMetadata(topicId));
   } catch (error) {
     // A directory without a topic id would never be removed if the replica is reassigned before the retry.
-    if (isFull(error)) await disk.removeTree(folder);
+    if (isFull(error)) await disk.removeTree(directory);
     throw error;
   }
-  await syncFile(disk, `${folder}/${PARTITION_METADATA}`);
+  await syncFile(disk, `${directory}/${PARTITION_METADATA}`);
 }
 
 /**
  * Makes the topic id durable after a crash may have interrupted the directory's creation and left the id only in the
  * page cache. The id is rewritten in case its sync had failed.
  */
-export async function confirmTopicId(disk: Disk, folder: string, topicId: Uuid): Promise<void> {
-  writeTail(disk, `${folder}/${PARTITION_METADATA}`, 0, encodePartitionMetadata(topicId));
-  await syncFile(disk, `${folder}/${PARTITION_METADATA}`);
+export async function confirmTopicId(disk: Disk, directory: string, topicId: Uuid): Promise<void> {
+  writeTail(disk, `${directory}/${PARTITION_METADATA}`, 0, encodePartitionMetadata(topicId));
+  await syncFile(disk, `${directory}/${PARTITION_METADATA}`);
 }
 
 /** Lists the `-stray` directories of a log directory, with their sizes. */
@@ -54,7 +54,7 @@ export async function listStrays(disk: Disk, path: string): Promise<{ name: stri
  * Detects name collisions. On a case-insensitive file system, the topics `Orders` and `orders` map to the same
  * directory, and the second log must not rename the first log's directory as a stray.
  */
-export class FolderNames {
+export class DirectoryNames {
   /** The directory names of logs that are being opened. */
   readonly #opening = new Set<string>();
 
@@ -63,12 +63,12 @@ export class FolderNames {
   /**
    * Reserves a directory name while `open` runs.
    * @param held the directory names of open logs
-   * @throws FolderTaken if the name collides with another log's
+   * @throws DirectoryTaken if the name collides with another log's
    */
   async use<T>(name: string, held: Iterable<string>, open: () => Promise<T>): Promise<T> {
     const other = this.disk.ignoresCase === true ? this.#sameAs(name, held) : undefined;
     if (other !== undefined)
-      throw new FolderTaken(
+      throw new DirectoryTaken(
         `the file system is case-insensitive, so ${other} and ${name} map to the same directory: delete one of the two topics`,
       );
     this.#opening.add(name);

@@ -8,7 +8,7 @@ import type { RecordFile } from "./record-file.js";
 export type View = "written" | "durable";
 
 /** The segment files in one directory, which holds either the Raft log or a partition. */
-export class RecordFolder<R> {
+export class SegmentDirectory<R> {
   protected readonly files = new Map<FileContent, RecordFile<R>>();
   /** The files by their first index or offset. */
   protected written: readonly RecordFile<R>[] = [];
@@ -40,7 +40,7 @@ const NO_NAMES: ReadonlyMap<string, TreeNode> = new Map();
 
 /** A value that is computed from a directory's entries, and cached until they change. */
 export class DirectoryView<T> {
-  #made: { readonly folder: TreeNode | null; readonly version: number; readonly value: T } | null = null;
+  #made: { readonly directory: TreeNode | null; readonly version: number; readonly value: T } | null = null;
 
   constructor(
     private readonly disk: MachineDisk,
@@ -51,11 +51,11 @@ export class DirectoryView<T> {
 
   /** Returns the same value as long as the directory's entries are unchanged. */
   read(): T {
-    const folder = this.disk.tree.find(this.path);
-    const isFolder = folder?.kind === "directory";
-    const version = !isFolder ? -1 : this.view === "entries" ? folder.entriesVersion : folder.durableVersion;
-    if (this.#made === null || this.#made.folder !== folder || this.#made.version !== version)
-      this.#made = { folder, version, value: this.make(isFolder ? folder[this.view] : NO_NAMES) };
+    const directory = this.disk.tree.find(this.path);
+    const isDirectory = directory?.kind === "directory";
+    const version = !isDirectory ? -1 : this.view === "entries" ? directory.entriesVersion : directory.durableVersion;
+    if (this.#made === null || this.#made.directory !== directory || this.#made.version !== version)
+      this.#made = { directory, version, value: this.make(isDirectory ? directory[this.view] : NO_NAMES) };
     return this.#made.value;
   }
 

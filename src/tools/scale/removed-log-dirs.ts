@@ -13,16 +13,18 @@ import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { clusterState } from "../reassign/cluster-state.js";
 
 /** The `log.dirs` of brokers after a change, by id. */
-export type WantedFolders = ReadonlyMap<number, readonly string[]>;
+export type WantedLogDirs = ReadonlyMap<number, readonly string[]>;
 
 const COMMANDS_SHOWN = 10;
 
 /** Skips unresponsive brokers and failed log directories, because the change may repair them. @throws UserError */
-export async function checkDroppedFolders(cluster: ClusterClient, wanted: WantedFolders): Promise<void> {
+export async function checkRemovedLogDirs(cluster: ClusterClient, wanted: WantedLogDirs): Promise<void> {
   await cluster.lookUp([]); // learns the brokers' addresses
-  const dropped = await gather(wanted, async ([broker, folders]) => {
+  const dropped = await gather(wanted, async ([broker, logDirs]) => {
     const disks = (await cluster.tryBroker(broker, (client) => disksOf(client, broker))) ?? [];
-    return disks.filter(({ folder }) => !folders.includes(folder)).map((disk) => ({ ...disk, kept: folders[0] ?? "" }));
+    return disks
+      .filter(({ folder: directory }) => !logDirs.includes(directory))
+      .map((disk) => ({ ...disk, kept: logDirs[0] ?? "" }));
   });
   if (dropped.length === 0) return;
   const { partitions } = await clusterState(cluster);
@@ -36,14 +38,14 @@ export async function checkDroppedFolders(cluster: ClusterClient, wanted: Wanted
   });
   if (risks.length === 0) return;
   const count = risks.reduce((sum, { numbers }) => sum + numbers.length, 0);
-  const folders = [...new Set(risks.map(({ folder }) => folder))].join(", ");
+  const logDirs = [...new Set(risks.map(({ folder: directory }) => directory))].join(", ");
   const commands = risks.map(
     ({ topic, kept, broker, numbers }) =>
       `kontiki topics move ${quoted(topic)} --disk ${quoted(kept)} --broker ${broker} --partition ${numbers.join(",")}`,
   );
   throw new UserError(
     [
-      `this change removes ${folders} from log.dirs, and ${counted(count, "partition")} with no other replica would lose all records`,
+      `this change removes ${logDirs} from log.dirs, and ${counted(count, "partition")} with no other replica would lose all records`,
       "no node was restarted; move these partitions, then apply the change again:",
       ...commands.slice(0, COMMANDS_SHOWN),
       ...(commands.length > COMMANDS_SHOWN ? [`and ${commands.length - COMMANDS_SHOWN} more`] : []),

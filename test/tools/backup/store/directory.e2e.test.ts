@@ -3,7 +3,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test, vi } from "vitest";
-import { FolderStore } from "../../../../src/tools/backup/store/folder.js";
+import { DirectoryStore } from "../../../../src/tools/backup/store/directory.js";
 import { openStore } from "../../../../src/tools/backup/store/open.js";
 import { bytesOf, digest, keysOf, MIB, storeContract } from "./contract.js";
 
@@ -29,7 +29,7 @@ vi.mock("node:fs/promises", async (original) => {
 const work = fs.mkdtempSync(join(tmpdir(), "kontiki-store-"));
 afterAll(() => fs.rmSync(work, { recursive: true }));
 let count = 0;
-const open = () => new FolderStore(join(work, String(count++), "backups"));
+const open = () => new DirectoryStore(join(work, String(count++), "backups"));
 
 describe("a store in a folder", () => {
   storeContract(open);
@@ -43,7 +43,7 @@ describe("a store in a folder", () => {
   });
 
   test("a file is synced before it gets its name, and then each folder that leads to it", async () => {
-    const store = new FolderStore(join(work, "new/root"));
+    const store = new DirectoryStore(join(work, "new/root"));
     calls.length = 0;
     await store.put("a/b", bytesOf(1));
     expect(calls.map((call) => call.replace(work, "").replace(/\.\w+\.partial/, "TEMPORARY"))).toEqual([
@@ -73,7 +73,7 @@ describe("a store in a folder", () => {
   });
 
   test("a file in place of the folder is named as the cause, and is no empty store", async () => {
-    const store = new FolderStore(join(work, "file"));
+    const store = new DirectoryStore(join(work, "file"));
     fs.writeFileSync(store.location, "");
     for (const call of [() => store.put("a", bytesOf(1)), () => store.get("a"), () => store.list("")])
       await expect(call()).rejects.toThrow(/^cannot \w+ .*file\/a?: a component of the path is a file/);
