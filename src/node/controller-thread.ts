@@ -77,18 +77,18 @@ async function run(side: ThreadSide): Promise<void> {
   watchStalls(world, "controller");
   if (config.http !== null) observeThread(world.meter, "controller");
   if (!config.roles.broker) serveReport(world);
-  side.answer("metrics", () => world.metrics());
+  side.handle("metrics", () => world.metrics());
   const lone = new LoneVoter(world);
-  side.answer("status", async (): Promise<ControllerStatus> => {
+  side.handle("status", async (): Promise<ControllerStatus> => {
     const { leader, awaits, behindMs = Infinity, electorate } = role.quorum.status();
     return { leader, awaits, behindMs, waitsInVain: electorate !== undefined && (await lone.check(electorate)) };
   });
-  side.answer("leave", (patience) => role.shutdown.leave(patience as Patience));
-  side.answer("stay", () => role.shutdown.stay());
-  side.answer("standing", () => role.shutdown.standing);
-  side.answer("may-stop", (deadlineMs) => role.shutdown.ask(deadlineMs as number));
-  side.answer("hand-over", () => role.quorum.status().voters.length < 2 || role.quorum.transferLeadership());
-  side.answer("close", async () => {
+  side.handle("leave", (patience) => role.shutdown.leave(patience as Patience));
+  side.handle("stay", () => role.shutdown.stay());
+  side.handle("standing", () => role.shutdown.standing);
+  side.handle("may-stop", (deadlineMs) => role.shutdown.ask(deadlineMs as number));
+  side.handle("hand-over", () => role.quorum.status().voters.length < 2 || role.quorum.transferLeadership());
+  side.handle("close", async () => {
     await role.close();
     hub.close();
     log.flush();

@@ -146,7 +146,7 @@ export const STUCK_MS = 60_000;
  */
 export class Pulse {
   #askedMs: number | null = null;
-  #answered: Promise<void> = Promise.resolve();
+  #pingResponse: Promise<void> = Promise.resolve();
 
   constructor(
     readonly thread: Pick<RoleThread, "ask">,
@@ -158,10 +158,10 @@ export class Pulse {
     if (this.#askedMs === null) {
       this.#askedMs = this.nowMs();
       const turned = (): void => void (this.#askedMs = null);
-      this.#answered = this.thread.ask("pulse").then(turned, turned); // an error is a response, too
+      this.#pingResponse = this.thread.ask("pulse").then(turned, turned); // an error is a response, too
     }
     let late = (): void => undefined;
-    await Promise.race([this.#answered, new Promise<void>((resolve) => (late = deadline(PATIENCE_MS, resolve)))]);
+    await Promise.race([this.#pingResponse, new Promise<void>((resolve) => (late = deadline(PATIENCE_MS, resolve)))]);
     late();
     return this.#askedMs === null ? 0 : this.nowMs() - this.#askedMs;
   }

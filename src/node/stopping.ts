@@ -59,7 +59,7 @@ export interface StopRequest {
 }
 
 /** The response to each request of `kontiki stop`. */
-export interface StopAnswer extends StopStanding {
+export interface StopResponse extends StopStanding {
   readonly node: number;
 }
 
@@ -84,7 +84,7 @@ export class StopRequests {
     readonly note: (message: string, facts: LogFields) => void,
   ) {}
 
-  async ask({ waitMs, end }: StopRequest): Promise<StopAnswer> {
+  async ask({ waitMs, end }: StopRequest): Promise<StopResponse> {
     this.#askedMs = uptimeMs();
     const shutdown = this.shutdown();
     if (shutdown === null) {

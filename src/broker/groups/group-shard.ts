@@ -87,12 +87,12 @@ export class GroupCoordinatorShard implements CoordinatorShard {
 
   // ---- Classic protocol requests, for classic and consumer groups
 
-  join(groupId: string, request: Omit<JoinRequest, "waiter">, reply: (answer: JoinResponse) => void): void {
+  join(groupId: string, request: Omit<JoinRequest, "waiter">, reply: (response: JoinResponse) => void): void {
     const sender = { memberId: request.memberId || request.newMemberId, reason: request.reason ?? null };
     this.watch.request(groupId, sender, () => this.#join(groupId, request, reply));
   }
 
-  #join(groupId: string, request: Omit<JoinRequest, "waiter">, reply: (answer: JoinResponse) => void): void {
+  #join(groupId: string, request: Omit<JoinRequest, "waiter">, reply: (response: JoinResponse) => void): void {
     const entry = this.store.flushed(groupId);
     if (entry === null || entry.group.kind === "classic") return this.classic.join(groupId, request, reply);
     if (isConsumer(entry) && !isEmpty(entry.group)) return this.consumer.join(entry, request, reply);
@@ -110,7 +110,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     return true;
   }
 
-  sync(groupId: string, request: Omit<SyncRequest, "waiter">, reply: (answer: SyncResponse) => void): void {
+  sync(groupId: string, request: Omit<SyncRequest, "waiter">, reply: (response: SyncResponse) => void): void {
     const entry = this.store.flushed(groupId);
     this.watch.request(groupId, request, () => {
       if (entry !== null && isConsumer(entry)) this.consumer.sync(entry, request, reply);

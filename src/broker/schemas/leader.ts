@@ -35,7 +35,7 @@ export function createRegistryLeader(world: World, log: RegistryLog): RegistryLe
 }
 
 class Call implements PendingCall {
-  isAnswered = false;
+  hasResponse = false;
   /** The call's records have been passed to the log, and may be committed even if the call fails. */
   isWriting = false;
 
@@ -47,7 +47,7 @@ class Call implements PendingCall {
   readonly pause = (): Promise<void> => (this.bytes < LARGE_BYTES ? Promise.resolve() : this.clock.yield());
 
   readonly checkWanted = (): void => {
-    if (this.isAnswered) rejectCall("timeOut", "The request has already timed out or completed");
+    if (this.hasResponse) rejectCall("timeOut", "The request has already timed out or completed");
   };
 }
 
@@ -83,7 +83,7 @@ class Leader implements RegistryLeader {
     this.world.logger.warn({ key: keyText.slice(0, 200), reason }, "skipped a record in _schemas");
   }
 
-  answer({ method, target, body }: RegistryCall, may: Rights): Promise<RegistryResponse> {
+  handle({ method, target, body }: RegistryCall, may: Rights): Promise<RegistryResponse> {
     try {
       if (this.#isClosed) rejectCall("noLeader", NOT_LEADER);
       const call = new Call(Buffer.byteLength(body), this.world.clock);
@@ -104,8 +104,8 @@ class Leader implements RegistryLeader {
         pause: call.pause,
         write: (decide) => this.#writes.run(call, () => this.#write(call, decide)),
       };
-      const answer = route(request, method, path);
-      return isPromise(answer) ? this.#inTime(call, answer) : Promise.resolve(answer);
+      const result = route(request, method, path);
+      return isPromise(result) ? this.#inTime(call, result) : Promise.resolve(result);
     } catch (error) {
       return Promise.resolve(this.#responseTo(error));
     }
@@ -168,27 +168,27 @@ class Leader implements RegistryLeader {
     );
   }
 
-  #inTime(call: Call, answer: Promise<RegistryResponse>): Promise<RegistryResponse> {
-    const { answerMs } = REGISTRY_LIMITS;
+  #inTime(call: Call, result: Promise<RegistryResponse>): Promise<RegistryResponse> {
+    const { callTimeoutMs } = REGISTRY_LIMITS;
     return new Promise((resolve) => {
       const respond = (response: RegistryResponse): void => {
-        call.isAnswered = true;
+        call.hasResponse = true;
         this.#pending.delete(call);
         this.#count();
         timer.cancel();
         resolve(response);
       };
-      const timer = this.world.clock.after(answerMs, () => {
+      const timer = this.world.clock.after(callTimeoutMs, () => {
         const outcome = call.isWriting ? "The change may still take effect." : "Nothing was written.";
         respond(
           this.#responseTo(
-            new RegistryRejection("timeOut", `The operation timed out after ${answerMs / 1000} s. ${outcome}`),
+            new RegistryRejection("timeOut", `The operation timed out after ${callTimeoutMs / 1000} s. ${outcome}`),
           ),
         );
       });
       this.#pending.set(call, respond);
       this.world.own(
-        answer.then(respond, (error: unknown) => respond(this.#responseTo(error))),
+        result.then(respond, (error: unknown) => respond(this.#responseTo(error))),
         "answering a call of the registry",
       );
     });

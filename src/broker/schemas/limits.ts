@@ -21,7 +21,7 @@ export const REGISTRY_LIMITS = {
   parseMs: 10_000,
   parseHeapMb: 512,
   /** Timeout for a whole call, including time in queues. */
-  answerMs: 20_000,
+  callTimeoutMs: 20_000,
 } as const;
 
 /** The memory used by one entry of the fingerprint cache, including its key. */

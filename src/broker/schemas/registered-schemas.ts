@@ -23,21 +23,21 @@ export const REGISTERED_LIMITS = {
   /** The age at which a cached result expires. */
   expiryMs: 300_000,
   /** Maximum number of cached (subject, schema) pairs. The oldest is evicted first. */
-  answers: 10_000,
+  cachedResults: 10_000,
   lookups: 1_000,
 } as const;
 
-type Answer = "registered" | "not-registered" | { readonly why: string };
+type LookupResult = "registered" | "not-registered" | { readonly why: string };
 
 interface Lookup {
   /** A batch never shares a request that was sent before it arrived, because its schema may be newer. */
-  readonly question: Coalesced<Answer>;
+  readonly question: Coalesced<LookupResult>;
   /** When the in-flight request was sent. */
   sentMs: number;
   askers: number;
 }
 
-const NO_ANSWER = { why: `no response within ${REGISTERED_LIMITS.waitMs} ms` };
+const NO_RESPONSE = { why: `no response within ${REGISTERED_LIMITS.waitMs} ms` };
 const SCHEMA_NOT_FOUND = 40403;
 
 export class RegisteredSchemas implements SchemaVerifier {
@@ -68,9 +68,9 @@ export class RegisteredSchemas implements SchemaVerifier {
       // Fail fast if the registry is stalled. Otherwise each of the producer's in-flight requests would time out in
       // turn, delaying its requests for other topics.
       const waitMs = this.#isStalled() ? 0 : Math.max(0, untilMs - clock.nowMs());
-      const answer = await within(clock, waitMs, this.#lookUp(key, subject, id), NO_ANSWER);
-      if (answer === "registered") continue;
-      if (answer !== "not-registered") return schemasUnchecked(`the schema registry is unavailable: ${answer.why}`);
+      const result = await within(clock, waitMs, this.#lookUp(key, subject, id), NO_RESPONSE);
+      if (result === "registered") continue;
+      if (result !== "not-registered") return schemasUnchecked(`the schema registry is unavailable: ${result.why}`);
       const off = this.isOn()
         ? ""
         : "; this broker's schema registry is disabled (kontiki.schemas.listener), and external registries are not queried";
@@ -90,7 +90,7 @@ export class RegisteredSchemas implements SchemaVerifier {
     return false;
   }
 
-  async #lookUp(key: string, subject: string, id: SchemaId): Promise<Answer> {
+  async #lookUp(key: string, subject: string, id: SchemaId): Promise<LookupResult> {
     let lookup = this.#lookups.get(key);
     if (lookup === undefined) {
       if (this.#lookups.size >= REGISTERED_LIMITS.lookups) return { why: "too many pending schema lookups" };
@@ -98,25 +98,25 @@ export class RegisteredSchemas implements SchemaVerifier {
       this.#lookups.set(key, (lookup = begun));
     }
     lookup.askers++;
-    const answer = await lookup.question.run();
+    const result = await lookup.question.run();
     if (--lookup.askers === 0) this.#lookups.delete(key);
-    return answer;
+    return result;
   }
 
-  async #ask(lookup: Lookup, key: string, subject: string, id: SchemaId): Promise<Answer> {
+  async #ask(lookup: Lookup, key: string, subject: string, id: SchemaId): Promise<LookupResult> {
     const sentMs = (lookup.sentMs = this.world.clock.nowMs());
     if (this.#ageMs(key) < REGISTERED_LIMITS.refreshMs) return "registered"; // cached by the previous lookup
-    const answer = await isRegistered(this.registry(), subject, id);
-    if (typeof answer === "string") this.#registered.delete(key);
-    if (answer !== "registered") return answer;
-    const [oldest] = this.#registered.size < REGISTERED_LIMITS.answers ? [] : this.#registered.keys();
+    const result = await isRegistered(this.registry(), subject, id);
+    if (typeof result === "string") this.#registered.delete(key);
+    if (result !== "registered") return result;
+    const [oldest] = this.#registered.size < REGISTERED_LIMITS.cachedResults ? [] : this.#registered.keys();
     if (oldest !== undefined) this.#registered.delete(oldest);
     this.#registered.set(key, sentMs);
-    return answer;
+    return result;
   }
 }
 
-async function isRegistered(registry: SchemaRegistry, subject: string, id: SchemaId): Promise<Answer> {
+async function isRegistered(registry: SchemaRegistry, subject: string, id: SchemaId): Promise<LookupResult> {
   if (typeof id === "number") {
     const subjects = await list<string>(registry, `/schemas/ids/${id}/subjects`);
     return "why" in subjects ? subjects : subjects.includes(subject) ? "registered" : "not-registered";
@@ -124,8 +124,8 @@ async function isRegistered(registry: SchemaRegistry, subject: string, id: Schem
   const ids = await list<{ readonly id: number }>(registry, `/schemas/guids/${id}/ids`);
   if ("why" in ids) return ids;
   for (const { id } of ids) {
-    const answer = await isRegistered(registry, subject, id);
-    if (answer !== "not-registered") return answer;
+    const result = await isRegistered(registry, subject, id);
+    if (result !== "not-registered") return result;
   }
   return "not-registered";
 }

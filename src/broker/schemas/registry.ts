@@ -43,6 +43,6 @@ export interface RegistryLeader {
   /** Applies a committed record from any writer, or skips it if unreadable. The buffers must not be retained. */
   replay(key: Uint8Array, value: Uint8Array | null): void;
   /** Never rejects, and responds within the call timeout even if a write is still pending. */
-  answer(call: RegistryCall, may: Rights): Promise<RegistryResponse>;
+  handle(call: RegistryCall, may: Rights): Promise<RegistryResponse>;
   close(): void;
 }

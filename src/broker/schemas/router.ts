@@ -55,8 +55,8 @@ export interface RouterParts {
   /** Until admission is open, this broker's metadata and ACLs may be incomplete. */
   readonly admission: { readonly isOpen: boolean };
   readonly access: {
-    /** Runs `answer` with the caller's permissions, and logs any denial. */
-    check(caller: Caller, answer: (may: Rights) => Promise<RegistryResponse>): Promise<RegistryResponse>;
+    /** Runs `handle` with the caller's permissions, and logs any denial. */
+    check(caller: Caller, handle: (may: Rights) => Promise<RegistryResponse>): Promise<RegistryResponse>;
   };
   readonly peers: {
     forward(to: NodeId, call: RegistryCall, caller: Caller): Promise<Attempt>;
@@ -90,7 +90,7 @@ export class RegistryRouter implements SchemaRegistry {
   }
 
   /** Makes one attempt to handle the call as the leader. */
-  async answerHere(call: RegistryCall, caller: Caller): Promise<Attempt> {
+  async handleLocally(call: RegistryCall, caller: Caller): Promise<Attempt> {
     const { access, coordination, nodeId } = this.parts;
     // A deposed leader's response would miss writes that its successor has acknowledged.
     if (!coordination.undisputed && !(await this.#lease.run())) return this.#unconfirmed;
@@ -100,7 +100,7 @@ export class RegistryRouter implements SchemaRegistry {
       return notRun(
         shard.damage ?? `Broker ${nodeId} is loading the topic ${SCHEMAS_TOPIC}, or waiting for its replicas.`,
       );
-    const response = await access.check(caller, (may) => shard.leader.answer(call, may));
+    const response = await access.check(caller, (may) => shard.leader.handle(call, may));
     if (!shard.leading) return { why: `The leader of the topic ${SCHEMAS_TOPIC} has changed.`, mayHaveRun: true };
     return response;
   }
@@ -138,13 +138,13 @@ export class RegistryRouter implements SchemaRegistry {
     if (this.#topic === null && !this.#closed && !(await this.#lease.run())) return this.#unconfirmed;
     if (this.#closed) return notRun(`Broker ${nodeId} is stopping.`);
     const topic = this.#topic;
-    if (topic === null) return await this.#answerEmpty(call, caller);
+    if (topic === null) return await this.#handleWithoutTopic(call, caller);
     this.#dropEmpty();
     const fault = partitionsFault(topic.partitionCount);
     if (fault !== null) return registryError(50001, fault);
     const leader = this.#leader;
     if (leader === null) return notRun(`The topic ${SCHEMAS_TOPIC} has no leader.`);
-    if (leader === nodeId) return await this.answerHere(call, caller);
+    if (leader === nodeId) return await this.handleLocally(call, caller);
     if (!isRepeatable(call)) {
       // The call cannot be retried, so first check that the leader is reachable.
       const probe = await this.#forward(leader, PROBE, caller);
@@ -164,7 +164,7 @@ export class RegistryRouter implements SchemaRegistry {
   }
 
   /** Only a write creates the topic, so that `copy` and `restore` can still create it after a read. */
-  async #answerEmpty(call: RegistryCall, caller: Caller): Promise<Attempt> {
+  async #handleWithoutTopic(call: RegistryCall, caller: Caller): Promise<Attempt> {
     const { access, coordination, settings } = this.parts;
     const creation = (this.#creation ??= new InternalTopicCreation(this.world, coordination, schemasTopic(settings)));
     const empty = (this.#empty ??= createRegistryLeader(this.world, {
@@ -172,7 +172,7 @@ export class RegistryRouter implements SchemaRegistry {
       bytesMax: Infinity,
       write: () => Promise.resolve(NEEDS_TOPIC),
     }));
-    const response = await access.check(caller, (may) => empty.answer(call, may));
+    const response = await access.check(caller, (may) => empty.handle(call, may));
     if (this.#empty !== empty) return notRun(`The topic ${SCHEMAS_TOPIC} has just been created.`);
     return response === NEEDS_TOPIC ? notRun(creation.begin()) : response;
   }

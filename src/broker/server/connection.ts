@@ -360,7 +360,7 @@ export class ClientConnection {
     if (this.#ended) return reply.release?.(); // the client is gone
     if (reply.drop) this.#rejected = true;
     if (reply.throttleMs > 0) this.#throttle(reply.throttleMs);
-    this.#queue.answer(slot, reply);
+    this.#queue.respond(slot, reply);
   }
 
   /** Logs why the connection is closed. */

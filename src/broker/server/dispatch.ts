@@ -22,7 +22,7 @@ import { REPLICA_SOFTWARE } from "../replication/follower/replica-handshake.js";
 import { NODE } from "../../protocol/security/principal.js";
 import { unsupportedApiVersions } from "./api/18-api-versions.js";
 import { CLUSTER } from "./authorizer.js";
-import { errorResponse, type WholeError } from "./error-answers.js";
+import { errorResponse, type WholeError } from "./error-responses.js";
 import { clientSettings } from "./foreign-protocols.js";
 import type { Handler } from "./handler.js";
 import { short } from "./quotas/accounts.js";
@@ -127,7 +127,7 @@ function handle(
     try {
       const reply = handler.reply(result, context, correlationId);
       memory.pacer.record(handler.work, world.clock.nowMs() - readyMs);
-      return context.trace === null ? reply : context.trace.answered(reply);
+      return context.trace === null ? reply : context.trace.onResponse(reply);
     } catch (error) {
       return dropped(error, result.release ?? null);
     }

@@ -7,7 +7,7 @@ import { assert } from "../../platform/base/assert.js";
 
 export interface Slot<Response> {
   state: "running" | "admitted" | "answered";
-  answer: Response | null;
+  response: Response | null;
 }
 
 export class RequestQueue<Frame, Response> {
@@ -49,7 +49,7 @@ export class RequestQueue<Frame, Response> {
     const frame = this.#waiting.shift();
     if (frame === undefined) return null;
     this.#waitingBytes -= this.sizeOf(frame);
-    const slot: Slot<Response> = { state: "running", answer: null };
+    const slot: Slot<Response> = { state: "running", response: null };
     this.#slots.push(slot);
     return { frame, slot };
   }
@@ -58,17 +58,17 @@ export class RequestQueue<Frame, Response> {
     if (slot.state === "running") slot.state = "admitted";
   }
 
-  answer(slot: Slot<Response>, answer: Response): void {
+  respond(slot: Slot<Response>, response: Response): void {
     assert(slot.state !== "answered", "a request has one response");
     slot.state = "answered";
-    slot.answer = answer;
+    slot.response = response;
   }
 
   /** Responses that may be sent now, oldest first. */
   ready(): Response[] {
     const out: Response[] = [];
     for (let head = this.#slots[0]; head !== undefined && head.state === "answered"; head = this.#slots[0]) {
-      if (head.answer !== null) out.push(head.answer);
+      if (head.response !== null) out.push(head.response);
       this.#slots.shift();
     }
     return out;
@@ -91,7 +91,7 @@ export class RequestQueue<Frame, Response> {
   /** The connection has ended. @returns responses that were not sent, so that their memory is released */
   abandon(): Response[] {
     const out: Response[] = [];
-    for (const slot of this.#slots) if (slot.answer !== null) out.push(slot.answer);
+    for (const slot of this.#slots) if (slot.response !== null) out.push(slot.response);
     this.#slots.length = 0;
     this.#waiting.length = 0;
     this.#waitingBytes = 0;

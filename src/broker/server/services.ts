@@ -42,7 +42,7 @@ export interface BrokerServices {
   readonly share: SharePartitions;
   readonly shareState: ShareCoordinator;
   readonly persister: Persister;
-  readonly schemas: Pick<RegistryRouter, "call" | "answerHere">;
+  readonly schemas: Pick<RegistryRouter, "call" | "handleLocally">;
   readonly producerIds: ProducerIds;
   readonly peers: Pick<PeerLinks, "linkState">;
   readonly autoCreation: AutoTopicCreation;

@@ -169,7 +169,7 @@ export class HangingTransactions {
   async #askAll(producerIds: readonly bigint[]): Promise<readonly KnownTransaction[] | null> {
     const before = this.#leaders();
     if (before === null) return null;
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       [...new Set(before.map(({ leader }) => leader))].map((leader) =>
         leader === this.parts.nodeId
           ? this.#askHere(producerIds)
@@ -181,7 +181,7 @@ export class HangingTransactions {
     const after = this.#leaders();
     if (after === null || after.some(({ epoch }, i) => epoch !== before[i]?.epoch)) return null;
     const known: KnownTransaction[] = [];
-    for (const reply of answers) {
+    for (const reply of responses) {
       if (reply === null) return null;
       known.push(...reply);
     }

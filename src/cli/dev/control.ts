@@ -32,11 +32,11 @@ export async function control({ method, path, json = "" }: Request, { port, asci
     if (!(error instanceof NetworkFault) || error.code !== "refused") throw error;
     throw new UserError(`nothing is listening on port ${port}: start "kontiki dev --control ${port}"`);
   });
-  const answer = parsed(body, port);
+  const response = parsed(body, port);
   onOutputClosed(() => undefined);
   if (status === 200) return print(ascii === true ? escaped(body) : body);
   // Printed directly, because `fail` would add advice for error names in the text.
-  printError(`kontiki: ${String(answer?.error ?? `status ${status}`)}\n`);
+  printError(`kontiki: ${String(response?.error ?? `status ${status}`)}\n`);
   exitCode(WRONG.includes(status) ? USAGE : 1);
 }
 

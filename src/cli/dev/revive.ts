@@ -18,7 +18,7 @@ export interface Revived {
   readonly wasPaused?: boolean;
 }
 
-type Answer = { readonly revived: readonly Revived[] } | { readonly error: string };
+type ReviveResponse = { readonly revived: readonly Revived[] } | { readonly error: string };
 
 const READY_MAX_MS = 60_000;
 
@@ -31,11 +31,11 @@ export async function serveRevive(
   revive: (ids: readonly number[] | null, waitMs: number) => Promise<readonly Revived[]>,
 ): Promise<boolean> {
   const isNode = (id: unknown): id is number => typeof id === "number" && ports[id - 1] !== undefined;
-  const answer = async (ids: unknown): Promise<Answer> =>
+  const respond = async (ids: unknown): Promise<ReviveResponse> =>
     ids === null || (Array.isArray(ids) && ids.every(isNode))
       ? { revived: await revive(ids, READY_MAX_MS) }
       : { error: `no such node: this cluster has ${ports.length === 1 ? "node 1" : `nodes 1 to ${ports.length}`}` };
-  return (await Promise.all(ports.map((port) => serveName(devSocketName(port), answer)))).every(Boolean);
+  return (await Promise.all(ports.map((port) => serveName(devSocketName(port), respond)))).every(Boolean);
 }
 
 /** @param ids the node ids, or null for all nodes that are down @throws UserError */
@@ -45,11 +45,11 @@ export async function revive(bootstrap: string, ids: readonly number[] | null): 
     throw new UserError(
       `no "kontiki dev" on this machine runs a node at ${bootstrap}: start the cluster, or specify its port with --bootstrap. With --control, use "kontiki control POST /brokers/ID/start"`,
     );
-  const answer = (await askName(devSocketName(dev.port), ids, READY_MAX_MS + 5_000)) as Answer | undefined;
-  if (answer === undefined)
+  const response = (await askName(devSocketName(dev.port), ids, READY_MAX_MS + 5_000)) as ReviveResponse | undefined;
+  if (response === undefined)
     throw new UserError(`"kontiki dev" at ${addressText(dev)} has exited or is not responding: check its output`);
-  if ("error" in answer) throw new UserError(answer.error);
-  const { revived } = answer;
+  if ("error" in response) throw new UserError(response.error);
+  const { revived } = response;
   const nothing = ids === null ? "no node is down" : "already running";
   return {
     text: revived.length === 0 ? nothing : revived.map(revivedText).join("\n"),

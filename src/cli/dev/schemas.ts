@@ -21,10 +21,10 @@ export async function startDevRegistry(
   ports: readonly number[],
   nodes: () => readonly number[],
 ): Promise<number | null> {
-  const answer = forwarder(nodes);
+  const forward = forwarder(nodes);
   for (const port of ports) {
     try {
-      return (await serveRegistry({ at: { host: "localhost", port }, tls: null, names: [], answer })).port;
+      return (await serveRegistry({ at: { host: "localhost", port }, tls: null, names: [], respond: forward })).port;
     } catch (error) {
       if (!(error instanceof NetworkFault)) throw error;
       if (port === 0) note(`cannot start the schema registry: ${error.message}`);

@@ -1,7 +1,7 @@
 /** `kontiki stop`: asks a node on this machine to prepare its shutdown, shows what it waits for, and stops it. */
 import { isWildcard, readAddress, type Address } from "../../node/addresses.js";
 import { loadSettings } from "../../node/load-settings.js";
-import type { StopAnswer } from "../../node/stopping.js";
+import type { StopResponse } from "../../node/stopping.js";
 import { commandOverHttp } from "../../platform/host/http/command.js";
 import { environment, exit, pause, print, printError } from "../../platform/host/process/process.js";
 import { addressText } from "../../platform/world/address.js";
@@ -35,14 +35,14 @@ export async function stopNode({ config, at = listenerOf(config), wait, prepare 
     printed.add(text);
   };
   const path = `/stop?waitMs=${wait}${prepare ? "" : "&end=true"}`;
-  for (let last: StopAnswer | null = null; ;) {
-    const answer: StopAnswer | null = await ask(at, path, last);
-    if (answer === null && last?.phase !== "safe")
+  for (let last: StopResponse | null = null; ;) {
+    const response: StopResponse | null = await ask(at, path, last);
+    if (response === null && last?.phase !== "safe")
       throw new UserError(`the node at ${where} exited before it reported that stopping was safe`);
-    if (last?.phase !== "safe") for (const wait of answer?.waits ?? []) printOnce(`waiting: ${wait}`);
-    if (answer !== null) last = answer;
+    if (last?.phase !== "safe") for (const wait of response?.waits ?? []) printOnce(`waiting: ${wait}`);
+    if (response !== null) last = response;
     if (last?.phase === "stays") throw new UserError(`node ${last.node} keeps running: its shutdown was cancelled`);
-    if (last?.phase === "safe" && (answer === null || prepare)) {
+    if (last?.phase === "safe" && (response === null || prepare)) {
       for (const one of last.broke) printOnce(`unsafe shutdown: ${one}`);
       for (const one of last.costs) printOnce(`while the node is down: ${one}`);
       print(`node ${last.node} ${prepare ? "can be terminated" : "has stopped"}\n`);
@@ -53,13 +53,13 @@ export async function stopNode({ config, at = listenerOf(config), wait, prepare 
 }
 
 /** Polls the node's stop endpoint. Returns null once the node has exited. @param last the previous response */
-async function ask(at: Address, path: string, last: StopAnswer | null): Promise<StopAnswer | null> {
+async function ask(at: Address, path: string, last: StopResponse | null): Promise<StopResponse | null> {
   const where = addressText(at);
   const isExiting = last?.phase === "safe";
   try {
     const timeoutMs = isExiting ? EXIT_TIMEOUT_MS : TIMEOUT_MS;
     const { status, body } = await commandOverHttp({ ...at, path, timeoutMs });
-    if (status === 200) return JSON.parse(body) as StopAnswer;
+    if (status === 200) return JSON.parse(body) as StopResponse;
     throw new UserError(
       status === 403
         ? `${where} accepts stop requests only from its own machine: run the command there`

@@ -1,6 +1,6 @@
 /** Fetches the data for a `kontiki top` view from the cluster. */
 import type { ListQuery, Span } from "../../protocol/reports/live.js";
-import { answered } from "../../client/cluster/errors.js";
+import { nullOnError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { advised } from "../../tools/explain/explain.js";
 import { groupRebalances } from "../../tools/explain/explain.js";
@@ -78,7 +78,7 @@ export async function load(client: KafkaClient, memory: ViewMemory, request: Req
       const view = await groupView(client, memory, place.name, query).catch(async (error: unknown) => {
         throw error instanceof UnknownGroup ? await unknownGroup(client, place.name) : error;
       });
-      const data = { ...view, rebalances: await answered(groupRebalances(client, place.name)) };
+      const data = { ...view, rebalances: await nullOnError(groupRebalances(client, place.name)) };
       return loaded(data, groupPage(view, data.rebalances), query.sort);
     }
     case "explain": {

@@ -18,7 +18,7 @@ import { errorName } from "../../protocol/wire/errors.js";
 import type { MetadataResponse } from "../../protocol/wire/messages/03-metadata.js";
 import { ClusterMetadata } from "../connection/cluster-metadata.js";
 import { type Bootstrap, Connections } from "./connections.js";
-import { answered, inCluster, Retriable, TopicGone } from "./errors.js";
+import { nullOnError, inCluster, Retriable, TopicGone } from "./errors.js";
 import { type Address, KafkaClient, type ConnectOptions, userOf } from "./kafka-client.js";
 import { type ClusterDescription, coordinatorOf, describeCluster } from "./lookups.js";
 import { errorOf, permissionFor } from "./error-responses.js";
@@ -198,7 +198,7 @@ export class ClusterClient {
 
   /** Like `atBroker`, but returns null on a retriable error, such as an unresponsive broker. */
   tryBroker<T>(broker: number, requests: Requests<T>): Promise<T | null> {
-    return answered(this.atBroker(broker, requests), Retriable);
+    return nullOnError(this.atBroker(broker, requests), Retriable);
   }
 
   /** Runs the requests on a dedicated connection, so that they cannot delay other requests or make them fail. */
@@ -261,7 +261,7 @@ export class ClusterClient {
   /** Returns a connection to the controller named in the metadata, or to any broker if that one is unreachable. */
   async controller(): Promise<KafkaClient> {
     const { controllerId } = await this.#lookUp([]);
-    return (await answered(this.connection(controllerId), Retriable)) ?? this.#connections.any();
+    return (await nullOnError(this.connection(controllerId), Retriable)) ?? this.#connections.any();
   }
 
   /**
@@ -277,7 +277,7 @@ export class ClusterClient {
     const ids = described.cluster.brokers.flatMap(({ brokerId, isFenced }) => (isFenced ? [] : [brokerId]));
     const connected = new Map<number, KafkaClient>();
     const attempts = ids.map(async (id) => {
-      const client = await answered(this.connection(id));
+      const client = await nullOnError(this.connection(id));
       if (client !== null) connected.set(id, client);
       return client;
     });

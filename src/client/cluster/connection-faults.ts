@@ -4,7 +4,7 @@ import { ProtocolError } from "../../protocol/wire/frame.js";
 import { UnsupportedApi } from "../connection/broker-client.js";
 import { ConnectionLost } from "../connection/connection.js";
 import { LoginRejected } from "../connection/sasl-login.js";
-import { AccessRejected, BadCredentials, Retriable, Unanswered, UserError } from "./errors.js";
+import { AccessRejected, BadCredentials, Retriable, ClosedWithoutResponse, UserError } from "./errors.js";
 import type { BrokerFault, ConnectionFault } from "./faults.js";
 
 interface Offered {
@@ -47,9 +47,9 @@ export function classOf(fault: ConnectionFault): typeof UserError {
     case "broker-untrusted":
       return AccessRejected;
     case "no-tls":
-      return Unanswered;
+      return ClosedWithoutResponse;
     case "closed":
-      return fault.lacks === null ? Retriable : Unanswered;
+      return fault.lacks === null ? Retriable : ClosedWithoutResponse;
     default:
       return Retriable;
   }

@@ -7,7 +7,7 @@ import { named } from "../../platform/format/lists.js";
 import type { MetadataResponse } from "../../protocol/wire/messages/03-metadata.js";
 import type { ClusterMetadata } from "../connection/cluster-metadata.js";
 import type { ClusterClient, LedPartition } from "./cluster-client.js";
-import { answered, Retriable, UserError } from "./errors.js";
+import { nullOnError, Retriable, UserError } from "./errors.js";
 import { retryFor, SHORT } from "./retry.js";
 import { partitionKey } from "./topic-partition.js";
 
@@ -27,7 +27,7 @@ export async function compareMetadata(
   if (brokers.length === 1) return [];
   const responses = await Promise.all(
     brokers.map((id) =>
-      answered(
+      nullOnError(
         cluster.atBroker(id, async (broker) => ({
           id,
           address: broker.address,

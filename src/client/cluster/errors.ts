@@ -45,7 +45,7 @@ export class UsageError extends UserError {
 export class Retriable extends UserError {}
 
 /** The connection was accepted and then closed without a response. The listener may require TLS or SASL. */
-export class Unanswered extends Retriable {}
+export class ClosedWithoutResponse extends Retriable {}
 
 /** One side rejected the other's certificate, credentials or protocol. Retries fail until a setting is changed. */
 export class AccessRejected extends UserError {}
@@ -79,7 +79,7 @@ export const isDenied = (error: unknown): boolean =>
   rejectionIn(error)?.error.endsWith("_AUTHORIZATION_FAILED") ?? false;
 
 /** Returns the result of a request, or null if the request fails with an error of class `kind`. */
-export function answered<T>(work: Promise<T>, kind: typeof UserError = UserError): Promise<T | null> {
+export function nullOnError<T>(work: Promise<T>, kind: typeof UserError = UserError): Promise<T | null> {
   return work.catch((error: unknown) => {
     if (!(error instanceof kind)) throw error;
     return null;

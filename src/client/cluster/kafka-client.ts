@@ -8,7 +8,7 @@ import { DescribeClusterRequest, DescribeClusterResponse } from "../../protocol/
 import type { Message } from "../../protocol/wire/schema.js";
 import { addressText } from "../../platform/world/address.js";
 import type { Remote as Address } from "../../platform/world/network.js";
-import { AccessRejected, answered, UserError, Retriable, Unanswered } from "./errors.js";
+import { AccessRejected, nullOnError, UserError, Retriable, ClosedWithoutResponse } from "./errors.js";
 import { isAuthorized } from "./authorized-operations.js";
 import { VERSION } from "../connection/version.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
@@ -168,7 +168,7 @@ export class KafkaClient {
     if (first !== undefined) return first;
     const rejection = failures.find((failure) => failure instanceof AccessRejected);
     if (rejection !== undefined) throw rejection;
-    if (failures.length === 1 && failures[0] instanceof Unanswered) throw failures[0];
+    if (failures.length === 1 && failures[0] instanceof ClosedWithoutResponse) throw failures[0];
     const faults = failures.flatMap(({ fault }) => (fault !== null && "where" in fault ? [fault] : []));
     throw errorFor(
       reach,
@@ -185,7 +185,10 @@ export class KafkaClient {
     untilMs: number,
   ): Promise<KafkaClient> {
     for (const pauseMs of HANDSHAKE_RETRY_MS) {
-      const client = await answered(KafkaClient.#handshake(reach, address, timeoutMs, untilMs), Unanswered);
+      const client = await nullOnError(
+        KafkaClient.#handshake(reach, address, timeoutMs, untilMs),
+        ClosedWithoutResponse,
+      );
       if (client !== null) return client;
       await reach.clock.sleep(pauseMs);
     }

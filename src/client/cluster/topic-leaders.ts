@@ -6,7 +6,7 @@ import { errorName } from "../../protocol/wire/errors.js";
 import { isAuthorized, UNKNOWN_OPERATIONS } from "./authorized-operations.js";
 import type { KafkaClient } from "./kafka-client.js";
 import type { Uuid } from "../../platform/base/ids.js";
-import { answered, Retriable, UnknownTopic } from "./errors.js";
+import { nullOnError, Retriable, UnknownTopic } from "./errors.js";
 import { didYouMeanTopic } from "./similar-names.js";
 import { rejectionOf, permissionFor } from "./error-responses.js";
 import { ClusterClient } from "./cluster-client.js";
@@ -88,6 +88,6 @@ export class TopicLeaders {
   /** Requests the topic's metadata, and retries once, on another broker if the connection failed. */
   async #lookUp() {
     const lookUp = () => this.cluster.lookUp([this.topic], 0, "with-rights");
-    return (await answered(lookUp(), Retriable)) ?? lookUp();
+    return (await nullOnError(lookUp(), Retriable)) ?? lookUp();
   }
 }

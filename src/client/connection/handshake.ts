@@ -35,12 +35,12 @@ export async function handshake(
   software: ClientSoftware,
   timeoutMs: number,
 ): Promise<Handshake> {
-  const answer = await apiVersions(connection, software, timeoutMs);
+  const response = await apiVersions(connection, software, timeoutMs);
   return {
-    error: errorName(answer.errorCode),
-    versions: new SupportedVersions(answer.apiKeys),
-    features: new Map(answer.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel])),
-    state: answer.standing[0] ?? null,
+    error: errorName(response.errorCode),
+    versions: new SupportedVersions(response.apiKeys),
+    features: new Map(response.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel])),
+    state: response.standing[0] ?? null,
   };
 }
 
@@ -57,8 +57,8 @@ async function apiVersions(
   const ask = (apiVersion: number) =>
     connection.request(ApiVersionsRequest, ApiVersionsResponse, apiVersion, value, timeoutMs);
   try {
-    const answer = await ask(NAMED_VERSION);
-    if (errorName(answer.errorCode) !== "UNSUPPORTED_VERSION") return answer;
+    const response = await ask(NAMED_VERSION);
+    if (errorName(response.errorCode) !== "UNSUPPORTED_VERSION") return response;
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
   }

@@ -48,11 +48,11 @@ export async function logIn(request: Request, login: SaslLogin, nonce: string): 
   const exchange = beginSasl(login, nonce);
   let authBytes = exchange.first;
   for (let step = 0; step < STEPS_MAX; step++) {
-    const answer = await request(SaslAuthenticateRequest, SaslAuthenticateResponse, { authBytes });
-    if (errorName(answer.errorCode) === "ILLEGAL_SASL_STATE") throw new LoginRejected({ kind: "not-wanted" });
-    if (answer.errorCode !== 0) throw new LoginRejected({ kind: "bad-credentials", message: answer.errorMessage });
-    const next = checked(() => exchange.next(answer.authBytes));
-    if (next === "done") return Number(answer.sessionLifetimeMs);
+    const response = await request(SaslAuthenticateRequest, SaslAuthenticateResponse, { authBytes });
+    if (errorName(response.errorCode) === "ILLEGAL_SASL_STATE") throw new LoginRejected({ kind: "not-wanted" });
+    if (response.errorCode !== 0) throw new LoginRejected({ kind: "bad-credentials", message: response.errorMessage });
+    const next = checked(() => exchange.next(response.authBytes));
+    if (next === "done") return Number(response.sessionLifetimeMs);
     authBytes = next.say;
   }
   throw new LoginRejected({

@@ -9,7 +9,7 @@ import { buildBatch, type NewRecord } from "../../protocol/records/builder.js";
 import type { ProducerId } from "../admin/producers.js";
 import { maxBytesOf } from "./limits.js";
 
-export interface Answer {
+export interface BatchError {
   readonly error: ErrorName;
   readonly message: string | null;
   /** The invalid records of the batch, if the leader identifies them. */
@@ -108,7 +108,7 @@ export class Lane<Entry extends { readonly record: NewRecord }> {
    * @returns the rejected records, or null if the error is not about the records, so that any other batch would also
    *   fail
    */
-  rejected({ error, message, wrong }: Answer): readonly RejectedRecord<Entry>[] | null {
+  rejected({ error, message, wrong }: BatchError): readonly RejectedRecord<Entry>[] | null {
     const isRepeated = this.#attempts > 1;
     if (!RECORD_ERRORS.has(error)) {
       if (!isRepeated) this.#waiting = [...this.#land(), ...this.#waiting];

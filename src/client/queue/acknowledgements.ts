@@ -17,7 +17,7 @@ export interface Acknowledgements {
 /** Collects all pending acknowledgements and due renewals. @returns null if there is nothing to send */
 export function acknowledgementsOf(held: Iterable<Lock>, nowMs: number): Acknowledgements | null {
   const due: Lock[] = [];
-  for (const lock of held) if (lock.dueAnswer !== null || lock.renewAtMs <= nowMs) due.push(lock);
+  for (const lock of held) if (lock.dueAcknowledgement !== null || lock.renewAtMs <= nowMs) due.push(lock);
   if (due.length === 0) return null;
   const locks = new Map<string, readonly Lock[]>();
   for (const [key, some] of groupBy(due, ({ place }) => keyOf(place))) {
@@ -32,15 +32,19 @@ export function acknowledgementsOf(held: Iterable<Lock>, nowMs: number): Acknowl
       acknowledgementBatches: batchesOf(some),
     })),
   }));
-  return { locks, renewed: new Set(all.filter(({ dueAnswer }) => dueAnswer === null)), topics };
+  return { locks, renewed: new Set(all.filter(({ dueAcknowledgement }) => dueAcknowledgement === null)), topics };
 }
 
 /** Adjacent offsets with the same acknowledgement share a batch. @param locks in ascending offset order */
 function batchesOf(locks: readonly Lock[]): readonly Batch[] {
   const runs: { first: number; last: number; type: number; reason: string | null; delayMs: number }[] = [];
-  for (const { first, last, dueAnswer: answer } of locks) {
-    const [type, reason, run] = [ACKNOWLEDGE[answer?.type ?? "renew"], answer?.reason ?? null, runs.at(-1)];
-    const delayMs = answer?.delayMs ?? 0;
+  for (const { first, last, dueAcknowledgement: acknowledgement } of locks) {
+    const [type, reason, run] = [
+      ACKNOWLEDGE[acknowledgement?.type ?? "renew"],
+      acknowledgement?.reason ?? null,
+      runs.at(-1),
+    ];
+    const delayMs = acknowledgement?.delayMs ?? 0;
     if (run?.last === first - 1 && run.type === type && run.reason === reason && run.delayMs === delayMs)
       run.last = last;
     else runs.push({ first, last, type, reason, delayMs });

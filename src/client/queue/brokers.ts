@@ -87,9 +87,9 @@ export class Brokers {
   /** Refreshes the leaders of these topics. The result includes topics with an error. @throws QueueError */
   async describe(names: readonly string[]): Promise<MetadataResponse["topics"]> {
     const request = { topics: names.map((name) => ({ name })), allowAutoTopicCreation: false };
-    const answer = await this.lookUp((client) => client.request(MetadataRequest, MetadataResponse, request));
-    this.metadata.update(answer);
-    return answer.topics;
+    const response = await this.lookUp((client) => client.request(MetadataRequest, MetadataResponse, request));
+    this.metadata.update(response);
+    return response.topics;
   }
 
   /** @returns the loop's topics that do not exist. @throws QueueError */

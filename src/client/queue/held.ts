@@ -38,7 +38,7 @@ export interface Fetched {
 /** The timing of an acquisition or renewal. The lock started between the request and the response. */
 export interface Grant {
   readonly askedMs: number;
-  readonly answeredMs: number;
+  readonly respondedMs: number;
   readonly lockMs: number;
 }
 
@@ -55,8 +55,8 @@ export class HeldLocks implements LockOwner {
     private readonly wake: () => void,
   ) {}
 
-  onAnswer(lock: Lock): void {
-    const delayMs = lock.answer?.delayMs ?? 0;
+  onAcknowledged(lock: Lock): void {
+    const delayMs = lock.acknowledgement?.delayMs ?? 0;
     if (delayMs > 0 && !this.hasDelays) {
       lock.isWithheld = true;
       this.context.world.clock.after(delayMs, () => {
@@ -123,7 +123,7 @@ export class HeldLocks implements LockOwner {
         else if (error === "NONE") confirm(lock, grant);
         else if (!isNotHeld) {
           lock.mayBeStored ||= !isRenewal;
-          if (lock.expiresAtMs <= grant.answeredMs) lock.lose(rejectionText(rejection)); // Retried until the lock expires.
+          if (lock.expiresAtMs <= grant.respondedMs) lock.lose(rejectionText(rejection)); // Retried until the lock expires.
         } else if (NO_RENEWALS.test(rejection.errorMessage ?? "")) {
           if (isRenewal) lock.renewAtMs = Infinity;
           lock.goesAlone = false;
@@ -154,14 +154,14 @@ export class HeldLocks implements LockOwner {
     return [...this.locks].filter(({ place }) => place.partition === partition && place.topicId === topicId);
   }
 
-  #extend(lock: Lock, { askedMs, answeredMs, lockMs }: Grant): void {
+  #extend(lock: Lock, { askedMs, respondedMs, lockMs }: Grant): void {
     if (lockMs > 0 && lockMs !== this.#lockMs) {
       this.#lockMs = lockMs;
       this.#timer?.cancel();
       this.#timer = null;
     }
     lock.renewAtMs = askedMs + this.#lockMs * RENEW_AFTER;
-    lock.expiresAtMs = answeredMs + this.#lockMs;
+    lock.expiresAtMs = respondedMs + this.#lockMs;
     this.#timer ??= this.context.world.clock.after(this.#lockMs * LOOK_EVERY, () => this.#look());
   }
 
@@ -186,7 +186,7 @@ function confirm(lock: Lock, { askedMs }: Grant): void {
 
 /** A lock whose record is acknowledged does not expire locally: the broker decides. */
 export function expireIfDue(lock: Lock, nowMs: number): void {
-  if (lock.dueAnswer === null && lock.expiresAtMs <= nowMs)
+  if (lock.dueAcknowledgement === null && lock.expiresAtMs <= nowMs)
     lock.lose(
       "the lock was not renewed in time; if jobs block the event loop or renewals are disabled, raise the group's share.record.lock.duration.ms",
     );

@@ -16,7 +16,7 @@ export const keyOf = ({ topicId, partition }: Omit<Place, "topic">): string => `
 /** The protocol codes of the acknowledgement types. `gap` means that the offsets have no record. */
 export const ACKNOWLEDGE = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const;
 
-export interface Answer {
+export interface Acknowledgement {
   readonly type: Exclude<keyof typeof ACKNOWLEDGE, "renew">;
   readonly reason?: string;
   /** For a release, the delay before the job is redelivered to any worker. */
@@ -25,12 +25,12 @@ export interface Answer {
 
 export interface LockOwner {
   /** Called when the lock has an acknowledgement to send. */
-  onAnswer(lock: Lock): void;
+  onAcknowledged(lock: Lock): void;
   onEnd(lock: Lock): void;
 }
 
 export class Lock {
-  answer: Answer | null = null;
+  acknowledgement: Acknowledgement | null = null;
   /** Whether the client is delaying the release and renewing the lock, because the broker does not support delays. */
   isWithheld = false;
   /** The time by which the lock has certainly expired on the broker. */
@@ -60,12 +60,12 @@ export class Lock {
   ) {}
 
   get isOpen(): boolean {
-    return this.answer === null && this.#end === null;
+    return this.acknowledgement === null && this.#end === null;
   }
 
   /** The acknowledgement to send now, or null if there is none and the lock can only be renewed. */
-  get dueAnswer(): Answer | null {
-    return this.isWithheld ? null : this.answer;
+  get dueAcknowledgement(): Acknowledgement | null {
+    return this.isWithheld ? null : this.acknowledgement;
   }
 
   get signal(): AbortSignal {
@@ -75,9 +75,9 @@ export class Lock {
   }
 
   /** Acknowledges the offsets. Only the first call has an effect. @returns whether this acknowledgement was stored */
-  give(answer: Answer): Promise<boolean> {
-    if (this.isOpen) this.#answer(answer);
-    if (this.#reason !== null || this.answer?.type !== answer.type) return Promise.resolve(false);
+  give(acknowledgement: Acknowledgement): Promise<boolean> {
+    if (this.isOpen) this.#acknowledge(acknowledgement);
+    if (this.#reason !== null || this.acknowledgement?.type !== acknowledgement.type) return Promise.resolve(false);
     if (this.#end !== null) return Promise.resolve(this.#end === "stored");
     if (this.#outcome === null) {
       let resolve: (isStored: boolean) => void = () => undefined;
@@ -91,7 +91,7 @@ export class Lock {
   revoke(code: QueueErrorCode, why: string, delayMs = 0): void {
     if (!this.isOpen) return;
     this.#reason = new QueueError(code, `${this.#name()} was released: ${why}`);
-    this.#answer({ type: "release", delayMs });
+    this.#acknowledge({ type: "release", delayMs });
     this.#controller?.abort(this.#reason);
   }
 
@@ -109,9 +109,9 @@ export class Lock {
     this.#controller?.abort(this.#reason);
   }
 
-  #answer(answer: Answer): void {
-    this.answer = answer;
-    this.owner.onAnswer(this);
+  #acknowledge(acknowledgement: Acknowledgement): void {
+    this.acknowledgement = acknowledgement;
+    this.owner.onAcknowledged(this);
     this.onSettled?.();
   }
 
@@ -120,7 +120,7 @@ export class Lock {
     this.#end = end;
     this.owner.onEnd(this);
     this.#outcome?.resolve(end === "stored");
-    if (this.answer === null) this.onSettled?.();
+    if (this.acknowledgement === null) this.onSettled?.();
   }
 
   #name(): string {

@@ -94,31 +94,31 @@ export class Membership {
     const coordinator = await this.#connected();
     const topics = this.#topics;
     if (this.#isLeaving || (this.#epoch === JOIN && topics.length === 0)) return 0;
-    const answer = await coordinator.request(ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, {
+    const response = await coordinator.request(ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, {
       groupId: settings.group,
       memberId: this.id,
       memberEpoch: this.#epoch,
       // Sending the subscription makes the coordinator return the full assignment.
       subscribedTopicNames: isNew || this.#epoch === JOIN || topics !== this.#subscribed ? topics : null,
     });
-    const error = errorName(answer.errorCode);
+    const error = errorName(response.errorCode);
     if (error === "NONE") {
-      [this.#epoch, this.#subscribed] = [answer.memberEpoch, topics];
-      if (answer.assignment !== null) {
-        this.assignment = answer.assignment.topicPartitions.filter(({ partitions }) => partitions.length > 0);
+      [this.#epoch, this.#subscribed] = [response.memberEpoch, topics];
+      if (response.assignment !== null) {
+        this.assignment = response.assignment.topicPartitions.filter(({ partitions }) => partitions.length > 0);
         this.onAssignment();
       }
-      return answer.heartbeatIntervalMs;
+      return response.heartbeatIntervalMs;
     }
     if (this.#epoch === JOIN && (error === "GROUP_ID_NOT_FOUND" || error === "INCONSISTENT_GROUP_PROTOCOL"))
       throw new QueueError(
         "refused",
-        `${settings.group} is a group of another type: choose another name, because an application may store its offsets in that group; ${commandText("groups describe", settings.group)} shows them (${rejectionText(answer)})`,
+        `${settings.group} is a group of another type: choose another name, because an application may store its offsets in that group; ${commandText("groups describe", settings.group)} shows them (${rejectionText(response)})`,
       );
     if (error === "UNKNOWN_MEMBER_ID" || error === "FENCED_MEMBER_EPOCH" || error === "GROUP_ID_NOT_FOUND")
       this.#epoch = JOIN;
     if (remedyFor(error) === "find-coordinator") coordinator.connection.close();
-    throw brokerError(answer, settings, settings.topics);
+    throw brokerError(response, settings, settings.topics);
   }
 
   async #connected(): Promise<BrokerClient> {

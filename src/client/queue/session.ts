@@ -176,7 +176,7 @@ export class Session {
       );
     const waits = this.#isDry && this.held.locks.size === 0;
     const askedMs = clock.nowMs();
-    const answer = await this.#client.request(ShareFetchRequest, ShareFetchResponse, {
+    const response = await this.#client.request(ShareFetchRequest, ShareFetchResponse, {
       ...this.#member(),
       maxWaitMs: !waits ? 0 : this.host.isUnsettled() ? UNSETTLED_WAIT_MS : WAIT_MS,
       minBytes: 1,
@@ -194,13 +194,13 @@ export class Session {
         partitions: places.map(({ partition }) => partition),
       })),
     });
-    this.#advance(answer);
+    this.#advance(response);
     this.#subscribed = assigned;
-    this.held.hasDelays = answer.hasDelays;
-    const grant = { askedMs, answeredMs: clock.nowMs(), lockMs: answer.acquisitionLockTimeoutMs };
+    this.held.hasDelays = response.hasDelays;
+    const grant = { askedMs, respondedMs: clock.nowMs(), lockMs: response.acquisitionLockTimeoutMs };
     let pauseMs: number | null = null;
     this.#isDry = true;
-    for (const { topicId, partitions } of answer.responses)
+    for (const { topicId, partitions } of response.responses)
       for (const one of partitions) {
         const key = keyOf({ topicId, partition: one.partitionIndex });
         const place = assigned.get(key) ?? subscribed.get(key);
@@ -213,7 +213,7 @@ export class Session {
     if (pauseMs === null) this.#outage.end();
     if (!this.#isDry) return;
     // Avoid a busy loop if the broker returns an empty response without waiting.
-    const isEarly = waits && grant.answeredMs - askedMs < UNSETTLED_WAIT_MS / 2;
+    const isEarly = waits && grant.respondedMs - askedMs < UNSETTLED_WAIT_MS / 2;
     if (pauseMs === null && this.held.locks.size > 0) this.#pause("poll", POLL_MS);
     else this.#pause("fetch", pauseMs ?? (isEarly ? UNSETTLED_WAIT_MS : 0));
   }
@@ -234,15 +234,15 @@ export class Session {
     const { clock } = this.context.world;
     const askedMs = clock.nowMs();
     const request = { ...this.#member(), isRenewAck: sent.renewed.size > 0, topics: sent.topics };
-    const answer = await this.#open()
+    const response = await this.#open()
       .request(ShareAcknowledgeRequest, ShareAcknowledgeResponse, request)
       .then((response) => (this.#advance(response), response))
       .catch((error: unknown) => {
         for (const lock of [...sent.locks.values()].flat()) lock.mayBeStored ||= !sent.renewed.has(lock);
         throw error;
       });
-    const grant = { askedMs, answeredMs: clock.nowMs(), lockMs: answer.acquisitionLockTimeoutMs };
-    const troubles = this.held.acknowledged(sent, answer, grant);
+    const grant = { askedMs, respondedMs: clock.nowMs(), lockMs: response.acquisitionLockTimeoutMs };
+    const troubles = this.held.acknowledged(sent, response, grant);
     for (const { place, rejection } of troubles) this.#pause("acknowledge", this.#onPartitionError(place, rejection));
     if (troubles.length === 0) this.#outage.end();
   }
@@ -251,9 +251,9 @@ export class Session {
    * Increments the session epoch. After a request-level error the broker's epoch is unknown, so this throws to end the
    * session.
    */
-  #advance(answer: Rejection): void {
+  #advance(response: Rejection): void {
     const { settings } = this.context;
-    if (errorName(answer.errorCode) !== "NONE") throw brokerError(answer, settings, settings.topics);
+    if (errorName(response.errorCode) !== "NONE") throw brokerError(response, settings, settings.topics);
     this.#epoch = this.#epoch === 2 ** 31 - 1 ? 1 : this.#epoch + 1;
   }
 

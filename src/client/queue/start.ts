@@ -76,8 +76,10 @@ async function setStart(context: Context, brokers: Brokers): Promise<void> {
   await brokers.lookUp(async (client) => {
     if (await isSet(client)) return;
     const resources = [{ ...resource, configs: [{ name: RESET, configOperation: 0, value: from }] }];
-    const answer = await client.request(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, { resources });
-    check(answer.responses[0], context);
+    const response = await client.request(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, {
+      resources,
+    });
+    check(response.responses[0], context);
   });
   const waits = [...brokers.metadata.brokers.values()].map(async (address) => {
     let client: BrokerClient | null = null;

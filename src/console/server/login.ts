@@ -2,7 +2,7 @@
 import type { LoginRequest, SessionView } from "../../protocol/reports/session.js";
 import { ANY_USER } from "../../protocol/security/acl/acl.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
-import { answered, BadCredentials, UsageError } from "../../client/cluster/errors.js";
+import { nullOnError, BadCredentials, UsageError } from "../../client/cluster/errors.js";
 import type { ApiSettings, ClusterAccess } from "../../node/console/api-call.js";
 import { Account } from "./account.js";
 import type { Dialler } from "./dialler.js";
@@ -58,7 +58,7 @@ export async function logIn(
   for (const login of loginsFor(request, settings)) {
     const account = new Account(dialler, user, login);
     const accepted = account.run(cluster, () => Promise.resolve(account));
-    if ((await answered(accepted, BadCredentials)) !== null) return account;
+    if ((await nullOnError(accepted, BadCredentials)) !== null) return account;
   }
   return null;
 }

@@ -13,14 +13,14 @@ function run(side: ThreadSide): void {
   const world = makeClientWorld((cause) => side.failed(cause));
   const api = new ConsoleApi(world, side.data as ApiSettings, ROUTES, (line) => side.send(line));
   const calls = new Map<number, AbortController>();
-  side.answer("call", (argument) => {
+  side.handle("call", (argument) => {
     const { id, call } = argument as NumberedCall;
     const gone = new AbortController();
     calls.set(id, gone);
     return api.call(call, gone.signal).finally(() => calls.delete(id));
   });
-  side.answer("cancel", (id) => calls.get(id as number)?.abort());
-  side.answer("has-sessions", () => api.sessions.count() > 0);
+  side.handle("cancel", (id) => calls.get(id as number)?.abort());
+  side.handle("has-sessions", () => api.sessions.count() > 0);
 }
 
 const side = threadSide();

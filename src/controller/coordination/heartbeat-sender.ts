@@ -93,12 +93,12 @@ export class HeartbeatSender {
   #keepAlive(call: CallStream, heartbeatMs: number): void {
     const { membership, shutdown } = this.session;
     const sentMs = this.#sent?.call === call ? this.#sent.atMs : null;
-    const isUnanswered = sentMs !== null && call.stream.receivedMs < sentMs;
-    if (isUnanswered && !shutdown.isUrgent) membership.onOverdue?.(call);
+    const isAwaitingResponse = sentMs !== null && call.stream.receivedMs < sentMs;
+    if (isAwaitingResponse && !shutdown.isUrgent) membership.onOverdue?.(call);
     if (this.world.clock.nowMs() - (sentMs ?? call.openedMs) < heartbeatMs / 5) return;
     // A node that cannot receive must stop sending heartbeats, so that its leadership moves. The voter on the same node
     // lets the controller distinguish that from one late response, so a broker without a voter keeps sending.
-    if (isUnanswered && (membership.hasVoter === true || !this.session.isRegistered())) return;
+    if (isAwaitingResponse && (membership.hasVoter === true || !this.session.isRegistered())) return;
     this.world.own(call.ask({ ...this.#request(call), ends: [] }, this.session.leaseMs), "keepalive");
   }
 

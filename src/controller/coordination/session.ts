@@ -46,9 +46,9 @@ const LOST_PARTITION_MS = 5;
 /** How long a stopping broker waits for a new active controller to be elected and found. */
 const ORPHANED_MS = 1_500;
 const NO_SESSION: Rejection = { ok: false, error: "NOT_CONTROLLER", message: "no controller is active right now" };
-const UNANSWERED = "the controller did not respond: the change may or may not have been applied";
+const NO_RESPONSE_MESSAGE = "the controller did not respond: the change may or may not have been applied";
 
-type Answer<K extends ControllerResponse["kind"]> = ResponseOf<K> | Rejection;
+type CallResult<K extends ControllerResponse["kind"]> = ResponseOf<K> | Rejection;
 
 export class BrokerSession<M extends Membership = Membership> implements Coordination {
   readonly shutdown: ShutdownRequest;
@@ -249,7 +249,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     want: K,
     deadlineMs: number,
     timeout: TimeoutKind = "total",
-  ): Promise<Answer<K>> {
+  ): Promise<CallResult<K>> {
     const deadline = this.world.clock.nowMs() + deadlineMs;
     while (this.#call === null || !this.#isRegistered) {
       const leftMs = deadline - this.world.clock.nowMs();
@@ -258,7 +258,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     }
     const call = this.#call;
     const response = await call.ask(request, Math.max(1, deadline - this.world.clock.nowMs()), timeout);
-    if (response === null) return { ok: false, error: "REQUEST_TIMED_OUT", message: UNANSWERED };
+    if (response === null) return { ok: false, error: "REQUEST_TIMED_OUT", message: NO_RESPONSE_MESSAGE };
     if (response.kind === want) return response as ResponseOf<K>; // the kind check makes this cast safe
     if (response.kind === "refused") return { ok: false, error: response.error, message: response.message };
     if (response.kind === "not-active") this.#redirect(call, response);
@@ -322,10 +322,11 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     const applied = this.image.position;
     const withinMs = this.membership.heartbeatMs === null ? REGISTER_MS : this.config.leaseMs;
     const silenceMs = withinMs + lost.length * LOST_PARTITION_MS;
-    const answer = broker && (await call.ask({ kind: "register", broker, applied, parts: true }, silenceMs, "silence"));
+    const received =
+      broker && (await call.ask({ kind: "register", broker, applied, parts: true }, silenceMs, "silence"));
     if (this.#call !== call) return;
     const hasEnded = broker?.epoch !== undefined && broker.epoch !== this.#epoch;
-    const response = hasEnded ? null : answer;
+    const response = hasEnded ? null : received;
     this.#isRegistered = response?.kind === "registered";
     this.membership.onRegistration(call, response, sentMs);
     if (response?.kind !== "registered") return;

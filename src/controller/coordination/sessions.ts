@@ -45,7 +45,7 @@ export interface SessionHost {
   notActive(leader: NodeId | null): ControllerResponse;
   /** Returns the same array instance until the voters change. */
   voters(): readonly ControllerAddress[];
-  answerOnQuorum(request: QuorumRequest): ControllerResponse | Promise<ControllerResponse>;
+  handleQuorumRequest(request: QuorumRequest): ControllerResponse | Promise<ControllerResponse>;
   /** Records that the broker is alive. `host` is the source address of its session. */
   onAlive(broker: NodeId, epoch: bigint, host: string | null): void;
   /** @param isClean whether the broker sent "goodbye" before the session ended */
@@ -255,7 +255,7 @@ export class BrokerSessions {
       }
       case "admin": {
         const { kind, command } = request;
-        if (command.kind === "add-voter" || command.kind === "remove-voter") return host.answerOnQuorum(command);
+        if (command.kind === "add-voter" || command.kind === "remove-voter") return host.handleQuorumRequest(command);
         const decided = await decideInPieces(log, this.world.clock, fromOlder(command), context);
         return this.#map(decided, (reply, position) => ({ kind, reply, position }));
       }
@@ -265,7 +265,7 @@ export class BrokerSessions {
           ...block,
         }));
       case "describe-quorum":
-        return host.answerOnQuorum(request);
+        return host.handleQuorumRequest(request);
       case "confirm": {
         const standing = await log.decide((image) => ({ records: [], reply: image.broker(id) }));
         // Not confirmed this time, but the session stays open.
@@ -312,7 +312,7 @@ export class BrokerSessions {
         error: "STALE_BROKER_EPOCH",
         message: "the broker epoch does not match the broker's current registration",
       };
-    const answer = (epoch: bigint, fenced: boolean): ControllerResponse => ({
+    const registeredResponse = (epoch: bigint, fenced: boolean): ControllerResponse => ({
       kind: "registered",
       conditions: true,
       ...(parts && { parts }),
@@ -330,7 +330,7 @@ export class BrokerSessions {
       const isBehind = known.fenced || known.stopping;
       this.#adopt(session, id, known.epoch, isBehind ? (log.newest?.position ?? 0n) : 0n);
       // In ZooKeeper mode, brokers reject deposed controllers, so leadership needs no confirmation.
-      if (called !== null) return answer(known.epoch, isBehind);
+      if (called !== null) return registeredResponse(known.epoch, isBehind);
       const standing = await log.decide((image) => ({ records: [], reply: image.broker(id) }));
       return this.#map(standing, (now) => {
         if (now?.epoch !== known.epoch || (now.fenced && !known.fenced))
@@ -339,7 +339,7 @@ export class BrokerSessions {
             error: "STALE_BROKER_EPOCH",
             message: "the broker has been fenced and must register again",
           };
-        return answer(known.epoch, now.fenced || now.stopping);
+        return registeredResponse(known.epoch, now.fenced || now.stopping);
       });
     }
     return this.#map(await lifecycle.register(broker), (verdict, position) => {
@@ -347,7 +347,7 @@ export class BrokerSessions {
       const epoch = called?.epoch ?? position;
       if (!session.hasEnded) this.#adopt(session, id, epoch, position);
       this.world.logger.info({ event: "broker-registered", broker: id, epoch }, "broker registered");
-      return answer(epoch, true);
+      return registeredResponse(epoch, true);
     });
   }
 

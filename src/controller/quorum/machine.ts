@@ -60,7 +60,7 @@ export class MetadataMachine implements StateMachine, DecisionLog {
   }
 
   /** The number of decisions that are waiting for a commit. */
-  get unanswered(): number {
+  get pendingCount(): number {
     return this.#pending.length;
   }
 

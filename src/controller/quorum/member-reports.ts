@@ -29,16 +29,16 @@ export async function quorumReport(
   scope: ReportScope,
 ): Promise<QuorumReport> {
   const untilMs = world.clock.nowMs() + REPORT_MS;
-  const answers = new Map<number, MemberReport | Absence>();
+  const responses = new Map<number, MemberReport | Absence>();
   const visit = async (one: ControllerAddress): Promise<void> => {
-    if (answers.has(one.id) || answers.size >= ASKED_MAX) return;
-    answers.set(one.id, "silent");
-    const answer = await ask(world, one, untilMs);
-    answers.set(one.id, answer);
-    if (typeof answer !== "string") await Promise.all(everyone(answer.members).map(visit));
+    if (responses.has(one.id) || responses.size >= ASKED_MAX) return;
+    responses.set(one.id, "silent");
+    const response = await ask(world, one, untilMs);
+    responses.set(one.id, response);
+    if (typeof response !== "string") await Promise.all(everyone(response.members).map(visit));
   };
   if (scope === "all") await Promise.all(known.map(visit));
-  return joinReports(answers);
+  return joinReports(responses);
 }
 
 /**
@@ -56,8 +56,8 @@ export function findLeader(
   const untilMs = world.clock.nowMs() + withinMs;
   return new Promise((resolve) => {
     const asking = among.slice(0, ASKED_MAX).map(async (controller) => {
-      const answer = await ask(world, controller, untilMs);
-      if (typeof answer !== "string" && answer.state.role === "leader" && answer.state.commit >= position)
+      const response = await ask(world, controller, untilMs);
+      if (typeof response !== "string" && response.state.role === "leader" && response.state.commit >= position)
         resolve(controller);
     });
     world.own(
@@ -68,8 +68,8 @@ export function findLeader(
 }
 
 /** Merges the reports, taking the voters from the most up-to-date log. Unreachable non-members are omitted. */
-export function joinReports(answers: ReadonlyMap<number, MemberReport | Absence>): QuorumReport {
-  const byId = [...answers].sort(([a], [b]) => a - b);
+export function joinReports(responses: ReadonlyMap<number, MemberReport | Absence>): QuorumReport {
+  const byId = [...responses].sort(([a], [b]) => a - b);
   const reports = byId.flatMap(([id, one]) => (typeof one === "string" ? [] : [{ id, ...one }]));
   const lastTerm = ({ state }: MemberReport) => state.terms.at(-1) ?? state.term;
   const members = reports

@@ -70,8 +70,8 @@ export class QuorumMembership implements Membership {
   #target: ControllerAddress | null = null;
   /** The controller with which the broker is registered. */
   #controller: NodeId | null = null;
-  #answeredMs = -Infinity;
-  /** Like `#answeredMs`, but counts only quorum-confirmed responses that report this broker as unfenced. */
+  #renewedMs = -Infinity;
+  /** Like `#renewedMs`, but counts only quorum-confirmed responses that report this broker as unfenced. */
   #confirmedMs = -Infinity;
   #attempt = 0;
   #redial: Timer | null = null;
@@ -129,7 +129,7 @@ export class QuorumMembership implements Membership {
   get lease(): Lease {
     const { leaseMs } = this.config;
     return {
-      sinceMs: this.#answeredMs,
+      sinceMs: this.#renewedMs,
       ms: leaseMs,
       confirmedMs: this.#confirmedMs,
       undisputedMs: undisputedMs(this.#patienceMs, leaseMs),
@@ -176,7 +176,7 @@ export class QuorumMembership implements Membership {
       this.#mayHurry = true;
       this.#controller = id;
       this.#search.found();
-      this.#answeredMs = sentMs;
+      this.#renewedMs = sentMs;
       if (!response.fenced) this.#confirmedMs = sentMs;
       // Follow the local or the active controller, since any other could stall without this broker noticing.
       this.feed.changeTo(this.config.controllers.find((own) => own.id === this.config.nodeId) ?? target);
@@ -204,7 +204,7 @@ export class QuorumMembership implements Membership {
 
   onHeartbeat(response: HeartbeatResponse, sentMs: number): void {
     this.#search.learn(response.controllers);
-    this.#answeredMs = sentMs; // the lease counts from when the heartbeat was sent
+    this.#renewedMs = sentMs; // the lease counts from when the heartbeat was sent
     if (!response.fenced && response.unconfirmed !== true) this.#confirmedMs = sentMs;
     this.feed.watch(response.position);
   }
@@ -279,7 +279,7 @@ export class QuorumMembership implements Membership {
   readonly report = (scope: ReportScope) => quorumReport(this.world, this.servers, scope);
 
   inspect() {
-    return { answeredMs: this.#answeredMs, feed: this.feed.inspect() };
+    return { answeredMs: this.#renewedMs, feed: this.feed.inspect() };
   }
 
   /**

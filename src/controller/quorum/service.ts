@@ -111,7 +111,7 @@ export class ControllerService {
       /** Position of the newest image, committed or not; null while not active. */
       proposed: newest === null ? null : newest.position,
       /** The number of decisions that are waiting for a commit. */
-      unanswered: this.machine.unanswered,
+      unanswered: this.machine.pendingCount,
       ...this.#controller.inspect(),
       followers: this.machine.publisher.followerCount,
       liveness: this.#detector.inspect(),
@@ -125,7 +125,7 @@ export class ControllerService {
       mayRenew: () => this.#quorum?.mayRenew() === true,
       notActive: (leader) => notActive(this.#quorum, leader),
       voters: () => this.#quorum?.voters() ?? [],
-      answerOnQuorum: (request) =>
+      handleQuorumRequest: (request) =>
         request.kind === "describe-quorum"
           ? describeQuorum(this.#quorum)
           : changeVoters(this.world, this.#quorum, request),

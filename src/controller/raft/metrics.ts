@@ -17,7 +17,7 @@ export interface Observed {
     readonly bytesIn: number;
     readonly bytesOut: number;
     readonly asked: number;
-    readonly answered: number;
+    readonly responses: number;
   };
 }
 
@@ -125,7 +125,7 @@ export function observeQuorum(
   meter.observe(
     "kafka_server_raftchannelmetrics_response_total",
     "Responses from other members of the quorum.",
-    () => traffic.answered,
+    () => traffic.responses,
   );
 }
 

@@ -54,7 +54,7 @@ interface Link {
   /** The peer's member key, once both nodes belong to the same cluster. */
   peer: MemberKey | null;
   /** The address of the last successful handshake. Only there does a refused connection prove that the peer exited. */
-  answeredAt: RpcAddress | null;
+  handshakeAddress: RpcAddress | null;
   /** The member whose stream broke, until the next connection attempt shows whether its process has ended. */
   lost: MemberKey | null;
   attempt: number;
@@ -75,7 +75,7 @@ export class Peers {
   readonly #rejections = new Set<string>();
   #closed = false;
   /** For metrics: requests sent, and responses received. */
-  readonly traffic = { bytesIn: 0, bytesOut: 0, asked: 0, answered: 0 };
+  readonly traffic = { bytesIn: 0, bytesOut: 0, asked: 0, responses: 0 };
 
   constructor(
     readonly world: World,
@@ -104,7 +104,7 @@ export class Peers {
           redial: null,
           hello: null,
           peer: null,
-          answeredAt: null,
+          handshakeAddress: null,
           lost: null,
           attempt: 0,
           conflict: null,
@@ -183,7 +183,7 @@ export class Peers {
 
   #dial(link: Link): void {
     const address =
-      (link.lost === null ? null : link.answeredAt) ?? link.addresses[link.attempt % link.addresses.length];
+      (link.lost === null ? null : link.handshakeAddress) ?? link.addresses[link.attempt % link.addresses.length];
     if (this.#closed || address === undefined || this.#links.get(link.id) !== link) return;
     const stream = this.world.rpc.open(address, METHOD);
     link.redial = null;
@@ -217,7 +217,7 @@ export class Peers {
     }
     this.#rememberProcess(hello);
     link.hello = hello;
-    link.answeredAt = address;
+    link.handshakeAddress = address;
     link.attempt = 0;
     this.events.onHello(hello);
     this.#identify(link);
@@ -319,7 +319,7 @@ export class Peers {
   // ---- both directions
 
   #onMessage(from: Hello, message: Message): void {
-    if (message.kind.endsWith("answer")) this.traffic.answered++;
+    if (message.kind.endsWith("answer")) this.traffic.responses++;
     const member = this.#memberOf(from); // if null, the peer repeats its handshake after joining this cluster
     if (member !== null && from.starts >= (this.#newest.get(member)?.starts ?? 0))
       this.events.onMessage(member, message);

@@ -37,7 +37,7 @@ type Scalar = "uint64" | "uint32" | "bool" | "string" | "bytes";
 type Field = readonly [number: number, name: string, type: Scalar | "Entry[]"];
 
 const TERM: Field = [1, "term", "uint64"];
-const ANSWER: readonly Field[] = [TERM, [2, "granted", "bool"]];
+const VOTE_RESPONSE_FIELDS: readonly Field[] = [TERM, [2, "granted", "bool"]];
 const ENTRY: readonly Field[] = [
   [1, "index", "uint64"],
   [2, "term", "uint64"],
@@ -61,9 +61,9 @@ export const BODIES = {
     ],
   ],
   "pre-vote": [2, "PreVote", [TERM, [2, "lastIndex", "uint64"], [3, "lastTerm", "uint64"]]],
-  "pre-vote-answer": [3, "Answer", ANSWER],
+  "pre-vote-answer": [3, "Answer", VOTE_RESPONSE_FIELDS],
   vote: [4, "Vote", [TERM, [2, "lastIndex", "uint64"], [3, "lastTerm", "uint64"], [4, "transfer", "bool"]]],
-  "vote-answer": [5, "VoteAnswer", [...ANSWER, [3, "renewalMs", "uint32"]]],
+  "vote-answer": [5, "VoteAnswer", [...VOTE_RESPONSE_FIELDS, [3, "renewalMs", "uint32"]]],
   append: [
     6,
     "Append",

@@ -99,11 +99,11 @@ export class ApiThread implements Api {
     this.#cancelWatch = deadline(this.#pending > 0 || isSilent() ? hangMs : idleMs, () => {
       if (isSilent()) return void this.#end(thread, `no response for ${hangMs} ms`);
       const [calls, wasIdle] = [this.#calls, this.#pending === 0];
-      let hasAnswered = false;
-      this.#watch(thread, () => !hasAnswered);
+      let hasResponded = false;
+      this.#watch(thread, () => !hasResponded);
       thread.ask("has-sessions").then(
         (hasSessions) => {
-          hasAnswered = true;
+          hasResponded = true;
           if (thread !== this.#thread) return;
           if (hasSessions === false && wasIdle && calls === this.#calls) void this.#end(thread, null);
           else this.#watch(thread);

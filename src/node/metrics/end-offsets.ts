@@ -12,7 +12,7 @@ import { NetworkFault } from "../../platform/world/network.js";
 import type { World } from "../../platform/world/world.js";
 
 /** If a leader does not respond in time, the lag of its partitions is omitted from the scrape. */
-const ANSWER_MS = 2_000;
+const RESPONSE_TIMEOUT_MS = 2_000;
 const TIMESTAMPS = { start: -2n, end: -1n } as const;
 const BOUNDS = ["start", "end"] as const;
 
@@ -98,8 +98,11 @@ export class EndOffsets {
           name,
           partitions: partitions.map((partitionIndex) => ({ partitionIndex, timestamp: TIMESTAMPS[bound] })),
         }));
-        const answer = await client.listOffsets({ replicaId: -1, isolationLevel: 0, topics: asked }, ANSWER_MS);
-        for (const { name, partitions } of answer.topics)
+        const response = await client.listOffsets(
+          { replicaId: -1, isolationLevel: 0, topics: asked },
+          RESPONSE_TIMEOUT_MS,
+        );
+        for (const { name, partitions } of response.topics)
           for (const one of partitions)
             if (one.errorCode === 0) note(found, keyOf(name, one.partitionIndex), { [bound]: Number(one.offset) });
       }

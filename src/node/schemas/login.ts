@@ -11,7 +11,7 @@ type Services = Pick<BrokerServices, "admission" | "authenticator" | "schemas">;
 
 export const NOT_READY = registryError(503, "The broker is not ready: retry, or use another broker");
 
-export async function answerAtBroker(
+export async function handleAtBroker(
   services: Services,
   listener: ListenerConfig,
   call: RegistryCall,

@@ -7,7 +7,7 @@ import { isLoopback } from "../addresses.js";
 import type { BrokerConfig } from "../config.js";
 import { cannotListen, isEverywhere, isGuarded, ownNames } from "../web-listener.js";
 import type { RegistryConfig } from "./config.js";
-import { answerAtBroker, NOT_READY } from "./login.js";
+import { handleAtBroker, NOT_READY } from "./login.js";
 import { serveRegistry } from "./serve.js";
 import { SCHEMAS_LISTENER } from "./setting.js";
 
@@ -26,9 +26,9 @@ export async function serveNodeRegistry(
     at,
     tls,
     names: ownNames(node, at),
-    answer(call, sender) {
+    respond(call, sender) {
       const running = services();
-      return running === null ? Promise.resolve(NOT_READY) : answerAtBroker(running, listener, call, sender);
+      return running === null ? Promise.resolve(NOT_READY) : handleAtBroker(running, listener, call, sender);
     },
   }).catch((error: unknown) => cannotListen(SCHEMAS_LISTENER, at, error));
   const host = isEverywhere(at.host) ? listener.advertised.host || node.machineName : at.host;

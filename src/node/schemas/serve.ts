@@ -27,7 +27,7 @@ export interface RegistryOptions {
   readonly names: readonly string[];
   /** If true, the listener does not keep the process alive. */
   readonly unref?: boolean;
-  answer(call: RegistryCall, sender: Sender): Promise<RegistryResponse>;
+  respond(call: RegistryCall, sender: Sender): Promise<RegistryResponse>;
 }
 
 /**
@@ -82,7 +82,7 @@ function respond(
   if (body !== "" && !BODY_TYPES.includes(type))
     return registryError(415, `Unsupported media type: send JSON, with Content-Type: ${V1}`);
   const sender = { authorization: headers["authorization"] ?? null, subject, host: from, gone };
-  return options.answer({ method: method === "HEAD" ? "GET" : method, target, body }, sender);
+  return options.respond({ method: method === "HEAD" ? "GET" : method, target, body }, sender);
 }
 
 function acceptedType({ headers: { accept = V1 } }: WebRequest): string {

@@ -216,7 +216,7 @@ export class PendingCalls {
     if (this.#owed++ === 0) this.#sinceMs = this.nowMs();
   }
 
-  answered(): void {
+  completed(): void {
     this.#owed--;
     this.#sinceMs = this.nowMs();
   }

@@ -33,7 +33,7 @@ export type SaslStep = { readonly say: Uint8Array } | "done";
 export interface SaslExchange {
   readonly first: Uint8Array;
   /** @throws SaslClientError if the server violates the mechanism, or does not prove that it knows the password */
-  next(answer: Uint8Array): SaslStep;
+  next(response: Uint8Array): SaslStep;
 }
 
 export class SaslClientError extends Error {
@@ -61,8 +61,8 @@ function scram(mechanism: ScramMechanism, user: string, password: string, nonce:
   let expected: Uint8Array | null = null;
   return {
     first: bytes(`n,,${firstBare}`),
-    next(answer) {
-      const text = Buffer.from(answer).toString("utf8");
+    next(response) {
+      const text = Buffer.from(response).toString("utf8");
       const fields = attributes(text);
       if (expected !== null) return finish(fields, expected);
       const [whole = "", salt = "", iterations] = [fields.get("r"), fields.get("s"), Number(fields.get("i"))];
@@ -101,7 +101,7 @@ function bearer(token: string, extensions: ReadonlyMap<string, string>): SaslExc
     first: bytes(`n,,${SEPARATOR}${pairs.join("")}${SEPARATOR}`),
     // If the server rejects the token, it sends a reason, which the client must acknowledge before authentication
     // fails.
-    next: (answer) => (answer.length === 0 ? "done" : { say: bytes(SEPARATOR) }),
+    next: (response) => (response.length === 0 ? "done" : { say: bytes(SEPARATOR) }),
   };
 }
 

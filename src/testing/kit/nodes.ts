@@ -200,8 +200,8 @@ export class Nodes {
     const replies = await this.await(what, Promise.all(asked));
     for (const { error, message } of replies.flatMap((reply) => [reply, ...reply.results])) {
       if (error === null || error === "NONE" || error === harmless) continue;
-      const isUnanswered = error === "NOT_CONTROLLER" || error === "REQUEST_TIMED_OUT";
-      throw new Error(`${what}: ${isUnanswered ? this.trouble() : (message ?? error)}`);
+      const isUnavailable = error === "NOT_CONTROLLER" || error === "REQUEST_TIMED_OUT";
+      throw new Error(`${what}: ${isUnavailable ? this.trouble() : (message ?? error)}`);
     }
   }
 

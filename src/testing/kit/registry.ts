@@ -4,7 +4,7 @@
 import { SCHEMAS_TOPIC } from "../../broker/schemas/registry.js";
 import type { BrokerServices } from "../../broker/server/services.js";
 import { registryConfig } from "../../node/schemas/config.js";
-import { answerAtBroker } from "../../node/schemas/login.js";
+import { handleAtBroker } from "../../node/schemas/login.js";
 import { serveRegistry } from "../../node/schemas/serve.js";
 import { registryError, type RegistryResponse } from "../../protocol/schemas/call.js";
 import type { TestNode } from "./node.js";
@@ -29,7 +29,7 @@ export async function serveTestRegistry(nodes: Nodes, { schemasPort = 0 }: TestC
     tls,
     names: [listener.advertised.host.toLowerCase()],
     unref: true,
-    answer: (call, sender) => atBroker(nodes, (services) => answerAtBroker(services, listener, call, sender)),
+    respond: (call, sender) => atBroker(nodes, (services) => handleAtBroker(services, listener, call, sender)),
   });
   const address = clientAddress(config, 0).replace(/\d+$/, String(server.port));
   return { url: `${tls === null ? "http" : "https"}://${address}`, close: () => server.close() };

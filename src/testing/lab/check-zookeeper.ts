@@ -49,8 +49,8 @@ function whyUnconnected(clock: Clock, session: ZooKeeper, own: boolean): Promise
 }
 
 async function whyTooOld(session: ZooKeeper): Promise<string | null> {
-  const answer = await session.watch("/", "persistent");
-  return !answer.ok && answer.error === "unimplemented"
+  const response = await session.watch("/", "persistent");
+  return !response.ok && response.error === "unimplemented"
     ? "ZooKeeper is older than 3.6 and has no persistent watches: use a newer version, or omit the option"
     : null;
 }

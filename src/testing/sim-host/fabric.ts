@@ -222,19 +222,19 @@ export class Fabric {
         return void this.scheduler.at(this.scheduler.nowMs + retryMs, null, () => attempt(retryMs * 2));
       }
       const bound = this.#ports.get(target)?.get(to.port);
-      const answerMs = back.latencyMs();
+      const returnLatencyMs = back.latencyMs();
       if (there.faults.refuses) this.onEffect("dial-refused", from.name, target.name);
       if (bound === undefined || bound.kind !== dial.kind || there.faults.refuses)
-        return void fail(answerMs, "refused", "connection refused");
+        return void fail(returnLatencyMs, "refused", "connection refused");
       const server = bound.ownerFor(dial.hello);
-      if (server === null) return void fail(answerMs, "unreachable", `${dial.hello} is not served there`);
+      if (server === null) return void fail(returnLatencyMs, "unreachable", `${dial.hello} is not served there`);
       const local = { host: target === from ? "127.0.0.1" : from.name, port: this.#freePort(from) };
       const [near, far] = this.#pair(dial, server, [there, back], target);
       // If the process dies before it receives the socket, the connection is reset.
       const forgetNear = owner.keep(() => near.close("reset"));
       const forgetFar = server.keep(() => far.close("reset"));
       const open = () => {
-        const openMs = this.scheduler.nowMs + answerMs;
+        const openMs = this.scheduler.nowMs + returnLatencyMs;
         far.notBefore(openMs);
         this.scheduler.at(openMs, owner.thread, () => {
           forgetNear();
@@ -325,14 +325,14 @@ export class NameServers {
     const waiting = this.#silent.get(machine) ?? [];
     if (silent) return void this.#silent.set(machine, waiting);
     this.#silent.delete(machine);
-    for (const answered of waiting) answered();
+    for (const onResolved of waiting) onResolved();
   }
 
   /** @returns whether the lookup completed immediately */
-  ask(machine: string, answered: () => void): boolean {
+  ask(machine: string, onResolved: () => void): boolean {
     const waiting = this.#silent.get(machine);
-    if (waiting === undefined) answered();
-    else waiting.push(answered);
+    if (waiting === undefined) onResolved();
+    else waiting.push(onResolved);
     return waiting === undefined;
   }
 }

@@ -106,7 +106,7 @@ export class MachineDisk {
       const unwatch = work === "names" ? null : life.disk.watch();
       this.#wait(life, work, this.volume(path), () => {
         unwatch?.();
-        life.disk.answered();
+        life.disk.completed();
         if (outcome === null) carryOut();
         life.run(outcome ?? (() => undefined));
       });

@@ -192,7 +192,7 @@ class Running {
     const could = partitionsOfCore(this.#cluster, core);
     const soften = failOutsideCore(this.#run, this.#activeFaults, this.#onFault);
     if (losesNames) await this.#untilReady(() => core);
-    const answerNames = this.#activeFaults.silentNames(
+    const restoreDns = this.#activeFaults.silentNames(
       losesNames ? core.map((id) => this.#cluster.node(id).machine.name) : [],
     );
     const acknowledged = () => this.#counts.acknowledged.all;
@@ -208,7 +208,7 @@ class Running {
     await this.#until("core-liveness", phases.coreMs, lacks);
     await this.#runUntil(this.#sim.nowMs + CORE_DWELL_MS);
     this.#endPhase();
-    answerNames();
+    restoreDns();
     soften();
   }
 

@@ -24,7 +24,7 @@ export function vacuousReason({ faultsMs, acknowledged, bites, requests }: RunRe
   const bitten = Object.values(bites).reduce((sum, count) => sum + count, 0);
   const share = requests.ok / Math.max(1, requests.ok + requests.failed + requests.unknown);
   if (faultsMs < ENOUGH.faultsMs) return "too little time under faults";
-  if (answered(acknowledged) < ENOUGH.acknowledged) return "too few acknowledged records";
+  if (acknowledgedCount(acknowledged) < ENOUGH.acknowledged) return "too few acknowledged records";
   if (bitten < ENOUGH.bites) return "too few faults that took effect";
   if (share < ENOUGH.okLeast) return "too few successful requests";
   if (share > ENOUGH.okMost) return "too few failed requests";
@@ -32,7 +32,7 @@ export function vacuousReason({ faultsMs, acknowledged, bites, requests }: RunRe
 }
 
 /** Records with acks=0 are never acknowledged. */
-function answered({ leader, all }: RunResult["acknowledged"]): number {
+function acknowledgedCount({ leader, all }: RunResult["acknowledged"]): number {
   return leader + all;
 }
 
@@ -54,7 +54,7 @@ export class Tally {
     this.seeds++;
     this.virtualMs += result.virtualMs;
     this.events += result.events;
-    this.acknowledged += answered(result.acknowledged);
+    this.acknowledged += acknowledgedCount(result.acknowledged);
     for (const [kind, times] of Object.entries(result.bites)) count(this.bites, kind, times);
     for (const [point, times] of Object.entries(result.sometimes)) count(this.sometimes, point, times);
     for (const [excuse, times] of Object.entries(result.excuses ?? {})) count(this.excuses, excuse, times);

@@ -5,7 +5,7 @@
 import { counted } from "../../platform/base/counted.js";
 import { someNames } from "../../platform/format/lists.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered } from "../../client/cluster/errors.js";
+import { nullOnError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { clusterTransport } from "../../client/schemas/cluster-transport.js";
 import { RegistryClient } from "../../client/schemas/registry-client.js";
@@ -109,7 +109,7 @@ function planAndCarryOut(client: KafkaClient, loaded: LoadedFile, options: Apply
     const isTopicFirst = plan.changes.some(({ kind, name }) => kind === "create-topic" && name === SCHEMAS_TOPIC);
     const done = await inTurn(isTopicFirst ? steps.toReversed() : steps);
     const isComplete = done.problems.length === 0;
-    const isShown = !isComplete || (await answered(settled(client, file, options))) !== false;
+    const isShown = !isComplete || (await nullOnError(settled(client, file, options))) !== false;
     return {
       outcome: isComplete ? "applied" : "failed",
       changes: changes.map((one) => ({

@@ -6,7 +6,7 @@ import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 import { configValues } from "../../client/admin/configs.js";
 import { describeTopic } from "../../client/admin/topics.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered, isRejectedWith, UserError } from "../../client/cluster/errors.js";
+import { nullOnError, isRejectedWith, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { SHORT } from "../../client/cluster/retry.js";
 import type { ClusterFile } from "../cluster-file/cluster-file.js";
@@ -78,7 +78,7 @@ export function alterAfterAsking(
     const { records, schemas } = await lossesBy(cluster, name, settings);
     const losses = [...requireSchemaConsent(schemas, caution), ...records];
     const growing = options.partitions !== undefined && caution.warn !== undefined ? [name] : [];
-    const warnings = (await answered(splitKeyWarnings(cluster, growing))) ?? [];
+    const warnings = (await nullOnError(splitKeyWarnings(cluster, growing))) ?? [];
     if (dryRun && (settings.length > 0 || options.partitions !== undefined)) {
       const changes = await alterations(client, name, settings, options.partitions);
       await rejectInvalid(cluster, changes);
@@ -112,7 +112,7 @@ async function lossesBy(cluster: ClusterClient, name: string, settings: Settings
     .map(([key, value]) => ({ line: 1, name: key, value }));
   if (config.length === 0) return { records: [], schemas: null };
   const nothingElse = { users: false, acls: false, quotas: false, settings: false };
-  const state = await answered(observe(cluster.first, { configsOf: (topic) => topic === name, ...nothingElse }));
+  const state = await nullOnError(observe(cluster.first, { configsOf: (topic) => topic === name, ...nothingElse }));
   const topics = [{ line: 1, name, partitions: null, replicas: null, config }];
   const file: ClusterFile = { topics, groups: [], users: [], acls: [], quotas: [], settings: [] };
   const losses = state === null ? [] : await lossesOf(cluster, risksOf(file, state));
@@ -129,7 +129,7 @@ export async function lossesByDefaults(cluster: ClusterClient, changes: Settings
   const file: ClusterFile = { topics: [], groups: [], users: [], acls: [], quotas: [], settings };
   if (!changesDefaultRetention(file)) return [];
   const interest = { configsOf: () => true, users: false, acls: false, quotas: false, settings: true };
-  const state = await answered(observe(cluster.first, interest));
+  const state = await nullOnError(observe(cluster.first, interest));
   if (state === null)
     return ["this change may delete records of topics whose settings this user is not authorized to read"];
   // For a single broker, assume that every setting being removed is set, regardless of the cluster-wide config.

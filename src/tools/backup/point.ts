@@ -168,20 +168,20 @@ async function checkBuild(side: ClusterClient, broker: number): Promise<void> {
  * @returns the coordinator assignment, serialized for comparison
  */
 async function hold(brokers: readonly KafkaClient[], forMs: number): Promise<string> {
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     brokers.map(async (broker) => {
-      const answer = await holdCommits(broker, forMs);
-      if (answer === null) throw new Retriable("a broker has closed the connection");
-      if (hasFailed(answer))
-        throw errorOf("cannot find a consistent point", answer, permissionOn(broker, "cluster", "alter"));
-      return answer;
+      const response = await holdCommits(broker, forMs);
+      if (response === null) throw new Retriable("a broker has closed the connection");
+      if (hasFailed(response))
+        throw errorOf("cannot find a consistent point", response, permissionOn(broker, "cluster", "alter"));
+      return response;
     }),
   );
-  const led = answers.flatMap(({ coordinated }) => coordinated);
+  const led = responses.flatMap(({ coordinated }) => coordinated);
   const covered = new Set(led.filter(({ leaderEpoch }) => leaderEpoch >= 0).map(({ partition }) => partition));
-  if (answers.some(({ partitionCount }) => partitionCount !== covered.size || partitionCount !== led.length))
+  if (responses.some(({ partitionCount }) => partitionCount !== covered.size || partitionCount !== led.length))
     throw new Retriable("cannot find a consistent point: a partition of __transaction_state has no coordinator");
-  return JSON.stringify(answers.map(({ coordinated }) => coordinated));
+  return JSON.stringify(responses.map(({ coordinated }) => coordinated));
 }
 
 async function topicsOf(side: ClusterClient, scope: Scope): Promise<Survey["topics"]> {

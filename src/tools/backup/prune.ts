@@ -1,7 +1,7 @@
 /** `kontiki backup prune`: removes old manifests, and then the data files that no manifest references. */
 import { counted } from "../../platform/base/counted.js";
 import type { World } from "../../platform/world/world.js";
-import { answered, UserError } from "../../client/cluster/errors.js";
+import { nullOnError, UserError } from "../../client/cluster/errors.js";
 import { timeText } from "../../platform/format/times.js";
 import type { Ask } from "../common/operator.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -66,7 +66,7 @@ export async function prune(store: Store, world: Pick<World, "clock" | "random">
         ? []
         : [`no remaining backup ${dryRun ? "would contain" : "contains"} topic ${lostText(lost, left)}`]),
       // Many bucket policies forbid this cleanup.
-      ...((await answered(clearing)) === null ? ["unfinished uploads could not be cleared"] : []),
+      ...((await nullOnError(clearing)) === null ? ["unfinished uploads could not be cleared"] : []),
       ...(versioned && old.length + files.length > 0 ? [VERSIONED] : []),
     ];
     return {

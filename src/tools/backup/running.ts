@@ -10,7 +10,7 @@
 import { toHex } from "../../platform/base/bytes.js";
 import { errorMessage } from "../../platform/base/realm.js";
 import type { World } from "../../platform/world/world.js";
-import { answered } from "../../client/cluster/errors.js";
+import { nullOnError } from "../../client/cluster/errors.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { isRejected, type Store } from "./store/store.js";
 
@@ -77,7 +77,7 @@ export async function whileRunning<T>(
         const isStale = ({ modifiedMs }: { readonly modifiedMs: number }) => nowMs - modifiedMs > STALE_MS;
         // Delete the oldest file first: if one is still locked, all newer files are too.
         for (const { key } of own === "prune" ? all.filter(isStale).sort((a, b) => a.modifiedMs - b.modifiedMs) : [])
-          if ((await answered(store.remove(key))) === null) break;
+          if ((await nullOnError(store.remove(key))) === null) break;
         const over = new Set([name, ...all.filter(({ isEnd }) => isEnd).map(({ process }) => process)]);
         return all.some((one) => one.process.startsWith(kind) && !over.has(one.process) && !isStale(one));
       },
@@ -95,7 +95,7 @@ export async function whileRunning<T>(
       for (const key of written) await store.remove(key);
     } catch (error) {
       // If this fails too, the process's files expire after `STALE_MS`.
-      if (isRejected(error)) await answered(store.put(ENDED + name, Buffer.from(`${clock.wallMs()}\n`)));
+      if (isRejected(error)) await nullOnError(store.put(ENDED + name, Buffer.from(`${clock.wallMs()}\n`)));
     }
   }
 }

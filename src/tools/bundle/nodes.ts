@@ -50,12 +50,12 @@ export async function reportsOf(asking: Asking, nodes: readonly Node[]) {
     ({ id }) => `node ${id}`,
     ({ id, address }) =>
       asking.connected(async (client) => {
-        const answer = await describeMetrics(client, { nodeId: id, seriesMax: SERIES_MAX });
-        if (answer === null)
+        const response = await describeMetrics(client, { nodeId: id, seriesMax: SERIES_MAX });
+        if (response === null)
           throw new UserError("the broker runs an older build or Apache Kafka, and does not report node details");
-        const rejection = hasFailed(answer) ? rejectionOf("refused", answer) : null;
-        if (rejection !== null) throw new UserError(answer.message ?? rejection.message, rejection.fault);
-        return { node: id, ...answer, metrics: answer.metrics.toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
+        const rejection = hasFailed(response) ? rejectionOf("refused", response) : null;
+        if (rejection !== null) throw new UserError(response.message ?? rejection.message, rejection.fault);
+        return { node: id, ...response, metrics: response.metrics.toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
       }, address ?? undefined),
   );
 }

@@ -6,7 +6,7 @@ import { NOT_DYNAMIC, PER_BROKER_ONLY } from "../../platform/base/wire-phrases.j
 import { incrementalAlterConfigs } from "../../client/admin/configs.js";
 import { hasFailed, type Result } from "../../client/admin/results.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered, UserError } from "../../client/cluster/errors.js";
+import { nullOnError, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { lossesByDefaults } from "../apply/one-topic.js";
@@ -63,7 +63,7 @@ export function planBrokerChange(client: KafkaClient, change: BrokerChange): Pro
   return withClusterClient(client, async (cluster) => {
     const wanted = await send(cluster, change, { validateOnly: true });
     const mayRead = await client.may("describe-configs");
-    const now = mayRead ? await answered(readBrokerSettings(client, { broker, all: true, name: null })) : null;
+    const now = mayRead ? await nullOnError(readBrokerSettings(client, { broker, all: true, name: null })) : null;
     const valuesOf = (name: string) => now?.settings.filter((setting) => setting.name === name) ?? [];
     return {
       broker,

@@ -60,17 +60,17 @@ export function readBrokerSettings(client: KafkaClient, choice: SettingsChoice):
     part === undefined ? choice.all || source !== "default" : name.replaceAll("_", ".").includes(part);
   return withClusterClient(client, async (cluster) => {
     const ids = await brokerIds(cluster, choice.broker);
-    const answers = await gather(ids, async (id) => {
+    const responses = await gather(ids, async (id) => {
       const configs = await cluster.tryBroker(id, (broker) => configsOf(broker, id));
       return configs === null ? [] : [{ id, configs }];
     });
-    const brokers = answers.map(({ id }) => id);
+    const brokers = responses.map(({ id }) => id);
     const silent = ids.filter((id) => !brokers.includes(id));
     if (brokers.length === 0)
       throw new UserError(
         `no response from ${named("broker", silent)}, and a broker's settings can only be read from that broker; "kontiki brokers list" shows which brokers are up`,
       );
-    const each = answers.flatMap(({ id, configs }) => configs.filter(isWanted).map((one) => ({ id, ...shown(one) })));
+    const each = responses.flatMap(({ id, configs }) => configs.filter(isWanted).map((one) => ({ id, ...shown(one) })));
     const alike = groupBy(each, ({ name, value, source }) => JSON.stringify([name, value, source]));
     const settings = [...alike.values()].flatMap((same) =>
       same.slice(0, 1).map(({ name, value, source, isSecret, needsRestart }) => {

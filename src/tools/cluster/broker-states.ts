@@ -5,7 +5,7 @@
 import { groupBy } from "../../platform/base/group-by.js";
 import { named } from "../../platform/format/lists.js";
 import { DISK_UNRESPONSIVE } from "../../platform/base/wire-phrases.js";
-import { answered } from "../../client/cluster/errors.js";
+import { nullOnError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import { type Address, KafkaClient, type ReportedState } from "../../client/cluster/kafka-client.js";
 
@@ -16,7 +16,7 @@ export async function brokerStates(
   clients: ReadonlyMap<number, KafkaClient>,
 ): Promise<ReadonlyMap<number, ReportedState>> {
   const found = await gather(clients, async ([id, client]) => {
-    const state = await answered(client.reportedState());
+    const state = await nullOnError(client.reportedState());
     return state === null ? [] : [[id, state] as const];
   });
   return new Map(found);
@@ -52,8 +52,8 @@ export async function rejectedBrokers(
   brokers: readonly (Address & { readonly brokerId: number })[],
 ): Promise<ReadonlyMap<number, string>> {
   const found = await gather(brokers, async ({ brokerId: id, host, port }) => {
-    const client = await answered(KafkaClient.connect(reach, [{ host, port }], CONNECT_MS));
-    const state = client === null ? null : await answered(client.reportedState());
+    const client = await nullOnError(KafkaClient.connect(reach, [{ host, port }], CONNECT_MS));
+    const state = client === null ? null : await nullOnError(client.reportedState());
     client?.close();
     return state?.nodeId === id ? [[id, state.troubles.join("; ")] as const] : [];
   });

@@ -1,6 +1,6 @@
 /** The part of `kontiki check` that reads each broker's settings and reports listeners that bypass authentication. */
 import { canDescribeConfigs, type ConfigValues, describeConfigs, valuesOf } from "../../client/admin/configs.js";
-import { answered } from "../../client/cluster/errors.js";
+import { nullOnError } from "../../client/cluster/errors.js";
 import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import {
   authenticatesClients,
@@ -28,7 +28,7 @@ export async function checkAuthentication(
   const all = await Promise.all(
     brokers.map(async (broker) => ({
       id: broker.id,
-      values: broker.isReachable ? await answered(readSettings(reach, broker)) : null,
+      values: broker.isReachable ? await nullOnError(readSettings(reach, broker)) : null,
     })),
   );
   const unchecked = all.filter(({ values }) => values === null).map(({ id }) => id);

@@ -17,7 +17,7 @@ import { sharedLines } from "./broker-states.js";
 import { authenticationLines, checkAuthentication, isAuthenticationVerified } from "./check-authentication.js";
 import { runningBrokers } from "./running-brokers.js";
 
-const ANSWER_MS = 5_000;
+const PROBE_TIMEOUT_MS = 5_000;
 /** The setting to fix if clients are directed to a wrong address. */
 const ADVERTISED = "advertised.listeners";
 
@@ -48,7 +48,13 @@ export async function check(client: KafkaClient, { requireAuth = false } = {}) {
     listenerOf(client, advertised),
     Promise.all(
       advertised.map((one) =>
-        probeListener(client.reach, one, { id: one.id, clusterId }, ANSWER_MS, approachOf(client.reach, one.host)),
+        probeListener(
+          client.reach,
+          one,
+          { id: one.id, clusterId },
+          PROBE_TIMEOUT_MS,
+          approachOf(client.reach, one.host),
+        ),
       ),
     ),
   ]);

@@ -6,7 +6,7 @@ import { table } from "../../platform/base/table.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { canDescribeLogDirs, type Compaction, describeLogDirs } from "../../client/admin/log-dirs.js";
 import type { PartitionDescription } from "../../client/admin/topics.js";
-import { answered } from "../../client/cluster/errors.js";
+import { nullOnError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
@@ -30,7 +30,9 @@ export async function topicOnDisks(
 ): Promise<TopicOnDisks> {
   const leaders = new Map(partitions.map((partition) => [partitionKey(partition), partition.leader]));
   const disks = await gather(clients, async ([broker, connection]) => {
-    const described = canDescribeLogDirs(connection) ? await answered(describeLogDirs(connection, partitions)) : null;
+    const described = canDescribeLogDirs(connection)
+      ? await nullOnError(describeLogDirs(connection, partitions))
+      : null;
     return described?.dirs.map((dir) => ({ broker, dir })) ?? [];
   });
   const led = disks.flatMap(({ broker, dir }) =>

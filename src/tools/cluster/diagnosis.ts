@@ -6,11 +6,11 @@
 import { counted } from "../../platform/base/counted.js";
 import { someNames } from "../../platform/format/lists.js";
 import type { ClusterConnections } from "../../client/cluster/cluster-client.js";
-import { answered } from "../../client/cluster/errors.js";
+import { nullOnError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
 import { type Adviser, adviserFor } from "../common/advice.js";
-import type { QuorumAnswer } from "../voters/election.js";
+import type { QuorumStatus } from "../voters/election.js";
 import { describeMembers, laggingVoters, learnerNotes } from "../voters/members.js";
 import { brokerProblems } from "./broker-states.js";
 import { type BrokerInfo, brokerInfos } from "./brokers.js";
@@ -170,7 +170,7 @@ export async function settingFindings(clients: ReadonlyMap<number, KafkaClient>,
   const [first] = clients.values();
   return {
     /** The user lacks Describe on the cluster, so brokers do not report their own problems. */
-    isRestricted: first !== undefined && (await answered(first.may("describe"))) === false,
+    isRestricted: first !== undefined && (await nullOnError(first.may("describe"))) === false,
     missing: [
       ...(await uncreatableTopics(clients, new Set(internal), brokers.length)),
       ...(await tooFewRacks(clients, brokers)),
@@ -182,7 +182,7 @@ export async function settingFindings(clients: ReadonlyMap<number, KafkaClient>,
 }
 
 interface Reports {
-  readonly answer: QuorumAnswer;
+  readonly quorumResponse: QuorumStatus;
   readonly states: ReadonlyMap<number, ReportedState>;
   /** Why running brokers could not join the cluster, by broker id. */
   readonly rejected: ReadonlyMap<number, string>;
@@ -197,7 +197,7 @@ interface Reports {
 
 export function diagnose(assessment: Assessment, reports: Reports) {
   const {
-    answer,
+    quorumResponse,
     states,
     rejected,
     settings,
@@ -207,14 +207,14 @@ export function diagnose(assessment: Assessment, reports: Reports) {
   } = reports;
   const { layout, disks, infos, brokers, partitions, stranded, restoring, unchecked, sharedRacks: shared } = assessment;
   const { missing, exposure, storedDefault, overridden } = settings;
-  const quorum = answer.kind === "led" ? describeMembers(answer.quorum) : null;
+  const quorum = quorumResponse.kind === "led" ? describeMembers(quorumResponse.quorum) : null;
   const memory = memoryPressures(states);
   const certificates = certificateFindings(states);
   const criticalRack = quorumRack(quorum?.members ?? [], brokers);
   const problems = [
     ...brokerStateProblems(brokers, rejected),
     // Without a quorum leader, the brokers' reports would only repeat that problem.
-    ...(answer.kind === "leaderless" ? [answer.why] : brokerProblems(states)),
+    ...(quorumResponse.kind === "leaderless" ? [quorumResponse.why] : brokerProblems(states)),
     ...(quorum === null ? [] : laggingVoters(quorum)),
     ...diskProblems(disks.statuses),
     ...memoryProblems(memory),
@@ -278,7 +278,7 @@ export function diagnose(assessment: Assessment, reports: Reports) {
 export const unhealthyText = (problems: readonly string[]): string => `not healthy: ${problems.join("; ")}`;
 
 /** Describes the problem of a broker that has not joined its cluster, and therefore has no metadata. */
-export function outsideProblem({ nodeId, troubles }: ReportedState, quorum: QuorumAnswer): string {
+export function outsideProblem({ nodeId, troubles }: ReportedState, quorum: QuorumStatus): string {
   const why = quorum.kind === "leaderless" ? quorum.why : troubles.join("; ");
   return `broker ${nodeId} does not serve clients yet${why === "" ? "" : `: ${why}`}`;
 }

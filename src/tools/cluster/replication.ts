@@ -59,8 +59,8 @@ export async function readReplication(
         catchUps.push({ ...one, leader, state: "copying", remainingMs: one.remainingMs < 0 ? null : one.remainingMs });
     }
   }
-  const unanswered = ids.filter((id) => reports.get(id) === null);
-  return { stalled, catchUps, unanswered, ...(slowDisks.length > 0 && { slowDisks }) };
+  const unresponsive = ids.filter((id) => reports.get(id) === null);
+  return { stalled, catchUps, unanswered: unresponsive, ...(slowDisks.length > 0 && { slowDisks }) };
 }
 
 /** Ignores the report of a broker that has lost the leadership without knowing it. */

@@ -5,7 +5,7 @@
 import { WAITING_FOR } from "../../platform/base/wire-phrases.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { askQuorum, type QuorumAnswer } from "../voters/election.js";
+import { askQuorum, type QuorumStatus } from "../voters/election.js";
 import { brokerSettings } from "./settings.js";
 
 /** Quorum members send several requests per second, so a member that is silent for this long is down. */
@@ -20,7 +20,7 @@ export interface Look {
   readonly atMs: number;
   /** Brokers that the cluster lists as up. */
   readonly listed: ReadonlySet<number>;
-  readonly quorum: QuorumAnswer;
+  readonly quorum: QuorumStatus;
 }
 
 /**
@@ -38,7 +38,7 @@ export function isRunning(id: number, first: Look, last: Look, sessionMs: number
 }
 
 /** Returns the node's last fetch time by the quorum leader's clock, or null if it is not a quorum member. */
-function heardMs({ quorum }: Extract<QuorumAnswer, { kind: "led" }>, id: number): number | null {
+function heardMs({ quorum }: Extract<QuorumStatus, { kind: "led" }>, id: number): number | null {
   const members = [...quorum.voters, ...quorum.observers].filter((member) => member.id === id);
   const times = members.flatMap(({ lastFetchMs }) => lastFetchMs ?? []);
   return times.length === 0 ? null : Math.max(...times);

@@ -1,7 +1,7 @@
 /** Reads a broker's configs with DescribeConfigs. */
 import { describeConfigs, valuesOf } from "../../client/admin/configs.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered } from "../../client/cluster/errors.js";
+import { nullOnError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 
 export const UNDER_PRESSURE = "kontiki.retention.under.pressure";
@@ -23,7 +23,7 @@ export async function visibleConfigs(broker: KafkaClient, id: number, keys?: rea
   const options = keys === undefined ? { withSynonyms: true } : { keys };
   const describe = async () =>
     (await broker.may("describe-configs")) ? describeConfigs(broker, "broker", [String(id)], options) : null;
-  return (await answered(describe()))?.[0].configs ?? [];
+  return (await nullOnError(describe()))?.[0].configs ?? [];
 }
 
 export async function brokerSettings(broker: KafkaClient, id: number, keys: readonly string[]): Promise<Settings> {

@@ -1,7 +1,7 @@
 /** `kontiki status`: brokers, the quorum, and everything that is not healthy, with the reason. */
 import { table } from "../../platform/base/table.js";
 import { describeReplication } from "../../client/admin/replication.js";
-import { answered } from "../../client/cluster/errors.js";
+import { nullOnError } from "../../client/cluster/errors.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
 import { adviserFor } from "../common/advice.js";
@@ -83,12 +83,12 @@ async function look(brokerClients: ClusterClient, options: StatusOptions) {
   const client = brokerClients.first;
   const { all, hasOptions = true, note = () => undefined, revive = null, bootstrap } = options;
   let isConnected = false;
-  const [connections, answer] = await Promise.all([
+  const [connections, quorumResponse] = await Promise.all([
     brokerClients.everyBroker().finally(() => (isConnected = true)),
-    waitForElection(client, note).then((answer) => {
+    waitForElection(client, note).then((quorumResponse) => {
       // Report this early, because frozen nodes delay the remaining checks by seconds.
-      if (answer.kind === "leaderless" && !isConnected) note(answer.why);
-      return answer;
+      if (quorumResponse.kind === "leaderless" && !isConnected) note(quorumResponse.why);
+      return quorumResponse;
     }),
   ]);
   const { clients, cluster } = connections;
@@ -98,13 +98,15 @@ async function look(brokerClients: ClusterClient, options: StatusOptions) {
   const [states, rejected] = await Promise.all([brokerStates(clients), rejectedBrokers(client, down)]);
   // DescribeLogDirs would wait for a disk that hangs.
   const found = diskFindings(await disksOf(new Map([...clients].filter(([id]) => !hasHungDisk(states.get(id))))));
-  const replication = await readReplication(states, (id) => answered(brokerClients.atBroker(id, describeReplication)));
-  const hasQuorum = answer.kind !== "leaderless";
+  const replication = await readReplication(states, (id) =>
+    nullOnError(brokerClients.atBroker(id, describeReplication)),
+  );
+  const hasQuorum = quorumResponse.kind !== "leaderless";
   const assessment = assess(layout, { connections, alive, disks: found, hasQuorum, replication });
   const { brokers, partitions, unhealthy } = assessment;
   const settings = await settingFindings(clients, assessment);
   const adviser = adviserFor(bootstrap ?? null);
-  const reports = { answer, states, rejected, settings, revive, adviser, replication };
+  const reports = { quorumResponse, states, rejected, settings, revive, adviser, replication };
   const { quorum, quorumRack, problems, sentence, notes } = diagnose(assessment, reports);
   const disks = found.statuses;
   const rows = brokers.map((one) => [one.id, one.address ?? "-", one.rack ?? "-", one.state]);
@@ -113,7 +115,7 @@ async function look(brokerClients: ClusterClient, options: StatusOptions) {
     "",
     table(["BROKER", "ADDRESS", "RACK", "STATE"], rows),
     "",
-    ...(answer.kind === "undescribed" ? controllerText(metadata.controller, states) : quorumText(quorum)),
+    ...(quorumResponse.kind === "undescribed" ? controllerText(metadata.controller, states) : quorumText(quorum)),
     ...disksText(disks),
     sentence,
     ...(unhealthy.length === 0
@@ -145,7 +147,7 @@ async function look(brokerClients: ClusterClient, options: StatusOptions) {
   };
   const mayPass =
     !healthy &&
-    answer.kind !== "leaderless" &&
+    quorumResponse.kind !== "leaderless" &&
     brokers.every((one) => one.state === "up" || rejected.has(one.id)) &&
     unhealthy.every(isPassing);
   return { result: { text, data, exitCode: healthy ? 0 : UNHEALTHY }, mayPass };

@@ -82,11 +82,11 @@ function versions({ broker }: KafkaClient): string {
 async function quorumInStep(client: KafkaClient): Promise<string> {
   const { clock } = client.reach;
   for (const untilMs = clock.nowMs() + QUORUM_MS; ; await clock.sleep(RETRY_MS)) {
-    const answer = await askQuorum(client);
-    if (answer.kind === "undescribed") return answer.why;
-    const wrong = answer.kind === "leaderless" ? [answer.why] : laggingVoters(describeMembers(answer.quorum));
-    if (answer.kind === "led" && wrong.length === 0)
-      return `node ${answer.quorum.leader} is the leader, ${answer.quorum.voters.length === 1 ? "the only voter" : `all ${answer.quorum.voters.length} voters are caught up`}`;
+    const response = await askQuorum(client);
+    if (response.kind === "undescribed") return response.why;
+    const wrong = response.kind === "leaderless" ? [response.why] : laggingVoters(describeMembers(response.quorum));
+    if (response.kind === "led" && wrong.length === 0)
+      return `node ${response.quorum.leader} is the leader, ${response.quorum.voters.length === 1 ? "the only voter" : `all ${response.quorum.voters.length} voters are caught up`}`;
     if (clock.nowMs() >= untilMs) throw new UserError(wrong.join("; "));
   }
 }

@@ -18,7 +18,7 @@ import {
 } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered, rejectionIn, UserError } from "../../client/cluster/errors.js";
+import { nullOnError, rejectionIn, UserError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { API_PERMISSIONS, type Rejection, rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
@@ -188,7 +188,7 @@ function logsOf(client: KafkaClient, { partitions }: TopicDescription) {
     const offsets = async (spec: "earliest" | "latest") => {
       const found = await gather(clients, async ([id, leader]) => {
         const led = partitions.filter((partition) => partition.leader === id);
-        return led.length === 0 ? [] : [...((await answered(listKnownOffsets(leader, led, spec))) ?? [])];
+        return led.length === 0 ? [] : [...((await nullOnError(listKnownOffsets(leader, led, spec))) ?? [])];
       });
       return new Map(found);
     };
@@ -237,7 +237,7 @@ export async function alterTopic(
  * Empty if the user may not describe configs.
  */
 async function sparedAfter(client: KafkaClient, name: string, changed: readonly (readonly [string, string])[]) {
-  const configs = (await answered(topicConfigs(client, name))) ?? [];
+  const configs = (await nullOnError(topicConfigs(client, name))) ?? [];
   return configs.length === 0 ? [] : sparedNotes(name, new Map([...valuesOf(configs), ...changed]));
 }
 

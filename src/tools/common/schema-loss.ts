@@ -7,7 +7,7 @@ import { someNames } from "../../platform/format/lists.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 import { describeTopic } from "../../client/admin/topics.js";
 import { withClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered, UserError } from "../../client/cluster/errors.js";
+import { nullOnError, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { clusterTransport } from "../../client/schemas/cluster-transport.js";
 import { RegistryClient } from "../../client/schemas/registry-client.js";
@@ -37,7 +37,7 @@ export async function schemaLoss(
     if (hasLeader && loss.records === 0) return null;
     const registry = new RegistryClient(clusterTransport(cluster));
     // Soft-deleted subjects count, because their ids are still served.
-    const subjects = (hasLeader ? await answered(registry.subjects({ deleted: true })) : null) ?? [];
+    const subjects = (hasLeader ? await nullOnError(registry.subjects({ deleted: true })) : null) ?? [];
     const amounts = [
       loss === undefined ? "this user is not authorized to count them" : lossText([loss]),
       ...(subjects.length === 0 ? [] : [`${counted(subjects.length, "subject")}: ${someNames(subjects)}`]),

@@ -1,6 +1,6 @@
 /** Reads the disk usage of the target cluster of a copy or restore, as input for disks/room.ts. */
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { answered, Retriable } from "../../client/cluster/errors.js";
+import { nullOnError, Retriable } from "../../client/cluster/errors.js";
 import { UNDER_PRESSURE } from "../cluster/settings.js";
 import {
   type Incoming,
@@ -53,7 +53,7 @@ export async function surveyDisks(
   const { brokers } = side;
   const found = await Promise.all(
     brokers.map((broker) =>
-      answered(
+      nullOnError(
         side.atBroker(broker, (client) => disksAt(client, broker, bytes), LANE),
         Retriable,
       ),

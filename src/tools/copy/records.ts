@@ -182,12 +182,12 @@ export class RecordsCopy {
     const fetched = await this.#attempt([...next.keys()], () =>
       this.sides.source.atBroker(leader, (client) => fetchCommitted(client, wanted, limits)),
     );
-    const answers = [...(fetched?.values() ?? [])];
+    const responses = [...(fetched?.values() ?? [])];
     const [starved] = behind;
     if (
       starved !== undefined &&
-      answers.length > 0 &&
-      answers.every((one) => one.errorCode === 0 && (one.records?.length ?? 0) === 0)
+      responses.length > 0 &&
+      responses.every((one) => one.errorCode === 0 && (one.records?.length ?? 0) === 0)
     )
       return this.#passTail(leader, ...starved);
     return [...next].flatMap(([one, from]) => {

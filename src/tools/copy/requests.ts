@@ -44,7 +44,7 @@ export async function fetchCommitted(
     topicId: (ones[0] as Place).topicId, // `groupBy` returns no empty lists
     partitions: ones.map(({ partition, offset }) => ({ partition, fetchOffset: BigInt(offset), partitionMaxBytes })),
   }));
-  const answer = await client.ask(FetchRequest, FetchResponse, {
+  const response = await client.ask(FetchRequest, FetchResponse, {
     ...waitOf(maxWaitMs),
     maxBytes,
     isolationLevel: 1,
@@ -52,11 +52,11 @@ export async function fetchCommitted(
     topics,
     rackId: "",
   });
-  if (answer.errorCode !== 0) throw errorOf("cannot fetch", answer);
-  if (answer.throttleTimeMs > 0) await client.reach.clock.sleep(answer.throttleTimeMs);
+  if (response.errorCode !== 0) throw errorOf("cannot fetch", response);
+  if (response.throttleTimeMs > 0) await client.reach.clock.sleep(response.throttleTimeMs);
   const names = new Map(topics.map(({ topic, topicId }) => [topicId, topic]));
   return new Map(
-    answer.responses.flatMap(({ topic, topicId, partitions }) =>
+    response.responses.flatMap(({ topic, topicId, partitions }) =>
       partitions.map((one) => {
         const where = { topic: topic || (names.get(topicId) ?? ""), partition: one.partitionIndex };
         return [partitionKey(where), one] as const;
@@ -74,10 +74,10 @@ export async function fetchStored(
   const { offset, maxBytes, lastFetchedEpoch = -1 } = wanted;
   const partitions = [{ partition, fetchOffset: BigInt(offset), partitionMaxBytes: maxBytes, lastFetchedEpoch }];
   const request = { ...waitOf(0), maxBytes, sessionEpoch: -1, topics: [{ topic, topicId, partitions }] };
-  const answer = await client.ask(FetchRequest, FetchResponse, { ...request, isolationLevel: 0, rackId: "" });
-  if (answer.errorCode !== 0) throw errorOf("cannot fetch", answer);
-  if (answer.throttleTimeMs > 0) await client.reach.clock.sleep(answer.throttleTimeMs);
-  const found = answer.responses[0]?.partitions[0];
+  const response = await client.ask(FetchRequest, FetchResponse, { ...request, isolationLevel: 0, rackId: "" });
+  if (response.errorCode !== 0) throw errorOf("cannot fetch", response);
+  if (response.throttleTimeMs > 0) await client.reach.clock.sleep(response.throttleTimeMs);
+  const found = response.responses[0]?.partitions[0];
   if (found === undefined)
     throw new Retriable(`the fetch from ${partitionKey({ topic, partition })} was throttled by a quota`);
   return found;
@@ -103,7 +103,7 @@ export interface Extent {
 }
 
 /** The broker closed the connection, because it is shutting down or does not support the API. */
-export class AppendUnanswered extends Retriable {}
+export class AppendDisconnected extends Retriable {}
 
 /** An append was not performed because of insufficient disk space. */
 export class NoRoom extends Retriable {
@@ -144,15 +144,15 @@ function restOf(records: Uint8Array | null, outcome: Extent | UserError | undefi
 }
 
 async function appendOnce(client: KafkaClient, sent: readonly Sent[]): Promise<readonly (Extent | UserError)[]> {
-  const answer = await client.askOwn(AppendCopiedRequest, AppendCopiedResponse, {
+  const response = await client.askOwn(AppendCopiedRequest, AppendCopiedResponse, {
     timeoutMs: REPLICATION_MS,
     partitions: sent.map(({ topicId, partition, records }) => ({ topicId, partition, records })),
   });
-  if (answer === null) throw new AppendUnanswered("a broker has closed the connection");
-  if (answer.errorCode !== 0) throw rejectionOf("cannot copy", answer);
-  if (answer.throttleTimeMs > 0) await client.reach.clock.sleep(answer.throttleTimeMs);
+  if (response === null) throw new AppendDisconnected("a broker has closed the connection");
+  if (response.errorCode !== 0) throw rejectionOf("cannot copy", response);
+  if (response.throttleTimeMs > 0) await client.reach.clock.sleep(response.throttleTimeMs);
   return sent.map((where, i) => {
-    const one = answer.partitions[i];
+    const one = response.partitions[i];
     if (one === undefined) return new UserError(`the response lacks ${partitionKey(where)}`).inCluster("target");
     if (one.errorCode === 0) return { start: Number(one.logStartOffset), end: Number(one.logEndOffset) };
     const name = errorName(one.errorCode);

@@ -5,7 +5,7 @@
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Clock } from "../../platform/world/clock.js";
-import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
+import { nullOnError, UserError, Retriable } from "../../client/cluster/errors.js";
 import { roomOf, shortText, type TargetDisk } from "../disks/room.js";
 import { durationText } from "../../platform/format/durations.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
@@ -113,7 +113,7 @@ export class RoomGate {
 
   async #look(): Promise<void> {
     for (const one of this.#passed) if (one.isDone) this.#passed.delete(one);
-    await answered(this.side.lookUp([], 0), Retriable); // refresh, to stop polling a hung broker once it is fenced
+    await nullOnError(this.side.lookUp([], 0), Retriable); // refresh, to stop polling a hung broker once it is fenced
     const { survey, silent } = await surveyDisks(this.side, TIGHT_BYTES);
     const known = new Set([...this.#byPartition.values()].flat().filter(({ disk }) => silent.includes(disk.broker)));
     const seen = ("disks" in survey ? survey.disks : []).map((disk): Watched => {

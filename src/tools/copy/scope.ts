@@ -5,7 +5,7 @@
  */
 import { counted } from "../../platform/base/counted.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered, isRejectedWith, Retriable, UserError } from "../../client/cluster/errors.js";
+import { nullOnError, isRejectedWith, Retriable, UserError } from "../../client/cluster/errors.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { addPartitions } from "./create.js";
 import { PartitionCopy, type Sides } from "./partition.js";
@@ -160,7 +160,7 @@ export class CopyScope {
       for (const topic of await prepareTopics(sides, [plan])) {
         const partitions = partitionsOf(topic, 0, topic.partitions);
         // Detects whether the existing target topic contains unrelated records.
-        if (!topic.isCreated) for (const one of partitions) await answered(one.locate(sides), Retriable);
+        if (!topic.isCreated) for (const one of partitions) await nullOnError(one.locate(sides), Retriable);
         this.#byTopic.set(topic, partitions);
       }
       this.#said.delete(name);

@@ -3,7 +3,7 @@
  * the target's limit, as a restore does. A target limit below the source's is assumed to be intentional, and is kept.
  */
 import { commandOn } from "../common/advice.js";
-import { answered, isDenied, Retriable, type UserError } from "../../client/cluster/errors.js";
+import { nullOnError, isDenied, Retriable, type UserError } from "../../client/cluster/errors.js";
 import { errorOf, grantAdvice, permissionOn } from "../../client/cluster/error-responses.js";
 import { incrementalAlterConfigs } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
@@ -42,7 +42,7 @@ export class SizeLimits {
   async setBack(): Promise<void> {
     const { target, warn } = this.sides;
     for (const [topic, { was }] of this.#raised) {
-      if ((await answered(this.#set(topic, was, SET_BACK_MS))) !== null) continue;
+      if ((await nullOnError(this.#set(topic, was, SET_BACK_MS))) !== null) continue;
       const change = was === null ? `--remove-config ${LIMIT}` : `--config ${LIMIT}=${was}`;
       warn(
         `${topic} still has its temporarily raised ${LIMIT}: revert it with "${target.aim(commandOn("topics alter", topic, change))}"`,

@@ -12,7 +12,7 @@ import { OTHER_IDS, SCHEMAS_LEFT_OUT } from "../schemas/other-ids.js";
 import { originOf } from "./batches.js";
 import { createTopic, shapeTopic } from "./create.js";
 import { isOfCoordinator } from "./disk-survey.js";
-import { appendCopied, AppendUnanswered } from "./requests.js";
+import { appendCopied, AppendDisconnected } from "./requests.js";
 import type { TopicSelection } from "./selection.js";
 import { differences, type Retention, retentionOf, shorterRetention, type SourceSetting } from "./settings.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
@@ -193,7 +193,7 @@ export async function checkTarget(target: ClusterClient): Promise<void> {
           .atBroker(broker, (one) => appendCopied(one, []))
           .then(
             () => true,
-            (error: unknown) => (error instanceof AppendUnanswered ? false : Promise.reject(error as Error)),
+            (error: unknown) => (error instanceof AppendDisconnected ? false : Promise.reject(error as Error)),
           );
       if (!(await isKnown()) && !(await isKnown()))
         throw new UserError(

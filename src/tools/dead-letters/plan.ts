@@ -4,7 +4,7 @@ import { Semaphore } from "../../platform/base/semaphore.js";
 import { someNames } from "../../platform/format/lists.js";
 import { configValues } from "../../client/admin/configs.js";
 import { ownersOf } from "../../client/admin/groups.js";
-import { answered, UserError } from "../../client/cluster/errors.js";
+import { nullOnError, UserError } from "../../client/cluster/errors.js";
 import { partitionOf } from "../../client/cluster/topic-partition.js";
 import type { ProgressLine } from "../common/operator.js";
 import { readGroup } from "../groups/coordinator.js";
@@ -83,7 +83,7 @@ async function sideEffects(box: LetterBox, targets: readonly string[]): Promise<
   const readers = await Promise.all(
     groups
       .filter(({ group }) => group !== box.group)
-      .map(async ({ group }) => ({ group, topics: await limit.run(() => answered(topicsOf(box, group))) })),
+      .map(async ({ group }) => ({ group, topics: await limit.run(() => nullOnError(topicsOf(box, group))) })),
   );
   const policies = await cluster.anyBroker((client) => configValues(client, "topic", targets, ["cleanup.policy"]));
   const unknown = readers.filter(({ topics }) => topics === null).map(({ group }) => group);

@@ -6,7 +6,7 @@ import { counted, thousands } from "../../platform/base/counted.js";
 import { someNames } from "../../platform/format/lists.js";
 import { describeShareGroupOffsets } from "../../client/admin/share-groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
-import { answered, UserError } from "../../client/cluster/errors.js";
+import { nullOnError, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/advice.js";
@@ -50,7 +50,7 @@ export async function redrive(
   // Read the counters before the dead-letter topic's end offsets, so that every counted record is covered by this run.
   const before = dryRun
     ? null
-    : await answered(withCoordinator(client, group, (at) => describeShareGroupOffsets(at, group)));
+    : await nullOnError(withCoordinator(client, group, (at) => describeShareGroupOffsets(at, group)));
   return withLetterBox(client, { group, from, ends }, async (box) => {
     const plan = await planRedrive(box, options, line);
     const { warnings } = plan;

@@ -54,10 +54,10 @@ export async function moveToDisk(client: KafkaClient, name: string, options: Dis
     const moves = await gather(held, async ([broker, partitions]) => {
       const move = { broker, directory, topic: name, partitions };
       return [
-        checked(move, await mustAnswer(cluster, broker, (client) => disksOf(client, broker, partitionsOf(move)))),
+        checked(move, await requireResponse(cluster, broker, (client) => disksOf(client, broker, partitionsOf(move)))),
       ];
     });
-    for (const move of moves) await mustAnswer(cluster, move.broker, (client) => submit(client, move, throttle));
+    for (const move of moves) await requireResponse(cluster, move.broker, (client) => submit(client, move, throttle));
     if (wait) await waitForMoves(cluster, moves, options);
     const count = moves.reduce((sum, { partitions }) => sum + partitions.length, 0);
     const brokers = named("broker", [...held.keys()]);
@@ -149,11 +149,15 @@ function checked(move: BrokerMove, disks: readonly BrokerDisk[]): BrokerMove {
   return { ...move, directory };
 }
 
-async function mustAnswer<T>(cluster: ClusterClient, id: number, ask: (client: KafkaClient) => Promise<T>): Promise<T> {
-  const answer = await cluster.tryBroker(id, ask);
-  if (answer === null)
+async function requireResponse<T>(
+  cluster: ClusterClient,
+  id: number,
+  ask: (client: KafkaClient) => Promise<T>,
+): Promise<T> {
+  const response = await cluster.tryBroker(id, ask);
+  if (response === null)
     throw new UserError(`broker ${id} is down or does not respond: select the other brokers with --broker`);
-  return answer;
+  return response;
 }
 
 /** REPLICA_NOT_AVAILABLE is harmless: the broker will create the replica in the requested directory. */

@@ -54,12 +54,12 @@ export function replaceDisk(client: KafkaClient, options: ReplaceOptions): Promi
 
 async function replace(client: KafkaClient, { broker, directory: given }: ReplaceOptions) {
   const { folder: directory } = diskNamed(await disksOf(client, broker, []), broker, given);
-  const answer = await replaceLogDir(client, directory);
+  const response = await replaceLogDir(client, directory);
   const what = `cannot replace ${directory} of broker ${broker}`;
-  if (answer === null)
+  if (response === null)
     throw new UserError(`${what}: the broker runs an older build or Apache Kafka; restart it to use the new disk`);
-  if (hasFailed(answer)) throw rejectionOf(what, answer, permissionOn(client, "cluster", "alter"));
-  return { directory, replicas: answer.replicas, leaderless: answer.leaderless };
+  if (hasFailed(response)) throw rejectionOf(what, response, permissionOn(client, "cluster", "alter"));
+  return { directory, replicas: response.replicas, leaderless: response.leaderless };
 }
 
 /** @returns the partitions that lost their leader during the wait @throws UserError if the new disk also fails */

@@ -50,7 +50,7 @@ const LEADER_LOSSES: { readonly [cause: string]: string } = {
   "newer-term": "another election has begun",
 } satisfies { readonly [cause in LeaderLossCause]: string };
 
-const UNANSWERED: { readonly [reach in Exclude<Reach, "answered">]: string } = {
+const NO_RESPONSE_REASONS: { readonly [reach in Exclude<Reach, "answered">]: string } = {
   refused: "connection refused, so its process is not running",
   silent:
     "its inter-node port accepted the connection but the request timed out, so the node is frozen or overloaded, or the network is congested or broken",
@@ -62,7 +62,8 @@ const UNANSWERED: { readonly [reach in Exclude<Reach, "answered">]: string } = {
 export function missingTexts(sources: readonly EventSource[]): readonly string[] {
   const texts = new Map<number, string>();
   for (const { node, reach } of sources)
-    if (reach !== "answered" && !texts.has(node)) texts.set(node, `node ${node} did not respond: ${UNANSWERED[reach]}`);
+    if (reach !== "answered" && !texts.has(node))
+      texts.set(node, `node ${node} did not respond: ${NO_RESPONSE_REASONS[reach]}`);
   return [...texts.values()];
 }
 

@@ -44,7 +44,7 @@ export function replicaTrouble(cluster: ClusterFacts, partition: PartitionFacts,
     };
   const own = cluster.events.filter((one): one is NodeEvent => !("topics" in one) && one.node === id);
   const replica = { cluster, partition, broker, own, departure: departureOf(cluster, partition, id, own) };
-  if (broker.reach !== "answered") return unanswered(replica);
+  if (broker.reach !== "answered") return unresponsive(replica);
   return diskTrouble(replica) ?? apart(replica) ?? missingLog(replica) ?? slowDisk(replica) ?? behind(replica);
 }
 
@@ -100,7 +100,7 @@ function seenByOthers({ broker, departure, cluster }: Replica): readonly string[
   ];
 }
 
-function unanswered(replica: Replica): Trouble {
+function unresponsive(replica: Replica): Trouble {
   const { cluster, partition, broker } = replica;
   const { id, reach, byPeer } = broker;
   const name = `broker ${id}`;

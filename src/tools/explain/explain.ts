@@ -11,7 +11,7 @@ import { addressText } from "../../platform/world/address.js";
 import type { Explanation, Finding, LagReason, Subject } from "../../protocol/reports/explanation.js";
 import type { Rebalances } from "../../protocol/reports/rebalances.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
-import { answered, UnknownTopic } from "../../client/cluster/errors.js";
+import { nullOnError, UnknownTopic } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
@@ -136,7 +136,7 @@ export async function lagReasons(
   if (groups.length === 0) return new Map();
   const survey = await Survey.open(client);
   const found = await gather(groups.slice(0, LAG_REASONS_MAX), async (group) => {
-    const facts = await answered(groupFacts(survey, group, { withTimeline: false }));
+    const facts = await nullOnError(groupFacts(survey, group, { withTimeline: false }));
     if (facts === null) return [];
     const [{ cause, severity, summary, brief }] = diagnoseGroup(facts);
     return [[group, { cause, severity, summary, brief }] as const];

@@ -151,15 +151,15 @@ async function directoriesOf(survey: Survey, partitions: readonly LocatedPartiti
     return new Map();
   }
   const found = await gather(new Set(partitions.flatMap((one) => one.replicas)), async (id) => {
-    const answer = await survey.at(id, async (broker) => {
+    const response = await survey.at(id, async (broker) => {
       const some = (await describeLogDirs(broker, partitions)).dirs;
       const isFull = diskStatuses(new Map([[id, some]])).some(({ state }) => state === "reserve" || state === "none");
       // If a disk is full, list all replicas to show what is using the space.
       return isFull ? (await describeLogDirs(broker)).dirs : some;
     });
-    if (answer === null && survey.probes.get(id)?.reach === "answered")
+    if (response === null && survey.probes.get(id)?.reach === "answered")
       survey.unknown.add(`broker ${id} did not describe its disks`);
-    return answer === null ? [] : [[id, answer] as const];
+    return response === null ? [] : [[id, response] as const];
   });
   return new Map(found);
 }

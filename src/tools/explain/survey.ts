@@ -6,7 +6,7 @@ import { NetworkFault } from "../../platform/world/network.js";
 import { ZOOKEEPER } from "../../platform/base/wire-phrases.js";
 import { hasQuorum } from "../../client/admin/quorum.js";
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered, rejectionIn, Retriable } from "../../client/cluster/errors.js";
+import { nullOnError, rejectionIn, Retriable } from "../../client/cluster/errors.js";
 import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { canDescribeCluster, describeCluster } from "../../client/cluster/lookups.js";
 import { waitForElection } from "../voters/election.js";
@@ -59,7 +59,7 @@ export class Survey {
 
   /** Like `ask`, but returns null on failure. */
   at<T>(broker: number | "metadata", run: (client: KafkaClient) => Promise<T>): Promise<T | null> {
-    return answered(this.ask(broker, run));
+    return nullOnError(this.ask(broker, run));
   }
 
   /** Whether all unfenced brokers responded. */
@@ -83,9 +83,9 @@ export class Survey {
     if (lost !== undefined) return lost;
     const hasNone = state !== null && state.controllerId < 0;
     if (state !== null && !hasNone && this.isWhole) return null;
-    const answer = await this.at("metadata", (broker) => waitForElection(broker, () => undefined));
-    if (answer?.kind === "leaderless") return answer.why;
-    if (answer?.kind === "led" || !hasNone) return null;
+    const response = await this.at("metadata", (broker) => waitForElection(broker, () => undefined));
+    if (response?.kind === "leaderless") return response.why;
+    if (response?.kind === "led" || !hasNone) return null;
     return state.troubles[0] ?? "no reachable broker reports an active controller";
   }
 }
@@ -114,7 +114,7 @@ async function brokersOf(client: KafkaClient): Promise<readonly ListedBroker[]> 
 
 async function probe(reach: ConnectOptions, { id, address }: ListedBroker): Promise<Pick<Probe, "reach" | "state">> {
   const begunMs = reach.clock.nowMs();
-  const client = await answered(KafkaClient.connect(reach, [address], PROBE_MS));
+  const client = await nullOnError(KafkaClient.connect(reach, [address], PROBE_MS));
   client?.close();
   const state = client?.broker.greeting.state ?? null;
   if (client !== null)

@@ -6,7 +6,7 @@ import { addressText } from "../../platform/world/address.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { type AcceptedLoss, giveUpPartition, type LostPartition } from "../../client/admin/topics.js";
 import { type ClusterConnections, retryWhileMoving, withConnections } from "../../client/cluster/cluster-client.js";
-import { answered, Retriable, UserError } from "../../client/cluster/errors.js";
+import { nullOnError, Retriable, UserError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
@@ -119,8 +119,8 @@ async function factsOf(
   const { topics } = await client.metadata([...new Set(partitions.map(({ topic }) => topic))]);
   const internal = new Set(topics.filter((one) => one.isInternal).map((one) => one.name));
   const hasClients = partitions.some(({ topic }) => !internal.has(topic));
-  const groups = hasClients ? await answered(committedByGroups(client)) : null;
-  const open = hasClients ? await answered(openTransactions(client, connections)) : null;
+  const groups = hasClients ? await nullOnError(committedByGroups(client)) : null;
+  const open = hasClients ? await nullOnError(openTransactions(client, connections)) : null;
   const incomplete = [
     ...(groups?.isComplete === false ? (["groups"] as const) : []),
     ...(open?.isComplete === false ? (["transactions"] as const) : []),
@@ -153,11 +153,14 @@ async function copiesOf({ clients, cluster }: ClusterConnections, { topic, parti
   const silent = cluster.brokers.find(({ brokerId, isFenced }) => !isFenced && !clients.has(brokerId));
   if (silent !== undefined)
     throw new UserError(`cannot give up ${partitionKey(which)}: broker ${silent.brokerId} is up but does not respond`);
-  const answers = await gather(clients, async ([id, broker]) => [[id, await request(broker, which)] as const]);
-  const state = answers[0]?.[1];
-  if (state === undefined || answers.some(([, one]) => one.partitionEpoch !== state.partitionEpoch))
+  const responses = await gather(clients, async ([id, broker]) => [[id, await request(broker, which)] as const]);
+  const state = responses[0]?.[1];
+  if (state === undefined || responses.some(([, one]) => one.partitionEpoch !== state.partitionEpoch))
     throw new UserError(`cannot give up ${partitionKey(which)}: the partition's state is changing; try again`);
-  return { state, copies: new Map(answers.flatMap(([id, { copy }]) => (copy === null ? [] : [[id, copy] as const]))) };
+  return {
+    state,
+    copies: new Map(responses.flatMap(([id, { copy }]) => (copy === null ? [] : [[id, copy] as const]))),
+  };
 }
 
 async function committedByGroups(client: KafkaClient) {

@@ -4,7 +4,7 @@ import { groupBy } from "../../platform/base/group-by.js";
 import { consumerLag } from "../../protocol/records/consumer-lag.js";
 import type { GroupType } from "../../protocol/reports/groups.js";
 import { listTopicOffsets } from "../../client/admin/offsets.js";
-import { answered } from "../../client/cluster/errors.js";
+import { nullOnError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
@@ -95,7 +95,7 @@ export async function knownBounds(
   const found = new Map<string, Bounds>();
   for (const [topic, ofTopic] of groupBy(wanted, ({ topic }) => topic)) {
     const partitions = ofTopic.map(({ partition }) => partition);
-    for (const [partition, bounds] of (await answered(boundsOf(client, topic, partitions))) ?? [])
+    for (const [partition, bounds] of (await nullOnError(boundsOf(client, topic, partitions))) ?? [])
       found.set(partitionKey({ topic, partition }), bounds);
   }
   return found;

@@ -7,7 +7,7 @@ import { tailsWithoutRecords } from "../../client/admin/markers.js";
 import { describeTopics } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { withClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered } from "../../client/cluster/errors.js";
+import { nullOnError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
@@ -52,7 +52,7 @@ export async function lagWithoutMarkers(client: KafkaClient, lags: readonly Lagg
       },
       { requestMs: REQUEST_MS },
     );
-  const found = short.length === 0 ? [] : await answered(at ? onlyMarkers(client, short, at) : connecting());
+  const found = short.length === 0 ? [] : await nullOnError(at ? onlyMarkers(client, short, at) : connecting());
   const keys = new Set(found);
   return (one) => (keys.size > 0 && keys.has(keyOf(one)) ? 0 : one.lag);
 }

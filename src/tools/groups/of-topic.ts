@@ -4,7 +4,7 @@ import { listGroups } from "../../client/admin/groups.js";
 import { fetchStartOffsets } from "../../client/admin/share-groups.js";
 import { withAllBrokers } from "../../client/cluster/cluster-client.js";
 import { GROUPS, listAtCoordinators } from "../../client/cluster/coordinator-lists.js";
-import { answered, UserError } from "../../client/cluster/errors.js";
+import { nullOnError, UserError } from "../../client/cluster/errors.js";
 import { silenceText } from "../../client/cluster/fault-text.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 
@@ -18,7 +18,7 @@ export interface OffsetsInTopic {
 export async function offsetsInTopic(client: KafkaClient, topic: string): Promise<OffsetsInTopic> {
   const asking = withAllBrokers(client, async (connections) => {
     const { found, offline } = await listAtCoordinators(connections.clients, GROUPS, async (broker) => [
-      await answered(offsetsAt(broker)),
+      await nullOnError(offsetsAt(broker)),
     ]);
     const all = found.flatMap((ofBroker) => ofBroker ?? []).sort(([a], [b]) => (a < b ? -1 : 1));
     const offsets = all.flatMap(([group, committed]) => {
@@ -29,7 +29,7 @@ export async function offsetsInTopic(client: KafkaClient, topic: string): Promis
       (silenceText(connections) ?? offline) === null && !found.includes(null) && all.every(([, some]) => some);
     return { offsets: new Map(offsets), isComplete };
   });
-  return (await answered(asking)) ?? { offsets: new Map(), isComplete: false };
+  return (await nullOnError(asking)) ?? { offsets: new Map(), isComplete: false };
 }
 
 /** Returns the offsets of each group on this coordinator, with null for groups whose offsets cannot be read. */
@@ -40,6 +40,6 @@ async function offsetsAt(coordinator: KafkaClient) {
   for (const [group, offsets] of await fetchOffsetsOfGroups(coordinator, names))
     found.push([group, offsets instanceof UserError ? null : offsets]);
   for (const { group, type } of groups)
-    if (type === "share") found.push([group, await answered(fetchStartOffsets(coordinator, group))]);
+    if (type === "share") found.push([group, await nullOnError(fetchStartOffsets(coordinator, group))]);
   return found;
 }

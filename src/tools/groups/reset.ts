@@ -11,7 +11,7 @@ import { commitOffsets, deleteOffsets } from "../../client/admin/committed-offse
 import { type GroupDescription, isAbsent } from "../../client/admin/groups.js";
 import { alterShareGroupOffsets, deleteShareGroupOffsets, memberHasJoined } from "../../client/admin/share-groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
-import { answered, isRejectedWith, UnknownTopic, UserError } from "../../client/cluster/errors.js";
+import { nullOnError, isRejectedWith, UnknownTopic, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/advice.js";
@@ -62,7 +62,7 @@ export async function resetGroup(client: KafkaClient, group: string, options: Re
   const many = counted(moved.length, "partition");
   const cut = changes.filter((one) => one.cutFrom !== null);
   if (isNew && moved.length > 0) {
-    const similar = (await answered(similarGroup(client, group))) ?? "";
+    const similar = (await nullOnError(similarGroup(client, group))) ?? "";
     options.note(`group ${group} does not exist, so this reset creates it${similar}`);
   }
   if (cut.length > 0) options.note(cutText(cut));

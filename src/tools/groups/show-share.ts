@@ -14,7 +14,7 @@ import {
   openGivenUp,
 } from "../../client/admin/share-groups.js";
 import { withConnections, withCoordinator } from "../../client/cluster/cluster-client.js";
-import { answered } from "../../client/cluster/errors.js";
+import { nullOnError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
@@ -140,7 +140,7 @@ function heldAtLeaders(client: KafkaClient, group: string) {
     const isKontiki = [...clients.values()].some(({ broker }) => broker.greeting.state !== null);
     const silent = new Set(cluster.brokers.filter((one) => !one.isFenced).map((one) => one.brokerId));
     const found = await gather(clients, async ([id, broker]) => {
-      const held = await answered(describeHeld(broker, group));
+      const held = await nullOnError(describeHeld(broker, group));
       if (held !== null) silent.delete(id);
       return held ?? [];
     });

@@ -12,7 +12,7 @@ import {
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { withAllBrokers, withCoordinator } from "../../client/cluster/cluster-client.js";
 import { GROUPS, listAtCoordinators } from "../../client/cluster/coordinator-lists.js";
-import { answered, UserError } from "../../client/cluster/errors.js";
+import { nullOnError, UserError } from "../../client/cluster/errors.js";
 import { silenceText } from "../../client/cluster/fault-text.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { visibleTopics } from "../../client/cluster/similar-names.js";
@@ -52,7 +52,7 @@ export function allGroups(client: KafkaClient) {
 
 /** @returns "; did you mean ...?", or "" */
 export async function similarGroup(client: KafkaClient, group: string): Promise<string> {
-  const known = (await answered(allGroups(client)))?.groups.map((one) => one.group) ?? [];
+  const known = (await nullOnError(allGroups(client)))?.groups.map((one) => one.group) ?? [];
   return didYouMean(group, known);
 }
 
@@ -78,7 +78,7 @@ async function settingsOf(client: KafkaClient, group: string): Promise<GroupSett
     if (!isAuthorized(await describeGroupRights(coordinator, group), "describe-configs")) return undefined;
     return (await ownSettings(client, [group])).settings.get(group);
   });
-  return (await answered(reading)) ?? new Map<string, string>();
+  return (await nullOnError(reading)) ?? new Map<string, string>();
 }
 
 /** Describes a group that has only configs, which can be set before the first member joins and outlive the group. */

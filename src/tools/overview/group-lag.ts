@@ -8,7 +8,7 @@ import type { GroupRow, GroupType } from "../../protocol/reports/groups.js";
 import type { LaggingGroup } from "../../protocol/reports/overview.js";
 import type { GroupSummary } from "../../client/admin/activity.js";
 import { describeGroup, listGroups } from "../../client/admin/groups.js";
-import { answered } from "../../client/cluster/errors.js";
+import { nullOnError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
@@ -20,7 +20,7 @@ import type { Loaded } from "./activity/cache.js";
 import { loadLogs, type Logs } from "./activity/logs.js";
 import { lagsInView } from "./activity/markers.js";
 import type { GroupLag } from "./activity/memory.js";
-import { answeredWithin, COSTS, type Visit } from "./activity/visit.js";
+import { responseWithin, COSTS, type Visit } from "./activity/visit.js";
 
 export const NAMED_TOPICS = 3;
 /**
@@ -51,13 +51,13 @@ export function sumOfKnown(values: readonly (number | null)[]): number | null {
 }
 
 async function load(visit: Visit): Promise<Loaded<readonly GroupLag[]>> {
-  const { answers, others, costMs, isPartial } = await visit.ask({ wantsGroups: true });
+  const { answers: responses, others, costMs, isPartial } = await visit.ask({ wantsGroups: true });
   const listed = await gather(others, async ([coordinator, one]) =>
     ((await visit.at(coordinator, summariesAt(visit, one))) ?? []).map((summary) => ({ coordinator, summary })),
   );
   const all = [
     ...listed,
-    ...[...answers].flatMap(([coordinator, one]) => one.groups.map((summary) => ({ coordinator, summary }))),
+    ...[...responses].flatMap(([coordinator, one]) => one.groups.map((summary) => ({ coordinator, summary }))),
   ];
   const logs = await loadLogs(visit, [
     ...new Set(all.flatMap(({ summary }) => summary.topics.map(({ name }) => name))),
@@ -119,7 +119,7 @@ async function summariesAt(visit: Visit, coordinator: KafkaClient): Promise<read
     visit.note(`members and lag are shown for at most ${ASKED_GROUPS_MAX} groups per non-Kontiki broker`);
   return Promise.all(
     groups.map(async ({ group: name, state, type }, i) => {
-      const details = i < ASKED_GROUPS_MAX ? await answered(detailsOf(coordinator, name, type)) : null;
+      const details = i < ASKED_GROUPS_MAX ? await nullOnError(detailsOf(coordinator, name, type)) : null;
       return { name, type, state, members: 0, givenUp: 0, topics: [], ...details };
     }),
   );
@@ -127,7 +127,7 @@ async function summariesAt(visit: Visit, coordinator: KafkaClient): Promise<read
 
 async function detailsOf(coordinator: KafkaClient, group: string, type: GroupType) {
   const committed = await offsetsOfGroup(coordinator, group, type);
-  const members = (await answered(describeGroup(coordinator, group)))?.members ?? [];
+  const members = (await nullOnError(describeGroup(coordinator, group)))?.members ?? [];
   const assigned = members.flatMap(({ partitions }) => partitions.map((one) => ({ ...one, offset: -1 })));
   const read = type === "share" ? committed.filter(({ offset }) => offset >= 0) : [...assigned, ...committed];
   const topics = Array.from(
@@ -158,7 +158,7 @@ function reasonsOf(visit: Visit, groups: readonly GroupLag[]) {
   const { client, clock, memory } = visit;
   return visit.cached(memory.reasons, null, "", async () => {
     const names = groups.map(({ row }) => row.name);
-    const found = await answeredWithin(clock, REASONS_WAIT_MS, answered(lagReasons(client, names)));
+    const found = await responseWithin(clock, REASONS_WAIT_MS, nullOnError(lagReasons(client, names)));
     const partitions = groups.reduce((sum, one) => sum + one.partitions, 0);
     return {
       value: found ?? new Map(),

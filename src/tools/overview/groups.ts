@@ -189,8 +189,8 @@ async function lagHistory(visit: Visit, group: Measured, logs: Logs, spanName: S
   const times = Array.from(asked.answers.values(), (one) => one.nowMs);
   const nowMs = times.length === 0 ? visit.clock.wallMs() : Math.max(...times);
   const isWhole = read.every((one) => one.lag !== null);
-  const parts = [...asked.answers.values()].flatMap((answer) =>
-    answer.groups.filter((one) => one.topics.length > 0).map((one) => ({ ...one, nowMs: answer.nowMs })),
+  const parts = [...asked.answers.values()].flatMap((response) =>
+    response.groups.filter((one) => one.topics.length > 0).map((one) => ({ ...one, nowMs: response.nowMs })),
   );
   const covered = parts.flatMap((one) => (one.progress.length > 0 ? one.topics : [])).flatMap((one) => one.partitions);
   const since = [...parts.map((one) => one.progressSinceMs), ...topics.map((one) => logs.get(one)?.ledSinceMs ?? 0)];

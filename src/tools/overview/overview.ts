@@ -48,7 +48,7 @@ export async function overview(
       return { value, costMs: 0, isPartial: [...clients.values()].some(({ ended }) => ended) };
     });
     const { quorum, problems, sentence, notes } = diagnose(assessment, {
-      answer: seen.quorum,
+      quorumResponse: seen.quorum,
       replication: seen.replication,
       states,
       rejected,
@@ -131,10 +131,10 @@ function nodeRows(seen: Survey, quorum: QuorumInfo | null, { kind, leader }: Coo
     .sort((a, b) => a - b)
     .map((id) => {
       const [broker, member] = [infos.find((one) => one.id === id), members.find((one) => one.id === id)];
-      const answer = seen.answers.answers.get(id);
-      const disks = answer?.disks.filter(({ state }) => state !== "failed") ?? [];
+      const response = seen.answers.answers.get(id);
+      const disks = response?.disks.filter(({ state }) => state !== "failed") ?? [];
       const bytes = (of: "totalBytes" | "freeBytes") => disks.reduce((sum, one) => sum + one[of], 0);
-      const rates = answer?.traffic?.rates ?? undefined;
+      const rates = response?.traffic?.rates ?? undefined;
       return {
         id,
         state: broker?.state ?? null,

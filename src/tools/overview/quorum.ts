@@ -5,7 +5,7 @@
 import type { BrokerReport } from "../../protocol/reports/coordinator-report.js";
 import type { QuorumView } from "../../protocol/reports/quorum.js";
 import { describeCoordination } from "../../client/admin/quorum.js";
-import { answered } from "../../client/cluster/errors.js";
+import { nullOnError } from "../../client/cluster/errors.js";
 import { type Address, KafkaClient } from "../../client/cluster/kafka-client.js";
 import { joinBrokers } from "../../protocol/reports/join-reports.js";
 
@@ -51,8 +51,8 @@ export async function quorumView(client: KafkaClient): Promise<QuorumView> {
 }
 
 async function askOther({ reach }: KafkaClient, address: Address): Promise<BrokerReport | null> {
-  const broker = await answered(KafkaClient.connect(reach, [address], BROKER_MS));
+  const broker = await nullOnError(KafkaClient.connect(reach, [address], BROKER_MS));
   return broker === null
     ? null
-    : answered(describeCoordination(broker, { asksCoordinator: false })).finally(() => broker.close());
+    : nullOnError(describeCoordination(broker, { asksCoordinator: false })).finally(() => broker.close());
 }

@@ -5,7 +5,7 @@
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
-import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
+import { nullOnError, UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
@@ -66,7 +66,7 @@ export class Leaders {
     const { clock } = this.reach;
     if (this.#isClosed || clock.nowMs() < this.#nextMs) return;
     this.#nextMs = Infinity;
-    answered(this.#refresh(), Retriable).then(
+    nullOnError(this.#refresh(), Retriable).then(
       () => (this.#nextMs = clock.nowMs() + REFRESH_EVERY_MS),
       (error: UserError) => (this.failure = error),
     );

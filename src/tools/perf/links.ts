@@ -3,7 +3,7 @@ import { isRetriable } from "../../client/connection/retriable.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { errorOf, type Rejection, permissionFor } from "../../client/cluster/error-responses.js";
 import { KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
-import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
+import { nullOnError, UserError, Retriable } from "../../client/cluster/errors.js";
 import type { Leaders } from "./leaders.js";
 import type { Tally } from "./tally.js";
 
@@ -139,7 +139,7 @@ export class Links {
     if (address === undefined) return;
     this.#dialAtMs.set(broker, Infinity);
     const dial = async () => {
-      const client = await answered(KafkaClient.connect(this.reach, [address], GIVE_UP_MS), Retriable);
+      const client = await nullOnError(KafkaClient.connect(this.reach, [address], GIVE_UP_MS), Retriable);
       if (client === null || this.#isClosed) return client?.close();
       const others = (this.#open.get(broker) ?? []).filter((link) => !link.client.ended);
       this.#open.set(broker, [...others, { client, inFlight: [], quietUntilMs: 0 }]);

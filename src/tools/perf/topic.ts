@@ -6,7 +6,7 @@ import { toHex } from "../../platform/base/bytes.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { answered, isDenied, UsageError, UserError } from "../../client/cluster/errors.js";
+import { nullOnError, isDenied, UsageError, UserError } from "../../client/cluster/errors.js";
 import { accepted, createTopic } from "../cluster/topics.js";
 import { ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { deleteShown } from "../common/delete-shown.js";
@@ -107,7 +107,7 @@ export async function freeBytes(client: KafkaClient): Promise<number | null> {
   };
   const look = async (cluster: ClusterClient) => {
     await cluster.lookUp([], 0);
-    return Promise.all(cluster.brokers.map((id) => answered(cluster.atBroker(id, leastAt))));
+    return Promise.all(cluster.brokers.map((id) => nullOnError(cluster.atBroker(id, leastAt))));
   };
   const found = await withClusterClient(client, look, { requestMs: ASK_MS });
   const known = found.filter((one) => one !== null && one >= 0 && one < Infinity).map(Number);

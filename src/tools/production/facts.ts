@@ -5,7 +5,7 @@ import { hasQuorum } from "../../client/admin/quorum.js";
 import { createTopics, describeMetadata } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered } from "../../client/cluster/errors.js";
+import { nullOnError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { check, type CheckReport } from "../cluster/check.js";
@@ -60,19 +60,19 @@ export async function readFacts(cluster: ClusterClient, note: (text: string) => 
   // Only a wildcard ACL or a super user would cover this name.
   const [probe] = (await describeMetadata(client, [PROBE_TOPIC])).topics;
   const seesEverything = probe?.error !== "TOPIC_AUTHORIZATION_FAILED" && (await client.may("describe"));
-  const newTopicReplicas = voters === null ? null : await answered(readNewTopicReplicas(client));
+  const newTopicReplicas = voters === null ? null : await nullOnError(readNewTopicReplicas(client));
   const voterIds = voters === "zookeeper" ? [] : (voters ?? []).map(({ id }) => id);
   // This comes last, because a broker that does not know the request closes the connection.
   const hosts = await gather(new Set([...brokerIds, ...voterIds]), async (id) => {
     const via = brokerIds.includes(id) ? clients.get(id) : client;
-    return [{ id, host: via === undefined ? null : await answered(readHost(via, id)) }];
+    return [{ id, host: via === undefined ? null : await nullOnError(readHost(via, id)) }];
   });
   return { status: health, check: connectivity, brokers, voters, hosts, topics, seesEverything, newTopicReplicas };
 }
 
 async function readVoters(client: KafkaClient): Promise<ProductionFacts["voters"]> {
   if (!hasQuorum(client)) return "zookeeper";
-  const response = await answered(askQuorum(client));
+  const response = await nullOnError(askQuorum(client));
   if (response?.kind !== "led") return null;
   const { voters, listeners } = response.quorum;
   return voters.map(({ id }) => ({ id, host: listeners.get(id)?.[0]?.host ?? null }));

@@ -5,7 +5,7 @@
  *     ▲                                                                          │
  *     └───────────────────────────── a rebalance ◀───────────────────────────────┘
  */
-import { answered, Retriable, UserError } from "../../client/cluster/errors.js";
+import { nullOnError, Retriable, UserError } from "../../client/cluster/errors.js";
 import { LONG, retryFor, SHORT } from "../../client/cluster/retry.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { quoted } from "../../platform/format/shell.js";
@@ -123,21 +123,21 @@ export class GroupConsumer {
 
   /** Also returns after a session timeout without a response, because the partitions may have been reassigned. */
   async #beatUntilRebalance(reader: Reader): Promise<void> {
-    let [answeredMs, watchedMs] = [this.#clock.nowMs(), this.#clock.nowMs()];
+    let [lastResponseMs, watchedMs] = [this.#clock.nowMs(), this.#clock.nowMs()];
     for (;;) {
       await this.#clock.sleep(HEARTBEAT_MS);
       if (this.#isEnding) return;
       try {
         await this.#member.heartbeat();
-        answeredMs = this.#clock.nowMs();
+        lastResponseMs = this.#clock.nowMs();
         await this.#commit(reader);
-        if (answeredMs - watchedMs < WATCH_MS) continue;
-        watchedMs = answeredMs;
-        if (await answered(this.#member.isAssignmentStale(), Retriable)) return;
+        if (lastResponseMs - watchedMs < WATCH_MS) continue;
+        watchedMs = lastResponseMs;
+        if (await nullOnError(this.#member.isAssignmentStale(), Retriable)) return;
       } catch (error) {
         if (mustRejoin(error)) return;
         if (!(error instanceof Retriable)) throw error;
-        if (this.#clock.nowMs() - answeredMs >= SESSION_MS) return;
+        if (this.#clock.nowMs() - lastResponseMs >= SESSION_MS) return;
       }
     }
   }

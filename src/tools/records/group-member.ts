@@ -1,7 +1,7 @@
 /** A consumer group member. It uses the classic protocol, which all clients and brokers support. */
 import { commitOffsets, fetchOffsets } from "../../client/admin/committed-offsets.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered, isRejectedWith, Retriable, UserError } from "../../client/cluster/errors.js";
+import { nullOnError, isRejectedWith, Retriable, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { coordinatorOf } from "../../client/cluster/lookups.js";
 import { errorOf, type Rejection, permissionFor } from "../../client/cluster/error-responses.js";
@@ -93,7 +93,7 @@ export class GroupMember {
       ...(version >= MEMBERS_SINCE ? { members: [{ memberId }] } : { memberId }),
     });
     if (memberId !== "")
-      await answered(this.#atCoordinator((to) => to.ask(LeaveGroupRequest, LeaveGroupResponse, request)));
+      await nullOnError(this.#atCoordinator((to) => to.ask(LeaveGroupRequest, LeaveGroupResponse, request)));
   }
 
   get #identity() {

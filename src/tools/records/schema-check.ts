@@ -1,5 +1,5 @@
 /** Checks the keys and values of `kontiki produce` against the schema registry, and saved bytes against `decoded`. */
-import { answered } from "../../client/cluster/errors.js";
+import { nullOnError } from "../../client/cluster/errors.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import type { Clock } from "../../platform/world/clock.js";
 import { within } from "../../platform/world/within.js";
@@ -159,7 +159,7 @@ class PartCheck {
     const { registry, clock } = this;
     return (this.#subjectExists ??=
       registry !== null &&
-      (await within(clock, SUBJECT_TIMEOUT_MS, answered(registry.versions(this.#subject)), null)) != null);
+      (await within(clock, SUBJECT_TIMEOUT_MS, nullOnError(registry.versions(this.#subject)), null)) != null);
   }
 
   #noteOnce(kind: "plain" | "undecoded" | "unverified" | Difference, text: string): void {

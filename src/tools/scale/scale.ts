@@ -10,7 +10,7 @@ import { counted } from "../../platform/base/counted.js";
 import { named } from "../../platform/format/lists.js";
 import { NO_CLUSTER_YET } from "../../platform/base/wire-phrases.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { answered, Retriable, UserError } from "../../client/cluster/errors.js";
+import { nullOnError, Retriable, UserError } from "../../client/cluster/errors.js";
 import type { Address, KafkaClient, ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { listBrokers, type ListedBroker, unregisterBroker } from "../cluster/brokers.js";
 import { status } from "../cluster/status.js";
@@ -72,7 +72,7 @@ export async function scale(
   }
   const run = async <T>(deadline: Deadline, work: (cluster: ClusterClient) => Promise<T>): Promise<T> => {
     const client = await deadline.until(async () => {
-      const found = await answered(connect(), Retriable);
+      const found = await nullOnError(connect(), Retriable);
       return found === null ? { waits: `no broker responds at ${where}` } : { done: found };
     });
     return withClusterClient(client, work, { known: at }).finally(() => client.close());
@@ -84,7 +84,7 @@ export async function scale(
       ...leavingBrokers(await cluster.anyBroker(brokersNow), options),
       ...(await cluster.anyBroker(votersNow)).filter((id) => !options.voters.includes(id)),
     ]);
-    const leaving = (await answered(found)) ?? []; // without a response, assume that no node is leaving
+    const leaving = (await nullOnError(found)) ?? []; // without a response, assume that no node is leaving
     if (leaving.length === 0) return { text: "this change affects no node: nothing to do", data: { unchanged: true } };
   }
   const deadline = new Deadline(reach, options);
@@ -182,7 +182,7 @@ async function unregister(cluster: ClusterClient, id: number, deadline: Deadline
   const stopped = deadline.until(async () =>
     (await now())?.state === "down" ? { done: true } : { waits: `waiting for broker ${id} to stop` },
   );
-  if ((await answered(stopped, DeadlineExceeded)) === null) {
+  if ((await nullOnError(stopped, DeadlineExceeded)) === null) {
     note(`broker ${id} is not listed and has no replicas, but is still running`);
     return false;
   }
@@ -195,10 +195,10 @@ async function brokersNow(client: KafkaClient): Promise<readonly ListedBroker[]>
 }
 
 async function votersNow(client: KafkaClient): Promise<readonly number[]> {
-  const answer = await askQuorum(client);
-  if (answer.kind === "undescribed") throw new UserError(answer.why);
-  if (answer.kind === "leaderless") throw new Retriable(answer.why);
-  return answer.quorum.voters.map(({ id }) => id);
+  const response = await askQuorum(client);
+  if (response.kind === "undescribed") throw new UserError(response.why);
+  if (response.kind === "leaderless") throw new Retriable(response.why);
+  return response.quorum.voters.map(({ id }) => id);
 }
 
 /** Waits for a healthy cluster, because a node is briefly down whenever a pod is replaced. */
@@ -225,7 +225,7 @@ async function awaitHealth(cluster: ClusterClient, options: ScaleOptions, deadli
     }
     return { waits: `waiting for the cluster to be healthy: ${problems.join("; ")}` };
   });
-  const state = await answered(found, DeadlineExceeded);
+  const state = await nullOnError(found, DeadlineExceeded);
   if (state !== null) return state;
   throw new UserError(
     `the cluster is not healthy enough for this change: ${problems.join("; ")}\n  nothing was changed; repair it first ("kontiki status" shows more), or continue anyway with --force (with Helm --no-hooks, but never when nodes are removed)`,

@@ -48,8 +48,8 @@ export async function traceSlow(
 
 function traceAll(clients: ReadonlyMap<number, KafkaClient>, options: TraceOptions): Promise<readonly NodeTrace[]> {
   return gather(clients, async ([node, client]) => {
-    const answer = await ask(node, client, options);
-    return answer === null ? [] : [{ node, kinds: answer.kinds, requests: answer.requests }];
+    const response = await ask(node, client, options);
+    return response === null ? [] : [{ node, kinds: response.kinds, requests: response.requests }];
   });
 }
 

@@ -67,8 +67,8 @@ export async function describeTransactions(
  * @throws UserError if no coordinator knows the id
  */
 export async function findTransaction(connections: ClusterConnections, id: string): Promise<TransactionDescription> {
-  const answers = await gather(connections.clients, ([broker, client]) => describeAt(client, broker, [id]));
-  const found = answers.find(({ error }) => error !== "NOT_COORDINATOR");
+  const responses = await gather(connections.clients, ([broker, client]) => describeAt(client, broker, [id]));
+  const found = responses.find(({ error }) => error !== "NOT_COORDINATOR");
   if (found === undefined)
     throw new Retriable(
       `no broker coordinates ${id}: ${silenceText(connections, "and may coordinate it") ?? "the transactional id does not exist, or its coordinator is moving"}`,

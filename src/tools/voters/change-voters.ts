@@ -32,9 +32,9 @@ export async function addVoter(
     throw new UserError(`node ${id} does not respond to the other nodes: start it, then try again`);
   const directory = known === null ? (found?.directory ?? NO_UUID) : uuid(known.directory);
   const listeners = known === null ? (quorum.listeners.get(id) ?? []) : [{ name: "CONTROLLER", ...known.at }];
-  const answer = await addRaftVoter(client, { id, directory, listeners }, CATCH_UP_MS);
-  if (answer.error === "DUPLICATE_VOTER") return shown(id, "is already a voter", voters.length);
-  if (hasFailed(answer)) throw voterChangeError(`cannot make node ${id} a voter`, answer);
+  const response = await addRaftVoter(client, { id, directory, listeners }, CATCH_UP_MS);
+  if (response.error === "DUPLICATE_VOTER") return shown(id, "is already a voter", voters.length);
+  if (hasFailed(response)) throw voterChangeError(`cannot make node ${id} a voter`, response);
   return shown(id, "is now a voter", voters.length + 1);
 }
 
@@ -43,12 +43,12 @@ export async function removeVoter(client: KafkaClient, id: number): Promise<Comm
   const found = [...voters, ...observers].find((member) => member.id === id);
   if (found === undefined)
     throw new UserError(`node ${id} is not a voter; the voters are ${voters.map((member) => member.id).join(", ")}`);
-  const answer = await removeRaftVoter(client, found);
-  if (answer.error === "VOTER_NOT_FOUND")
+  const response = await removeRaftVoter(client, found);
+  if (response.error === "VOTER_NOT_FOUND")
     throw new UserError(
       `node ${id} is not a voter but still replicates the metadata log: stop it, wait a moment, then remove it`,
     );
-  if (hasFailed(answer)) throw voterChangeError(`cannot remove voter ${id}`, answer);
+  if (hasFailed(response)) throw voterChangeError(`cannot remove voter ${id}`, response);
   return shown(id, "is no longer a voter", voters.filter((member) => member.id !== id).length);
 }
 
@@ -63,9 +63,9 @@ function shown(id: number, what: string, voters: number): CommandResult {
 }
 
 async function ledQuorum(client: KafkaClient): Promise<Quorum> {
-  const answer = await askQuorum(client);
-  if (answer.kind !== "led") throw new UserError(answer.why);
-  return answer.quorum;
+  const response = await askQuorum(client);
+  if (response.kind !== "led") throw new UserError(response.why);
+  return response.quorum;
 }
 
 function voterChangeError(what: string, result: Result): UserError {

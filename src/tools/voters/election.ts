@@ -2,10 +2,10 @@
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { NO_CLUSTER_PREFIX, QUORUM_PREFIX, WAITING_FOR } from "../../platform/base/wire-phrases.js";
 import { describeQuorum, hasQuorum, type Quorum } from "../../client/admin/quorum.js";
-import { answered, Retriable, UserError } from "../../client/cluster/errors.js";
+import { nullOnError, Retriable, UserError } from "../../client/cluster/errors.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";
 
-export type QuorumAnswer =
+export type QuorumStatus =
   | { readonly kind: "led"; readonly quorum: Quorum }
   /** `lasts` is true if the broker reports missing voters, so that the outage is more than an election. */
   | { readonly kind: "leaderless"; readonly why: string; readonly lasts: boolean }
@@ -25,7 +25,7 @@ const NO_LEADER = "the metadata quorum has no leader";
 const MAJORITY = "a majority of its voters must be running and able to reach each other";
 
 /** @throws Retriable if the broker does not respond */
-export async function askQuorum(client: KafkaClient): Promise<QuorumAnswer> {
+export async function askQuorum(client: KafkaClient): Promise<QuorumStatus> {
   if (!hasQuorum(client)) return { kind: "undescribed", why: NONE };
   if (!(await client.may("describe"))) return { kind: "undescribed", why: HIDDEN };
   const { error, message: detail, quorum } = await describeQuorum(client);
@@ -65,17 +65,17 @@ export async function waitForElection(
   client: KafkaClient,
   note: (text: string) => void,
   { lastingMs, passingMs }: ElectionWait = { lastingMs: 0, passingMs: ELECTION_MS },
-): Promise<QuorumAnswer> {
+): Promise<QuorumStatus> {
   const { clock } = client.reach;
   const begunMs = clock.nowMs();
   let why = SILENCE;
   const slow = clock.after(SILENT_MS, () => note(`${why}; ${WAITS}`));
   try {
     for (;;) {
-      const answer = await askQuorum(client);
-      if (answer.kind !== "leaderless" || clock.nowMs() - begunMs >= (answer.lasts ? lastingMs : passingMs))
-        return answer;
-      why = answer.why;
+      const response = await askQuorum(client);
+      if (response.kind !== "leaderless" || clock.nowMs() - begunMs >= (response.lasts ? lastingMs : passingMs))
+        return response;
+      why = response.why;
       await clock.sleep(RETRY_MS);
     }
   } finally {
@@ -95,8 +95,8 @@ export class NoQuorum extends UserError {
  * @throws NoQuorum
  */
 export async function requireQuorum(client: KafkaClient, note: (text: string) => void): Promise<void> {
-  const answer = await waitForElection(client, note, { lastingMs: ELECTION_MS, passingMs: SLOW_ELECTION_MS });
-  if (answer.kind === "leaderless") throw new NoQuorum(answer.why);
+  const response = await waitForElection(client, note, { lastingMs: ELECTION_MS, passingMs: SLOW_ELECTION_MS });
+  if (response.kind === "leaderless") throw new NoQuorum(response.why);
 }
 
 /** @param means describes how brokers behave without a quorum leader */
@@ -128,11 +128,11 @@ export async function watchQuorum(first: KafkaClient, note: (text: string) => vo
  */
 async function whyLeaderless(
   first: KafkaClient,
-  ask: (client: KafkaClient) => Promise<QuorumAnswer>,
+  ask: (client: KafkaClient) => Promise<QuorumStatus>,
 ): Promise<string | null> {
   if (!hasQuorum(first)) return null;
-  const client = await answered(KafkaClient.connect(first.reach, [first.address], SILENT_MS), Retriable);
+  const client = await nullOnError(KafkaClient.connect(first.reach, [first.address], SILENT_MS), Retriable);
   if (client === null) return null;
-  const answer = await answered(ask(client), Retriable).finally(() => client.close());
-  return answer === null ? SILENCE : answer.kind === "leaderless" ? answer.why : null;
+  const response = await nullOnError(ask(client), Retriable).finally(() => client.close());
+  return response === null ? SILENCE : response.kind === "leaderless" ? response.why : null;
 }

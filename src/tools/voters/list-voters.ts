@@ -8,15 +8,15 @@ import { activityText, describeMembers, summarize, tolerableFailures } from "./m
 
 /** As for `kontiki status`, the exit code is 2 if the quorum has no leader or a voter is not in sync. */
 export async function listVoters(client: KafkaClient, note: (text: string) => void): Promise<CommandResult> {
-  const answer = await waitForElection(client, note);
-  if (answer.kind === "undescribed") throw new UserError(answer.why);
-  if (answer.kind === "leaderless") {
+  const response = await waitForElection(client, note);
+  if (response.kind === "undescribed") throw new UserError(response.why);
+  if (response.kind === "leaderless") {
     const last =
       'if a majority of the voters is permanently lost, see "kontiki quorum recover --help" as a last resort';
-    const data = { leader: null, members: [], goingOn: [answer.why] };
-    return { text: `${answer.why}\n${last}`, data, exitCode: UNHEALTHY };
+    const data = { leader: null, members: [], goingOn: [response.why] };
+    return { text: `${response.why}\n${last}`, data, exitCode: UNHEALTHY };
   }
-  const { members, ...quorum } = describeMembers(answer.quorum);
+  const { members, ...quorum } = describeMembers(response.quorum);
   const summary = summarize(members);
   const rows = members.map((one) => {
     return [one.id, one.role, one.state === "gone" ? "-" : one.lag, activityText(one, members)];

@@ -13,7 +13,7 @@ import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf } from "../../client/cluster/error-responses.js";
 import type { CommandResult } from "../common/result.js";
-import { askQuorum, type QuorumAnswer } from "./election.js";
+import { askQuorum, type QuorumStatus } from "./election.js";
 import { describeMembers, entries, type QuorumMember, summarize } from "./members.js";
 
 interface SetVotersOptions {
@@ -124,11 +124,11 @@ async function changeVoters(
     shownStep = text;
   };
   for (;;) {
-    const answer = await cluster.anyBroker(askQuorum, untilMs - clock.nowMs());
-    if (answer.kind === "undescribed") throw new UserError(answer.why);
-    const members = answer.kind === "led" ? describeMembers(answer.quorum).members : [];
+    const response = await cluster.anyBroker(askQuorum, untilMs - clock.nowMs());
+    if (response.kind === "undescribed") throw new UserError(response.why);
+    const members = response.kind === "led" ? describeMembers(response.quorum).members : [];
     const step: VoterStep =
-      answer.kind === "led" ? nextVoterStep(members, wanted, forgotten) : { do: "wait", why: answer.why };
+      response.kind === "led" ? nextVoterStep(members, wanted, forgotten) : { do: "wait", why: response.why };
     if (step.do === "done") {
       const others = members.some(
         ({ id, role, state }) => role === "learner" && !wanted.includes(id) && state !== "gone",
@@ -144,7 +144,7 @@ async function changeVoters(
       );
     }
     if (step.do === "wait") {
-      show(answer.kind === "led" ? `waiting for ${step.why}${adviceFor(members, wanted)}` : step.why);
+      show(response.kind === "led" ? `waiting for ${step.why}${adviceFor(members, wanted)}` : step.why);
       await clock.sleep(LOOK_MS);
       continue;
     }
@@ -156,7 +156,10 @@ async function changeVoters(
           : `removing voter ${step.member.id}${step.member.role === "leader" ? ", which hands over leadership first" : ""}`,
     );
     if (step.do === "forget") forgotten.add(step.member.directory);
-    const changed = await cluster.anyBroker((at) => change(at, step.do, step.member, answer), untilMs - clock.nowMs());
+    const changed = await cluster.anyBroker(
+      (at) => change(at, step.do, step.member, response),
+      untilMs - clock.nowMs(),
+    );
     if (!PASSING.has(changed.error)) throw rejectionOf(`node ${step.member.id}`, changed);
     if (hasFailed(changed)) {
       if (changed.message !== null) show(changed.message);
@@ -169,11 +172,11 @@ function change(
   client: KafkaClient,
   what: "add" | "remove" | "forget",
   { id, directory }: QuorumMember,
-  answer: QuorumAnswer,
+  response: QuorumStatus,
 ): Promise<Result> {
   const voter = { id, directory: uuid(directory) };
   if (what !== "add") return removeRaftVoter(client, voter);
-  const listeners = answer.kind === "led" ? answer.quorum.listeners.get(id) : undefined;
+  const listeners = response.kind === "led" ? response.quorum.listeners.get(id) : undefined;
   return addRaftVoter(client, { ...voter, listeners: listeners ?? [] }, ADD_MS);
 }
 

@@ -11,7 +11,7 @@ import { withAdvice } from "../../../src/tools/records/produce-rounds.js";
 import { drawsFrom } from "../../draws.js";
 import { HandCluster } from "./brokers.js";
 
-const { waitMs, refreshMs, expiryMs, answers } = REGISTERED_LIMITS;
+const { waitMs, refreshMs, expiryMs, cachedResults: answers } = REGISTERED_LIMITS;
 const OPTIONS = { acks: -1, timeoutMs: 10_000, zstd: true, transactionalId: null, internalTopics: false } as const;
 const PLAIN = Buffer.from("plain text");
 

@@ -27,7 +27,7 @@ describe("starting requests", () => {
     const q = queue();
     q.push("a");
     q.push("b");
-    q.answer(begin(q).slot, "A");
+    q.respond(begin(q).slot, "A");
     expect(begin(q).frame).toBe("b");
   });
 
@@ -47,9 +47,9 @@ describe("sending responses", () => {
     const a = begin(q);
     q.admit(a.slot);
     const b = begin(q);
-    q.answer(b.slot, "B");
+    q.respond(b.slot, "B");
     expect(q.ready()).toEqual([]);
-    q.answer(a.slot, "A");
+    q.respond(a.slot, "A");
     expect(q.ready()).toEqual(["A", "B"]);
     expect(q.idle).toBe(true);
   });
@@ -58,8 +58,8 @@ describe("sending responses", () => {
     const q = queue();
     q.push("a");
     const a = begin(q);
-    q.answer(a.slot, "A");
-    expect(() => q.answer(a.slot, "A")).toThrow("one response");
+    q.respond(a.slot, "A");
+    expect(() => q.respond(a.slot, "A")).toThrow("one response");
   });
 
   test("closing releases unsent responses, and starts no further request", () => {
@@ -67,7 +67,7 @@ describe("sending responses", () => {
     for (const frame of ["a", "b", "c"]) q.push(frame);
     const a = begin(q);
     q.admit(a.slot);
-    q.answer(begin(q).slot, "B");
+    q.respond(begin(q).slot, "B");
     expect(q.abandon()).toEqual(["B"]);
     expect(q.take()).toBeNull();
     expect(q.idle).toBe(true);
@@ -101,7 +101,7 @@ test("each request gets one response, in order, for any order of admissions and 
       };
       const answerOne = () => {
         const [one] = running.splice((picks.next().value ?? 0) % running.length, 1);
-        if (one !== undefined) q.answer(one.slot, one.frame);
+        if (one !== undefined) q.respond(one.slot, one.frame);
       };
       for (const step of steps) {
         if (step === 0) q.push(String(pushed++));

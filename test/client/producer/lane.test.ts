@@ -1,6 +1,6 @@
 /** Batches of one partition as its leader answers them: cut, sent again, and named by lines. */
 import { expect, test } from "vitest";
-import { Lane, type Answer } from "../../../src/client/producer/lane.js";
+import { Lane, type BatchError } from "../../../src/client/producer/lane.js";
 import { Tally } from "../../../src/tools/records/produce-tally.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
 
@@ -16,7 +16,7 @@ const next = (lane: Lane<Line>, maxBytes = Infinity) => {
   const { recordCount, baseSequence } = readBatchHeader(lane.next(maxBytes));
   return { records: recordCount, sequence: baseSequence };
 };
-const tooLarge: Answer = { error: "MESSAGE_TOO_LARGE", message: "no", wrong: [] };
+const tooLarge: BatchError = { error: "MESSAGE_TOO_LARGE", message: "no", wrong: [] };
 
 test("a batch stays what it is until it is answered, the next one counts on from it", () => {
   const lane = laneOf(10);

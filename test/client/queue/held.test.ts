@@ -10,7 +10,7 @@ import type { RecordView } from "../../../src/protocol/records/record.js";
 
 const LOCK_MS = 30_000;
 const PLACE = { topic: "t", topicId: NO_UUID, partition: 0 };
-const grantAt = (ms: number) => ({ askedMs: ms, answeredMs: ms, lockMs: LOCK_MS });
+const grantAt = (ms: number) => ({ askedMs: ms, respondedMs: ms, lockMs: LOCK_MS });
 
 /** No timer fires, as in a thread that a job blocks. */
 function holding(count: number) {

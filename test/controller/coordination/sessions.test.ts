@@ -50,7 +50,7 @@ function controllerOf(model: Model, election: Promise<void> = Promise.resolve())
       mayRenew: () => majority.isRecent,
       notActive: () => refused,
       voters: () => [],
-      answerOnQuorum: () => refused,
+      handleQuorumRequest: () => refused,
       onAlive: () => undefined,
       onEnd: () => undefined,
     },

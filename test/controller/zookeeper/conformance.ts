@@ -7,7 +7,7 @@ import { askServer, valuesIn } from "../../../src/testing/lab/four-letter-words.
 import type { Remote } from "../../../src/platform/world/network.js";
 import type { World } from "../../../src/platform/world/world.js";
 import {
-  type Answer,
+  type ZkResult,
   connectZooKeeper,
   createChroot,
   type ZooKeeper,
@@ -29,7 +29,7 @@ const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
 const none = bytes("");
 
 /** The value of an answer that is expected to be good. */
-async function value<T>(asked: Promise<Answer<T>>): Promise<T> {
+async function value<T>(asked: Promise<ZkResult<T>>): Promise<T> {
   const answer = await asked;
   if (!answer.ok) throw new Error(answer.error);
   return answer.value;
@@ -147,7 +147,7 @@ export function conformance(name: string, start: (making: HostMaking) => Promise
       await value(client.create("/a", none));
       await value(client.create("/a/b", none));
       await value(client.create("/mine", none, { ephemeral: true }));
-      const refusal = async (asked: Promise<Answer<unknown>>): Promise<unknown> => {
+      const refusal = async (asked: Promise<ZkResult<unknown>>): Promise<unknown> => {
         const answer = await asked;
         return answer.ok ? "ok" : answer.error;
       };

@@ -1,5 +1,5 @@
 /** A client whose server is a tree in the same turn: for what is about nodes, and not about connections. */
-import type { Answer, MultiAnswer, ZooKeeper } from "../../../src/controller/zookeeper/client/client.js";
+import type { ZkResult, ZkMultiResult, ZooKeeper } from "../../../src/controller/zookeeper/client/client.js";
 import { Counters } from "../../../src/controller/zookeeper/client/connection.js";
 import type { ZkState } from "../../../src/controller/zookeeper/client/session.js";
 import { DataTree } from "../../../src/controller/zookeeper/server/data-tree.js";
@@ -18,24 +18,24 @@ export class TreeClient implements ZooKeeper {
   constructor(readonly tree = new DataTree()) {}
 
   /** Applied at once. */
-  now(changes: readonly Change[]): MultiAnswer {
+  now(changes: readonly Change[]): ZkMultiResult {
     const { outcome } = this.tree.transact(changes, { zxid: ++this.zxid, timeMs: 0, sessionId: this.sessionId });
     if (outcome.ok) return { ok: true, value: outcome.results, zxid: this.zxid };
     const at = outcome.errors.findIndex((one) => one !== null);
     return { ok: false, error: outcome.errors[at] ?? "system-error", at };
   }
 
-  get(path: string): Promise<Answer<{ readonly data: Uint8Array; readonly stat: Stat }>> {
+  get(path: string): Promise<ZkResult<{ readonly data: Uint8Array; readonly stat: Stat }>> {
     const node = this.tree.node(path);
     return this.#answer(node === undefined ? "no-node" : { data: node.data, stat: this.tree.stat(node) });
   }
 
-  exists(path: string): Promise<Answer<Stat | null>> {
+  exists(path: string): Promise<ZkResult<Stat | null>> {
     const node = this.tree.node(path);
     return this.#answer(node === undefined ? null : this.tree.stat(node));
   }
 
-  children(path: string): Promise<Answer<{ readonly names: readonly string[]; readonly stat: Stat }>> {
+  children(path: string): Promise<ZkResult<{ readonly names: readonly string[]; readonly stat: Stat }>> {
     const node = this.tree.node(path);
     return this.#answer(
       node === undefined ? "no-node" : { names: [...this.tree.children(path)], stat: this.tree.stat(node) },
@@ -46,31 +46,31 @@ export class TreeClient implements ZooKeeper {
     path: string,
     data: Uint8Array,
     { ephemeral = false, sequential = false } = {},
-  ): Promise<Answer<{ readonly path: string; readonly stat: Stat }>> {
+  ): Promise<ZkResult<{ readonly path: string; readonly stat: Stat }>> {
     return this.#one({ kind: "create", path, data, ephemeral, sequential }, (done) =>
       done.kind === "create" && done.stat !== null ? { path: done.path, stat: done.stat } : "system-error",
     );
   }
 
-  set(path: string, data: Uint8Array, version = -1): Promise<Answer<Stat>> {
+  set(path: string, data: Uint8Array, version = -1): Promise<ZkResult<Stat>> {
     return this.#one({ kind: "setData", path, data, version }, (done) =>
       done.kind === "setData" ? done.stat : "system-error",
     );
   }
 
-  delete(path: string, version = -1): Promise<Answer<null>> {
+  delete(path: string, version = -1): Promise<ZkResult<null>> {
     return this.#one({ kind: "delete", path, version }, () => null);
   }
 
-  multi(changes: readonly Change[]): Promise<MultiAnswer> {
+  multi(changes: readonly Change[]): Promise<ZkMultiResult> {
     return Promise.resolve(this.now(changes));
   }
 
-  sync(): Promise<Answer<null>> {
+  sync(): Promise<ZkResult<null>> {
     return this.#answer(null);
   }
 
-  watch(): Promise<Answer<null>> {
+  watch(): Promise<ZkResult<null>> {
     return this.#answer(null);
   }
 
@@ -90,13 +90,13 @@ export class TreeClient implements ZooKeeper {
     // there is nothing to let go
   }
 
-  #one<T>(change: Change, take: (result: ChangeResult) => T | ZkError): Promise<Answer<T>> {
+  #one<T>(change: Change, take: (result: ChangeResult) => T | ZkError): Promise<ZkResult<T>> {
     const answer = this.now([change]);
     const [result] = answer.ok ? answer.value : [];
     return this.#answer<T>(answer.ok ? (result === undefined ? "system-error" : take(result)) : answer.error);
   }
 
-  #answer<T>(value: T | ZkError): Promise<Answer<T>> {
+  #answer<T>(value: T | ZkError): Promise<ZkResult<T>> {
     return Promise.resolve(
       typeof value === "string" ? { ok: false, error: value as ZkError } : { ok: true, value, zxid: this.zxid }, // no value is a text
     );

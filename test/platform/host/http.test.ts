@@ -1,12 +1,12 @@
 import * as http from "node:http";
 import { expect, test } from "vitest";
-import { type HttpAnswer, serveHttp } from "../../../src/platform/host/http/http.js";
+import { type HttpReply, serveHttp } from "../../../src/platform/host/http/http.js";
 import { commandOverHttp } from "../../../src/platform/host/http/command.js";
 import { HostMeter } from "../../../src/platform/host/metrics/meter.js";
 import { observeProcess, observeThread } from "../../../src/platform/host/metrics/process-metrics.js";
 import { prometheusText } from "../../../src/platform/host/metrics/prometheus.js";
 
-const ok = (body: string): HttpAnswer => ({ status: 200, contentType: "text/plain", body });
+const ok = (body: string): HttpReply => ({ status: 200, contentType: "text/plain", body });
 
 test("answers GET on known paths and refuses the rest", async () => {
   const routes = {

@@ -47,7 +47,7 @@ describe("a lock that is an open file", () => {
         held.set(file, fd);
         return fd;
       },
-      answers: async () => answers,
+      isListening: async () => answers,
       close(fd) {
         fs.closeSync(fd);
         for (const [file, one] of held) if (one === fd) held.delete(file);

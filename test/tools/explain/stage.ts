@@ -1,7 +1,7 @@
 /** Three nodes in simulated time, with clients that write and read at a given pace, and somebody who asks why. */
 import { execFileSync } from "node:child_process";
 import { expect, onTestFinished, vi } from "vitest";
-import { answered } from "../../../src/client/cluster/errors.js";
+import { nullOnError } from "../../../src/client/cluster/errors.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { listTopicOffsets } from "../../../src/client/admin/offsets.js";
 import { explainGroup, explainPartition } from "../../../src/tools/explain/explain.js";
@@ -228,7 +228,7 @@ export class Member {
     for (const [partition, position] of this.positions) {
       const read = (leader: KafkaClient) =>
         listTopicOffsets(leader, this.topic, [partition], "latest", { committed: true });
-      const ends = await answered(this.stage.withClient(this.stage.leaderOf(this.topic, partition) ?? 1, read));
+      const ends = await nullOnError(this.stage.withClient(this.stage.leaderOf(this.topic, partition) ?? 1, read));
       this.positions.set(
         partition,
         Math.min(ends?.get(partition) ?? position, position + this.pace / this.positions.size),

@@ -35,7 +35,7 @@ async function search(ids: readonly number[], call: RegistryTransport["call"], d
   const bytes = buildBatch(ids.map((id) => ({ key: null, value: writeFramed(id, BODY), timestamp: 1 })));
   const offsets: number[] = [];
   while (!scan.isDone) {
-    scan.onAnswer({ bytes, aborted: [], maxBytes: 1 << 20, isFirst: true });
+    scan.onResponse({ bytes, aborted: [], maxBytes: 1 << 20, isFirst: true });
     await schemas.arrived();
     for (let hit; (hit = scan.take()) !== undefined;) offsets.push(hit.offset);
   }

@@ -11,7 +11,7 @@ import { RegistryStage } from "../../broker/schemas/leader/stage.js";
 export function memoryRegistry() {
   const stage = new RegistryStage(formatOf);
   const calls: RegistryCall[] = [];
-  const answer = (call: RegistryCall) => (calls.push(call), stage.leader.answer(call, () => true));
+  const answer = (call: RegistryCall) => (calls.push(call), stage.leader.handle(call, () => true));
   return { stage, calls, registry: new RegistryClient({ name: "the registry", call: answer }) };
 }
 

@@ -144,7 +144,7 @@ test("a consumer that waits for records is not slow", async () => {
 });
 
 test("nothing is recorded while no trace runs", async () => {
-  const marks = vi.spyOn(RequestTrace.prototype, "answered");
+  const marks = vi.spyOn(RequestTrace.prototype, "onResponse");
   await withClient(leaderPort, produce);
   expect(marks).not.toHaveBeenCalled();
 });

@@ -118,8 +118,8 @@ export class CompactionPass {
     const { dirtyFrom } = this.plan;
     for (const { segment } of this.plan.segments) {
       if (segment.next <= dirtyFrom) continue;
-      const isWhole = await this.#each(segment, { step: "index", dirtyFrom }, (answer) => {
-        const { facts } = unpackOutput<Indexed>(answer);
+      const isWhole = await this.#each(segment, { step: "index", dirtyFrom }, (result) => {
+        const { facts } = unpackOutput<Indexed>(result);
         this.#check(facts.damage);
         this.#report.indexedTo = Math.max(this.#report.indexedTo, facts.indexedTo);
         this.#report.keys = facts.keys;
@@ -167,8 +167,8 @@ export class CompactionPass {
     try {
       const last = old.findLast((one) => one.written > 0);
       for (const segment of old) {
-        await this.#each(segment, { step: "rewrite", closesSegment: segment === last }, async (answer, ended) => {
-          const { facts, bytes: batches } = unpackOutput<Rewritten>(answer);
+        await this.#each(segment, { step: "rewrite", closesSegment: segment === last }, async (result, ended) => {
+          const { facts, bytes: batches } = unpackOutput<Rewritten>(result);
           this.#check(facts.damage);
           changed ||= facts.changed;
           this.#report.keyless += facts.keyless;
@@ -226,25 +226,25 @@ export class CompactionPass {
   async #each(
     segment: Segment,
     step: { readonly step: string; readonly dirtyFrom?: number; readonly closesSegment?: boolean },
-    take: (answer: Uint8Array, abortedInChunk: readonly AbortedTransaction[]) => Promise<boolean>,
+    take: (result: Uint8Array, abortedInChunk: readonly AbortedTransaction[]) => Promise<boolean>,
   ): Promise<boolean> {
     const reader = new ChunkReader(segment, this.#buffers);
     const send = ({ bytes, from, isLast }: Chunk) => {
       const { closesSegment, ...rest } = step;
-      const answer = this.#run(bytes, { ...rest, from, end: segment.next, closes: isLast && closesSegment === true });
-      answer.catch(() => undefined); // the failure surfaces where it is awaited
-      return answer;
+      const result = this.#run(bytes, { ...rest, from, end: segment.next, closes: isLast && closesSegment === true });
+      result.catch(() => undefined); // the failure surfaces where it is awaited
+      return result;
     };
     let takeBefore = () => Promise.resolve(true);
     for (let chunk = await reader.next(); chunk !== null; chunk = await reader.next()) {
       const next = chunk.isLast ? segment.next : chunk.next;
       const aborted = await this.#sendAborted(chunk.from, next);
       if (!this.#isUnchanged()) throw new PassEnded("changed", "the log was truncated or closed");
-      const answer = send(chunk);
+      const result = send(chunk);
       if (!(await takeBefore())) return false;
       takeBefore = async () =>
         take(
-          await answer,
+          await result,
           aborted.filter(({ lastOffset }) => lastOffset < next),
         );
       await this.#pace(chunk.bytes.length);

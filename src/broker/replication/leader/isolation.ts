@@ -35,7 +35,7 @@ export class Isolation {
   ) {}
 
   onAppend(replica: Replica): void {
-    if (this.#watched.has(replica) || unansweredSinceMs(replica) === null) return;
+    if (this.#watched.has(replica) || followersSilentSinceMs(replica) === null) return;
     this.#watched.set(replica, null);
     this.#lookLater();
   }
@@ -49,7 +49,7 @@ export class Isolation {
   isCutOff(replica: Replica, batch: keyof typeof LOOKS): boolean {
     const silence = this.#watched.get(replica);
     if (silence == null || silence.looks < LOOKS[batch]) return false;
-    return !this.#isVouchedFor() && unansweredSinceMs(replica) === silence.sinceMs;
+    return !this.#isVouchedFor() && followersSilentSinceMs(replica) === silence.sinceMs;
   }
 
   close(): void {
@@ -75,7 +75,7 @@ export class Isolation {
     const isVouchedFor = this.#isVouchedFor();
     let partitions = 0;
     for (const [replica, silence] of this.#watched) {
-      const sinceMs = unansweredSinceMs(replica);
+      const sinceMs = followersSilentSinceMs(replica);
       if (sinceMs === null) this.#watched.delete(replica);
       else if (isVouchedFor) this.#watched.set(replica, null);
       else if (silence?.sinceMs !== sinceMs) this.#watched.set(replica, { sinceMs, looks: 0 });
@@ -92,7 +92,7 @@ export class Isolation {
 }
 
 /** The latest fetch time of the in-sync followers. Null if there are none, or if any of them has all records. */
-function unansweredSinceMs({ role, log }: Replica): number | null {
+function followersSilentSinceMs({ role, log }: Replica): number | null {
   if (role.name !== "leader") return null;
   let sinceMs: number | null = null;
   for (const id of role.view.isr) {

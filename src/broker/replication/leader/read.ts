@@ -72,7 +72,7 @@ export class Reader {
     if (options.replica !== null) this.#onFollower(items, options.replica);
     const first = this.#lookUpAll(items, options);
     if (isEnough(first, options) || options.maxWaitMs <= 0 || items.length === 0)
-      return this.#answer(first, items, options);
+      return this.#confirmAndRespond(first, items, options);
     options.trace?.waits();
     const found = this.waiting.until({
       tryComplete: () => {
@@ -87,15 +87,15 @@ export class Reader {
     const outcome = new Later<FetchOutcome>();
     found.take((lookups) => {
       options.trace?.found();
-      const answer = this.#answer(lookups, items, options);
-      if (!isPromise(answer)) return outcome.settle(answer);
-      const settled = answer.then((read) => outcome.settle(read));
+      const response = this.#confirmAndRespond(lookups, items, options);
+      if (!isPromise(response)) return outcome.settle(response);
+      const settled = response.then((read) => outcome.settle(read));
       this.world.own(settled, "answering a fetch");
     });
     return outcome;
   }
 
-  #answer(lookups: readonly Lookup[], items: readonly FetchItem[], options: FetchOptions) {
+  #confirmAndRespond(lookups: readonly Lookup[], items: readonly FetchItem[], options: FetchOptions) {
     if (!lookups.some(isUnconfirmed)) return this.#respond(lookups, items, options);
     return this.#confirmed
       .run()

@@ -37,12 +37,12 @@ export async function incompatibilities(
     const { content, version } = old;
     const reasons: string[] = [];
     if (content.type === posted.content.type) {
-      const answer = await request.parser.compare(request, posted, content, directions);
-      if ("invalid" in answer)
-        reasons.push(reason("SCHEMA_NOT_COMPARABLE", `The schemas cannot be compared: ${answer.invalid}`));
+      const result = await request.parser.compare(request, posted, content, directions);
+      if ("invalid" in result)
+        reasons.push(reason("SCHEMA_NOT_COMPARABLE", `The schemas cannot be compared: ${result.invalid}`));
       else {
-        reasons.push(...answer.value.backward.map((found) => worded(found, { reader: "new", writer: "old" })));
-        reasons.push(...answer.value.forward.map((found) => worded(found, { reader: "old", writer: "new" })));
+        reasons.push(...result.value.backward.map((found) => worded(found, { reader: "new", writer: "old" })));
+        reasons.push(...result.value.forward.map((found) => worded(found, { reader: "old", writer: "new" })));
       }
     } else
       reasons.push(

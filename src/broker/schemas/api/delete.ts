@@ -4,7 +4,7 @@ import type { RegistryRecord } from "../state/records.js";
 import { checkWritable } from "../state/settings.js";
 import type { RegistryState, Version } from "../state/state.js";
 import {
-  type Answer,
+  type RouteResult,
   type ApiRequest,
   type Decision,
   demand,
@@ -17,13 +17,13 @@ import {
 
 type Deletion = "soft" | "permanent";
 
-export function deleteVersion(request: ApiRequest, subject: string, text: string): Answer {
+export function deleteVersion(request: ApiRequest, subject: string, text: string): RouteResult {
   demand(request, "delete", subject);
   const number = versionNumber(text);
   return request.write(() => decideVersionDeletion(request.state, subject, number, deletionOf(request)));
 }
 
-export function deleteSubject(request: ApiRequest, subject: string): Answer {
+export function deleteSubject(request: ApiRequest, subject: string): RouteResult {
   demand(request, "delete", subject);
   return request.write(() => decideSubjectDeletion(request.state, subject, deletionOf(request)));
 }

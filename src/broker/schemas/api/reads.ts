@@ -6,7 +6,7 @@ import type { JsonObject } from "../state/content.js";
 import { importsOf } from "../state/imports.js";
 import type { Version } from "../state/state.js";
 import {
-  type Answer,
+  type RouteResult,
   type ApiRequest,
   checkResponseSize,
   deletionFilter,
@@ -22,8 +22,8 @@ import {
 } from "./request.js";
 import { forProducer } from "./unsupported.js";
 
-export const listSubjects = (request: ApiRequest): Answer => request.list(() => subjectList(request));
-export const listSchemas = (request: ApiRequest): Answer => request.list(() => schemaList(request));
+export const listSubjects = (request: ApiRequest): RouteResult => request.list(() => subjectList(request));
+export const listSchemas = (request: ApiRequest): RouteResult => request.list(() => schemaList(request));
 
 async function subjectList(request: ApiRequest): Promise<RegistryResponse> {
   const { state } = request;
@@ -33,7 +33,7 @@ async function subjectList(request: ApiRequest): Promise<RegistryResponse> {
   return ok(page(request, await fromSubjects(request, (subject) => (isWanted(subject) ? [subject] : []))));
 }
 
-export function listVersions(request: ApiRequest, subject: string): Answer {
+export function listVersions(request: ApiRequest, subject: string): RouteResult {
   demand(request, "read", subject);
   const versions = request.state.versions(subject).filter(deletionFilter(request));
   if (versions.length === 0) throwSubjectNotFound(subject);
@@ -59,13 +59,13 @@ async function schemaList(request: ApiRequest): Promise<RegistryResponse> {
   return { status: 200, body: `[${items.join()}]` };
 }
 
-export function getVersion(request: ApiRequest, subject: string, number: string): Answer {
+export function getVersion(request: ApiRequest, subject: string, number: string): RouteResult {
   const found = findVersion(request, subject, number);
   return versionResponse(request, versionNumber(number) === "latest" ? forProducer(request.state, found) : found);
 }
 
 /** Finds the newest version whose metadata has all the given properties. */
-export function getByMetadata(request: ApiRequest, subject: string): Answer {
+export function getByMetadata(request: ApiRequest, subject: string): RouteResult {
   demand(request, "read", subject);
   const { state, query } = request;
   const [keys, values] = [query.getAll("key"), query.getAll("value")];
@@ -79,46 +79,46 @@ export function getByMetadata(request: ApiRequest, subject: string): Answer {
   return versionResponse(request, forProducer(state, found ?? rejectCall("noSchema", "Schema not found")));
 }
 
-export function versionResponse(request: ApiRequest, version: Version, defaultFormat = ""): Answer {
+export function versionResponse(request: ApiRequest, version: Version, defaultFormat = ""): RouteResult {
   return withText(request, version, (text) => ok(versionFields(version, text)), defaultFormat);
 }
 
-export function getVersionText(request: ApiRequest, subject: string, number: string): Answer {
+export function getVersionText(request: ApiRequest, subject: string, number: string): RouteResult {
   return withText(request, findVersion(request, subject, number), (body) => ({ status: 200, body }));
 }
 
-export function listReferrers(request: ApiRequest, subject: string, number: string): Answer {
+export function listReferrers(request: ApiRequest, subject: string, number: string): RouteResult {
   const referrers = request.state
     .referrers(findVersion(request, subject, number, true))
     .filter((referrer) => !referrer.deleted && request.may("read", referrer.subject));
   return ok(page(request, distinctIds(referrers)));
 }
 
-export function getById(request: ApiRequest, id: string): Answer {
+export function getById(request: ApiRequest, id: string): RouteResult {
   const version = firstReadable(request, withId(request, id), id);
   const maxId = flag(request, "fetchMaxId") ? request.state.highestId : undefined;
   return withText(request, version, (text) => ok({ ...schemaFields(version, text), maxId }));
 }
 
-export function getTextById(request: ApiRequest, id: string): Answer {
+export function getTextById(request: ApiRequest, id: string): RouteResult {
   return withText(request, firstReadable(request, withId(request, id), id), (body) => ({ status: 200, body }));
 }
 
-export function listSubjectsOfId(request: ApiRequest, id: string): Answer {
+export function listSubjectsOfId(request: ApiRequest, id: string): RouteResult {
   return ok(page(request, [...new Set(usesOfId(request, id).map(({ subject }) => subject))]));
 }
 
-export function listVersionsOfId(request: ApiRequest, id: string): Answer {
+export function listVersionsOfId(request: ApiRequest, id: string): RouteResult {
   return ok(page(request, usesOfId(request, id)).map(({ subject, version }) => ({ subject, version })));
 }
 
-export function getByGuid(request: ApiRequest, guid: string): Answer {
+export function getByGuid(request: ApiRequest, guid: string): RouteResult {
   const version = firstReadable(request, request.state.withGuid(guid.toLowerCase()), guid);
   // A version can have several GUIDs. Echo the requested GUID, because clients use it as their cache key.
   return withText(request, version, (text) => ok({ ...schemaFields(version, text), guid: guid.toLowerCase() }));
 }
 
-export function listIdsOfGuid(request: ApiRequest, guid: string): Answer {
+export function listIdsOfGuid(request: ApiRequest, guid: string): RouteResult {
   const versions = request.state.withGuid(guid.toLowerCase());
   firstReadable(request, versions, guid);
   const ids = distinctIds(versions.filter(({ subject }) => request.may("read", subject)));
@@ -146,9 +146,9 @@ function versionFields(found: Version, text?: string): JsonObject {
 function withText(
   request: ApiRequest,
   { content }: Version,
-  respond: (text: string) => Answer,
+  respond: (text: string) => RouteResult,
   defaultFormat = "",
-): Answer {
+): RouteResult {
   const format = request.query.get("format")?.toLowerCase() || defaultFormat;
   if (content.type === "PROTOBUF" && format === "ignore_extensions")
     rejectCall("notPermitted", `This registry does not implement format=${format}.`);

@@ -32,7 +32,7 @@ export interface ApiRequest extends PendingCall {
   write(decide: () => Decision | Promise<Decision>): Promise<RegistryResponse>;
 }
 
-export type Answer = RegistryResponse | Promise<RegistryResponse>;
+export type RouteResult = RegistryResponse | Promise<RegistryResponse>;
 
 export function ok(value: unknown): RegistryResponse {
   const body = JSON.stringify(value);

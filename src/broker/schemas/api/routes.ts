@@ -5,11 +5,11 @@ import { checkCompatibility } from "./compatibility.js";
 import { deleteSubject, deleteVersion } from "./delete.js";
 import * as reads from "./reads.js";
 import { lookUp, register } from "./register.js";
-import { type Answer, type ApiRequest, ok, plainSubject } from "./request.js";
+import { type RouteResult, type ApiRequest, ok, plainSubject } from "./request.js";
 import { deleteConfig, deleteMode, getConfig, getMode, putConfig, putMode } from "./settings.js";
 import { checkParameters } from "./unsupported.js";
 
-type Handler = (request: ApiRequest, ...parameters: string[]) => Answer;
+type Handler = (request: ApiRequest, ...parameters: string[]) => RouteResult;
 type Methods = { readonly [method: string]: Handler };
 
 const CONFIG: Methods = { GET: getConfig, PUT: putConfig, DELETE: deleteConfig };
@@ -46,7 +46,7 @@ const ROUTES: readonly { readonly parts: readonly string[]; readonly methods: Me
 );
 
 /** @param path percent-encoded, without the query */
-export function route(request: ApiRequest, method: string, path: string): Answer {
+export function route(request: ApiRequest, method: string, path: string): RouteResult {
   const given = path.replace(/^\/{1,2}|\/$/g, "").split("/");
   const found = ROUTES.find(
     ({ parts }) =>

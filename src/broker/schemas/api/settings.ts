@@ -5,7 +5,7 @@ import { isOff, UNSUPPORTED_SETTINGS } from "../../../protocol/schemas/unsupport
 import type { JsonObject } from "../state/content.js";
 import { checkWritable, configInForce, modeInForce, MODES, unsupportedInForce } from "../state/settings.js";
 import {
-  type Answer,
+  type RouteResult,
   type ApiRequest,
   bodyOf,
   checkSubjectName,
@@ -18,14 +18,14 @@ import {
 const FLAGS = ["normalize", "validateNewSchemas"] as const;
 const CONFIG_FIELDS: readonly string[] = ["subject", "compatibility", "compatibilityLevel", ...FLAGS];
 
-export function getConfig(request: ApiRequest, subject: string | null = null): Answer {
+export function getConfig(request: ApiRequest, subject: string | null = null): RouteResult {
   demand(request, "read", subject);
   if (!hasSetting(request, "CONFIG", subject) && !flag(request, "defaultToGlobal"))
     rejectCall("noLevel", `Subject '${subject}' does not have subject-level compatibility configured`);
   return ok({ ...configInForce(request.state, subject), ...unsupportedInForce(request.state, subject) });
 }
 
-export function putConfig(request: ApiRequest, subject: string | null = null): Answer {
+export function putConfig(request: ApiRequest, subject: string | null = null): RouteResult {
   const { state, may } = request;
   const isProducer = subject !== null && !may("configure", subject) && may("register", subject);
   if (!isProducer) demand(request, "configure", subject);
@@ -82,7 +82,7 @@ function otherChanges(body: JsonObject, unsupported: JsonObject): JsonObject {
   return changes;
 }
 
-export function deleteConfig(request: ApiRequest, subject: string | null = null): Answer {
+export function deleteConfig(request: ApiRequest, subject: string | null = null): RouteResult {
   demand(request, "configure", subject);
   return request.write(() => {
     if (subject !== null && !hasSetting(request, "CONFIG", subject)) throwSubjectNotFound(subject);
@@ -91,14 +91,14 @@ export function deleteConfig(request: ApiRequest, subject: string | null = null)
   });
 }
 
-export function getMode(request: ApiRequest, subject: string | null = null): Answer {
+export function getMode(request: ApiRequest, subject: string | null = null): RouteResult {
   demand(request, "read", subject);
   if (!hasSetting(request, "MODE", subject) && !flag(request, "defaultToGlobal"))
     rejectCall("noMode", `Subject '${subject}' does not have subject-level mode configured`);
   return ok({ mode: modeInForce(request.state, subject) });
 }
 
-export function putMode(request: ApiRequest, subject: string | null = null): Answer {
+export function putMode(request: ApiRequest, subject: string | null = null): RouteResult {
   demand(request, "configure", subject);
   if (subject !== null) checkSubjectName(subject);
   const { state } = request;
@@ -120,7 +120,7 @@ export function putMode(request: ApiRequest, subject: string | null = null): Ans
   });
 }
 
-export function deleteMode(request: ApiRequest, subject: string | null = null): Answer {
+export function deleteMode(request: ApiRequest, subject: string | null = null): RouteResult {
   demand(request, "configure", subject);
   return request.write(() => {
     if (subject !== null && !hasSetting(request, "MODE", subject)) throwSubjectNotFound(subject);

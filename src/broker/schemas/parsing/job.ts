@@ -56,7 +56,7 @@ export interface CompareQuestion {
   readonly forward: boolean;
 }
 
-export type JobAnswer<Value> = { readonly value: Value } | { readonly invalid: string };
+export type JobResult<Value> = { readonly value: Value } | { readonly invalid: string };
 
 const MESSAGE_CHARS = 2_000;
 
@@ -64,14 +64,14 @@ export function schemaJobOf(formatOf: (type: SchemaType) => SchemaFormat): Job {
   return (input) => {
     // The cast is safe, because all requests come from parser.ts.
     const question = unpack(input) as PrintQuestion | CompareQuestion;
-    let answer: JobAnswer<Printed | Compared>;
+    let result: JobResult<Printed | Compared>;
     try {
       const format = formatOf(question.type);
-      answer = { value: question.ask === "print" ? print(format, question) : compare(format, question) };
+      result = { value: question.ask === "print" ? print(format, question) : compare(format, question) };
     } catch (error) {
-      answer = { invalid: reasonOf(error) };
+      result = { invalid: reasonOf(error) };
     }
-    return pack(answer);
+    return pack(result);
   };
 }
 

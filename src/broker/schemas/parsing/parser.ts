@@ -5,7 +5,7 @@ import { rejectCall, RegistryRejection } from "../errors.js";
 import { type Content, isSchemaType } from "../state/content.js";
 import { type Import, importsOf, sourceOf } from "../state/imports.js";
 import type { RegistryState } from "../state/state.js";
-import { type Compared, type Fingerprints, type JobAnswer, type Printed, type PrintQuestion, sha256 } from "./job.js";
+import { type Compared, type Fingerprints, type JobResult, type Printed, type PrintQuestion, sha256 } from "./job.js";
 import type { ParserThread } from "./thread.js";
 
 /** A schema from a request, with its resolved references. */
@@ -65,8 +65,8 @@ export class SchemaParser {
       const imports = importsOf(this.state, content.references);
       let fingerprints = this.#recall(digestOf(content.type, imports, sha256(content.text))) ?? null;
       if (fingerprints === null) {
-        const answer = await this.#printStored(call, content, null);
-        if ("value" in answer) fingerprints = answer.value.fingerprints;
+        const result = await this.#printStored(call, content, null);
+        if ("value" in result) fingerprints = result.value.fingerprints;
       }
       this.#stored.set(content, fingerprints);
       return fingerprints;
@@ -97,12 +97,12 @@ export class SchemaParser {
     { content, imports }: Candidate,
     old: Content,
     directions: { readonly backward: boolean; readonly forward: boolean },
-  ): Promise<JobAnswer<Compared>> {
+  ): Promise<JobResult<Compared>> {
     const sources = { source: sourceOf(content, imports), old: sourceOf(old, importsOf(this.state, old.references)) };
     return this.thread.ask(call, { ask: "compare", type: content.type, ...sources, ...directions });
   }
 
-  async #printStored(call: PendingCall, content: Content, form: PrintQuestion["form"]): Promise<JobAnswer<Printed>> {
+  async #printStored(call: PendingCall, content: Content, form: PrintQuestion["form"]): Promise<JobResult<Printed>> {
     const { type, references } = content;
     if (!isSchemaType(type)) return { invalid: `Invalid schema type ${type}` };
     const source = sourceOf(content, importsOf(this.state, references));
@@ -132,6 +132,6 @@ function digestOf(type: string, imports: readonly Import[], textHash: string): s
   return sha256(JSON.stringify([type, textHash, imports.map(({ name, version }) => [name, version.id, version.guid])]));
 }
 
-function valueOf<Value>(answer: JobAnswer<Value>): Value {
-  return "value" in answer ? answer.value : rejectCall("invalidSchema", `Invalid schema: ${answer.invalid}`);
+function valueOf<Value>(result: JobResult<Value>): Value {
+  return "value" in result ? result.value : rejectCall("invalidSchema", `Invalid schema: ${result.invalid}`);
 }

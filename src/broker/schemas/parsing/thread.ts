@@ -9,7 +9,7 @@ import { RegistryRejection } from "../errors.js";
 import {
   type Compared,
   type CompareQuestion,
-  type JobAnswer,
+  type JobResult,
   type Printed,
   type PrintQuestion,
   SCHEMA_JOB,
@@ -29,8 +29,8 @@ export class ParserThread {
   }
 
   /** @throws RegistryRejection "invalidSchema" if the job fails or reaches a limit, or "store" if no thread starts */
-  ask(call: PendingCall, question: PrintQuestion): Promise<JobAnswer<Printed>>;
-  ask(call: PendingCall, question: CompareQuestion): Promise<JobAnswer<Compared>>;
+  ask(call: PendingCall, question: PrintQuestion): Promise<JobResult<Printed>>;
+  ask(call: PendingCall, question: CompareQuestion): Promise<JobResult<Compared>>;
   async ask(call: PendingCall, question: PrintQuestion | CompareQuestion): Promise<unknown> {
     const output = await this.#queue.run(call, () => this.#run(question));
     return unpack(output);

@@ -29,8 +29,11 @@ export const writeTxnMarkers = handler("WriteTxnMarkers", async (services, reque
   const linked = sender === "peer" ? { linkedMs: context.connection.sinceMs } : undefined;
   let expire = (_error: ErrorName): void => undefined;
   const timedOut = new Promise<ErrorName>((resolve) => (expire = resolve));
-  const answerMs = Math.min(settings.number("request.timeout.ms"), sender === "peer" ? RESPONSE_WITHIN_MS : Infinity);
-  const timer = world.clock.after(answerMs, () => expire("REQUEST_TIMED_OUT"));
+  const responseTimeoutMs = Math.min(
+    settings.number("request.timeout.ms"),
+    sender === "peer" ? RESPONSE_WITHIN_MS : Infinity,
+  );
+  const timer = world.clock.after(responseTimeoutMs, () => expire("REQUEST_TIMED_OUT"));
   const write = async (name: string, partitionIndex: number, end: TransactionEnd) => {
     const error = allowed
       ? await Promise.race([replicas.endTransaction({ topic: name, partition: partitionIndex }, end, linked), timedOut])

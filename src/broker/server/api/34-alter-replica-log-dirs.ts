@@ -17,11 +17,11 @@ export const alterReplicaLogDirs = handler("AlterReplicaLogDirs", async ({ repli
     topics.flatMap(({ name: topic, partitions }) => partitions.map((partition) => ({ topic, partition, path, rate }))),
   );
   const moves = new Map(named.map((move) => [`${move.topic}/${move.partition}`, move])); // the last entry wins
-  const answers = [];
+  const outcomes = [];
   for (const move of moves.values())
-    answers.push({ ...move, ...(isAllowed ? await replicas.moves.move(move) : DENIED) });
+    outcomes.push({ ...move, ...(isAllowed ? await replicas.moves.move(move) : DENIED) });
   const results = Array.from(
-    groupBy(answers, ({ topic }) => topic),
+    groupBy(outcomes, ({ topic }) => topic),
     ([topicName, some]) => ({
       topicName,
       partitions: some.map(({ partition, error, message }) => ({

@@ -20,7 +20,7 @@ import type { PeerLinks } from "../peers/peer-links.js";
 import { askController } from "./controller-calls.js";
 import type { Report } from "./merge.js";
 import { select, type EventQuery, type Selection } from "./select.js";
-import { ANSWER_MS, Turns } from "./turns.js";
+import { RESPONSE_TIMEOUT_MS, Turns } from "./turns.js";
 
 /** If a node has not responded after this time, its port is probed for the rest of the timeout. */
 const DOUBT_MS = 400;
@@ -32,7 +32,7 @@ export interface ClusterEventsParts {
   readonly links: Pick<PeerLinks, "ask">;
 }
 
-type Answer = Selection & Required<Pick<EventSource, "state">>;
+type NodeResponse = Selection & Required<Pick<EventSource, "state">>;
 
 export class ClusterEvents {
   readonly #startedMs: number;
@@ -88,10 +88,10 @@ export class ClusterEvents {
     return [...own, ...reports].sort((a, b) => rank(a) - rank(b) || a.source.node - b.source.node);
   }
 
-  async #askBroker({ id }: BrokerImage, query: EventQuery): Promise<Answer | null> {
+  async #askBroker({ id }: BrokerImage, query: EventQuery): Promise<NodeResponse | null> {
     const value = { ...query, sinceMs: BigInt(query.sinceMs), ownOnly: true };
     const question = { request: DescribeEventsRequest, response: DescribeEventsResponse, version: 0, value };
-    const response = await this.parts.links.ask(id, "events", { ...question, keepsFrame: true }, ANSWER_MS);
+    const response = await this.parts.links.ask(id, "events", { ...question, keepsFrame: true }, RESPONSE_TIMEOUT_MS);
     const view = response?.errorCode === 0 ? viewIn(response.json) : null;
     if (view === null) return null;
     const { by, events, hasMore, sources } = view;
@@ -100,29 +100,29 @@ export class ClusterEvents {
     return { noted: events.map((event) => ({ event, batch: null })), hasMore, state };
   }
 
-  async #askController(controller: ControllerAddress, query: EventQuery): Promise<Answer | null> {
+  async #askController(controller: ControllerAddress, query: EventQuery): Promise<NodeResponse | null> {
     const { clusterId } = this.parts.coordination.image;
     const { id, host, port } = controller;
-    const response = await askController(this.world, { host, port }, { ...query, clusterId }, ANSWER_MS);
+    const response = await askController(this.world, { host, port }, { ...query, clusterId }, RESPONSE_TIMEOUT_MS);
     return response?.node === id ? response : null;
   }
 
-  async #report(node: NodeId, role: EventSource["role"], at: RpcAddress, ask: () => Promise<Answer | null>) {
+  async #report(node: NodeId, role: EventSource["role"], at: RpcAddress, ask: () => Promise<NodeResponse | null>) {
     const { clock, network } = this.world;
     const beganMs = clock.nowMs();
     // Retry once, because an earlier request's timeout may just have closed the connection.
-    const asked = ask().then((answer) => answer ?? (clock.nowMs() - beganMs < ANSWER_MS ? ask() : null));
-    const answered = ({ state, ...selection }: Answer): Report => ({
+    const asked = ask().then((response) => response ?? (clock.nowMs() - beganMs < RESPONSE_TIMEOUT_MS ? ask() : null));
+    const reportOf = ({ state, ...selection }: NodeResponse): Report => ({
       source: { node, role, reach: "answered", state },
       ...selection,
     });
     const early = await within(clock, DOUBT_MS, asked, null);
-    if (early !== null) return answered(early);
-    const leftMs = ANSWER_MS - DOUBT_MS;
+    if (early !== null) return reportOf(early);
+    const leftMs = RESPONSE_TIMEOUT_MS - DOUBT_MS;
     const dialled = within(clock, leftMs, dialOnce(network, at, leftMs), "timed-out" as const);
     const late = await within(clock, leftMs, asked, "late" as const);
-    const hasWaited = late === "late" || clock.nowMs() - beganMs >= ANSWER_MS;
-    if (late !== null && late !== "late") return answered(late);
+    const hasWaited = late === "late" || clock.nowMs() - beganMs >= RESPONSE_TIMEOUT_MS;
+    if (late !== null && late !== "late") return reportOf(late);
     return { source: { node, role, reach: reachOf(await dialled, hasWaited) }, noted: [], hasMore: false };
   }
 }

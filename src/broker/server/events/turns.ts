@@ -6,7 +6,7 @@ import { Semaphore } from "../../../platform/base/semaphore.js";
 import type { Clock } from "../../../platform/world/clock.js";
 
 /** The response timeout. Reads that were queued for longer are skipped, because the requester has timed out. */
-export const ANSWER_MS = 1_000;
+export const RESPONSE_TIMEOUT_MS = 1_000;
 /** Pausing for twice the read time limits reads to a third of the thread. The cap covers a process freeze mid-read. */
 const REST = { times: 2, maxMs: 200 };
 
@@ -21,7 +21,7 @@ export class Turns {
     const { clock } = this;
     const askedMs = clock.nowMs();
     return this.#one.run(async () => {
-      if (clock.nowMs() - askedMs > ANSWER_MS) return null;
+      if (clock.nowMs() - askedMs > RESPONSE_TIMEOUT_MS) return null;
       const restMs = this.#restedMs - clock.nowMs();
       await (restMs > 0 ? clock.sleep(restMs) : clock.yield());
       const beganMs = clock.nowMs();

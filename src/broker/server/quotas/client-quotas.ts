@@ -66,12 +66,12 @@ export class ClientQuotas {
   }
 
   /** Charges a request's cost. Must precede the encoding of the response, which contains the throttle time. */
-  settle(context: RequestContext, { producedBytes, spentMs, hasResponse: answered }: Cost): void {
+  settle(context: RequestContext, { producedBytes, spentMs, hasResponse: expectsResponse }: Cost): void {
     if (producedBytes > 0) {
       const account = this.accountOf(context, "producer_byte_rate");
       if (account !== null) this.#record(context, account, producedBytes);
     }
-    if (!answered) return;
+    if (!expectsResponse) return;
     const account = this.accountOf(context, "request_percentage");
     // Percent of a second.
     if (account !== null) this.#record(context, account, spentMs / 10, this.windows.requests.sampleMs);

@@ -1,5 +1,5 @@
 /** Reads a small file from the disk, or downloads it over HTTPS or HTTP. */
-import { readHttpAnswer } from "../../../protocol/security/sasl/http-answer.js";
+import { readHttpResponse } from "../../../protocol/security/sasl/http-response.js";
 import { addressText } from "../../../platform/world/address.js";
 import type { TlsClientOptions } from "../../../platform/world/tls.js";
 import type { World } from "../../../platform/world/world.js";
@@ -39,7 +39,7 @@ export async function fetchText(
       if (error !== null) reject(error);
     };
     const parse = (hasEnded: boolean) => {
-      const found = readHttpAnswer(received, hasEnded);
+      const found = readHttpResponse(received, hasEnded);
       if (found === null) return;
       if ("wrong" in found) return end(new FetchFailed(found.wrong));
       resolve(found);

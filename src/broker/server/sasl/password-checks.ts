@@ -21,7 +21,7 @@ export interface PasswordCheck {
 }
 
 interface Order extends PasswordCheck {
-  readonly answer: (isRight: boolean | null) => void;
+  readonly resolve: (isRight: boolean | null) => void;
 }
 
 const WAITING_MAX = 10_000;
@@ -58,8 +58,8 @@ export class PasswordChecks {
     if (this.#isKnown(check)) return Promise.resolve(true);
     const own = this.#waiting.get(address) ?? [];
     if (this.#isClosed || this.#waitingCount >= WAITING_MAX || own.length >= WAITING_PER_ADDRESS_MAX) return null;
-    return new Promise((answer) => {
-      own.push({ ...check, answer });
+    return new Promise((resolve) => {
+      own.push({ ...check, resolve });
       this.#waiting.set(address, own);
       this.#waitingCount++;
       if (!this.#isBusy) this.world.own(this.#work(), "checking passwords");
@@ -80,7 +80,7 @@ export class PasswordChecks {
     for (let order = this.#next(); order !== null && !this.#isClosed; order = this.#next()) {
       const beganMs = clock.nowMs();
       const isRight = order.isWanted() && (await this.#isRight(order).catch(unchecked));
-      order.answer(isRight);
+      order.resolve(isRight);
       const tookMs = clock.nowMs() - beganMs;
       if (isRight !== true && tookMs > 0) await clock.sleep(REST * tookMs);
     }

@@ -27,11 +27,11 @@ export class RegistryAccess {
 
   constructor(readonly authorizer: Authorizer) {}
 
-  async check(caller: Caller, answer: (may: Rights) => Promise<RegistryResponse>): Promise<RegistryResponse> {
+  async check(caller: Caller, handle: (may: Rights) => Promise<RegistryResponse>): Promise<RegistryResponse> {
     const { authorizer } = this;
     const requester = this.#requester(caller);
     const last: { denied: AccessCheck | null; allowed: AccessCheck | null } = { denied: null, allowed: null };
-    const response = await answer((action, subject) => {
+    const response = await handle((action, subject) => {
       const right = neededRight(action, subject);
       if (right === null) return true;
       const isAllowed = authorizer.allows(requester, right.operation, right.type, right.name);

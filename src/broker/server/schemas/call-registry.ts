@@ -31,7 +31,7 @@ export const callRegistry = handler("CallRegistry", async ({ peers, schemas, set
   const { principalType: type, principalName: name, formerName, host } = forwarded;
   const named = formerName === null ? { type, name } : { type, name, formerName };
   const principal = type === NODE.type ? NODE : named; // the authorizer compares `NODE` by object identity
-  const attempt = await schemas.answerHere(call, { principal, host });
+  const attempt = await schemas.handleLocally(call, { principal, host });
   if ("status" in attempt) return responded(attempt);
   const error = attempt.mayHaveRun ? "REQUEST_TIMED_OUT" : "NOT_LEADER_OR_FOLLOWER";
   return { body: errorFields({ error, message: attempt.why }) };

@@ -50,7 +50,7 @@ export class RequestTrace {
       cameMs: came.ms,
       begunMs,
       foundMs: begunMs,
-      answeredMs: Infinity,
+      respondedMs: Infinity,
       sentMs: Infinity,
       leftMs: Infinity,
     };
@@ -92,8 +92,8 @@ export class RequestTrace {
   }
 
   /** The response is ready. Its `release` ends the trace. */
-  answered(reply: Reply): Reply {
-    this.marks.answeredMs = this.clock.nowMs();
+  onResponse(reply: Reply): Reply {
+    this.marks.respondedMs = this.clock.nowMs();
     this.append.end();
     if (reply.parts.length === 0) {
       this.onEnd(this, "unanswered");

@@ -14,7 +14,7 @@ export interface Marks {
   readonly begunMs: number;
   /** When a fetch found records. Equals `begunMs` unless it had to wait. */
   readonly foundMs: number;
-  readonly answeredMs: number;
+  readonly respondedMs: number;
   readonly sentMs: number;
   readonly leftMs: number;
 }
@@ -28,17 +28,17 @@ export type Stages = TraceSlowResponse["requests"][number]["stages"];
 export function stagesOf(marks: Marks, append: AppendStages | null, nowMs: number): Stages {
   const left = Math.min(marks.leftMs, nowMs);
   const sent = Math.min(marks.sentMs, left);
-  const answered = Math.min(marks.answeredMs, sent);
-  const queueMs = marks.begunMs - marks.cameMs + (sent - answered);
+  const responded = Math.min(marks.respondedMs, sent);
+  const queueMs = marks.begunMs - marks.cameMs + (sent - responded);
   const sendMs = left - sent;
   if (append === null) {
-    const found = Math.min(marks.foundMs, answered);
-    return { queueMs, logMs: answered - found, syncMs: 0, followersMs: 0, answerMs: 0, sendMs };
+    const found = Math.min(marks.foundMs, responded);
+    return { queueMs, logMs: responded - found, syncMs: 0, followersMs: 0, answerMs: 0, sendMs };
   }
-  const written = Math.min(append.writtenMs, answered);
-  const since = (ms: number) => Math.max(0, Math.min(ms, answered) - written);
+  const written = Math.min(append.writtenMs, responded);
+  const since = (ms: number) => Math.max(0, Math.min(ms, responded) - written);
   const [syncMs, followersMs] = [since(append.syncedMs), since(append.replicatedMs)];
-  const answerMs = answered - written - Math.max(syncMs, followersMs);
+  const answerMs = responded - written - Math.max(syncMs, followersMs);
   return { queueMs, logMs: written - marks.begunMs, syncMs, followersMs, answerMs, sendMs };
 }
 

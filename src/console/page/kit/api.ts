@@ -54,12 +54,12 @@ export function read<T>(route: string, body: unknown, signal?: AbortSignal): Pro
 
 /** Sends a request that changes state, and then makes all views reload. */
 export async function post<T = unknown>(route: string, body: unknown = {}, signal?: AbortSignal): Promise<T> {
-  const answer = await read<T>(route, body, signal).catch((error: unknown) => {
+  const response = await read<T>(route, body, signal).catch((error: unknown) => {
     if (!(error instanceof ApiError) || error.status !== 0) throw error;
     throw new ApiError(0, `${error.message} The change may still have been applied: check before you try again.`);
   });
   announce("changed");
-  return answer;
+  return response;
 }
 
 export const messageOf = (error: unknown) => (error instanceof Error ? error.message : String(error));

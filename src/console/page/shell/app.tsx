@@ -66,11 +66,11 @@ export function App() {
 function useAway(): number | null {
   const [awayMs, setAwayMs] = useState<number | null>(null);
   useLayoutEffect(() => {
-    let answeredMs = Date.now();
+    let lastResponseMs = Date.now();
     const ends = [
-      onNews("away", () => setAwayMs(answeredMs)),
+      onNews("away", () => setAwayMs(lastResponseMs)),
       onNews("answered", () => {
-        answeredMs = Date.now();
+        lastResponseMs = Date.now();
         setAwayMs(null);
       }),
     ];

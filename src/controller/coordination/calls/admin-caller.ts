@@ -14,7 +14,7 @@ const RETRY_MS = 20;
 /** Errors that guarantee that the command had no effect: no active controller, or a stale broker registration. */
 const UNDECIDED: ReadonlySet<ErrorName> = new Set(["NOT_CONTROLLER", "STALE_BROKER_EPOCH"]);
 
-export interface AdminAnswer {
+export interface AdminResponse {
   readonly reply: AdminReply;
   /** The metadata position at which the command's effect is visible. */
   readonly position: bigint;
@@ -41,20 +41,20 @@ export class AdminCaller {
   }
 
   /** Sends a command, and retries until the deadline as long as it is known to have had no effect. */
-  async admin(ask: (leftMs: number) => Promise<AdminAnswer | Rejection>, deadlineMs: number): Promise<AdminReply> {
+  async admin(ask: (leftMs: number) => Promise<AdminResponse | Rejection>, deadlineMs: number): Promise<AdminReply> {
     const { clock } = this.world;
     const deadline = clock.nowMs() + deadlineMs;
     for (;;) {
-      const answer = await ask(Math.max(1, deadline - clock.nowMs()));
-      if ("reply" in answer) {
-        await this.caughtUp(answer.position, Math.min(deadline, clock.nowMs() + CAUGHT_UP_MS));
-        return answer.reply;
+      const response = await ask(Math.max(1, deadline - clock.nowMs()));
+      if ("reply" in response) {
+        await this.caughtUp(response.position, Math.min(deadline, clock.nowMs() + CAUGHT_UP_MS));
+        return response.reply;
       }
-      const isUndecided = UNDECIDED.has(answer.error);
+      const isUndecided = UNDECIDED.has(response.error);
       if (!isUndecided || clock.nowMs() >= deadline || this.isClosed())
         return {
-          error: isUndecided ? "REQUEST_TIMED_OUT" : answer.error,
-          message: answer.message,
+          error: isUndecided ? "REQUEST_TIMED_OUT" : response.error,
+          message: response.message,
           results: [],
         };
       await clock.sleep(RETRY_MS);

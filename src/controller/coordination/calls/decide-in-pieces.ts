@@ -15,18 +15,18 @@ export async function decideInPieces(
   context: DecideContext,
 ): Promise<Outcome<AdminReply>> {
   const pieces = piecesOf(command);
-  const answers: Promise<Outcome<AdminReply>>[] = [];
+  const pendingOutcomes: Promise<Outcome<AdminReply>>[] = [];
   let left = PARTITIONS_MAX;
   for (const piece of pieces) {
-    if (answers.length > 0) await clock.yield();
-    const answer = log.decide((image) => {
+    if (pendingOutcomes.length > 0) await clock.yield();
+    const outcome = log.decide((image) => {
       const decision = decideAdmin(image, piece.command, context, left);
       left -= decision.partitions ?? 0;
       return decision;
     });
-    answers.push(answer);
+    pendingOutcomes.push(outcome);
   }
-  const outcomes = await Promise.all(answers);
+  const outcomes = await Promise.all(pendingOutcomes);
   const lost = outcomes.find((one) => !one.ok);
   // If any piece was committed, the command must not be retried.
   if (lost !== undefined && !lost.ok) return { ...lost, unknown: outcomes.some((one) => one.ok || one.unknown) };

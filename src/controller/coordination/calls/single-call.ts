@@ -39,16 +39,16 @@ export function callOnce<Response extends Call>(
   });
 }
 
-/** @param answer must validate the request, which is only known to be an object, and returns null to reject it */
+/** @param handle must validate the request, which is only known to be an object, and returns null to reject it */
 export function serveCalls<Request extends Call>(
   world: World,
   method: string,
-  answer: (request: Request) => Call | null | Promise<Call | null>,
+  handle: (request: Request) => Call | null | Promise<Call | null>,
 ): void {
   world.rpc.serve(method, (stream) =>
     stream.onMessage((bytes) => {
       const request = decoded<Request>(bytes);
-      const sent = Promise.resolve(request === null ? null : answer(request)).then((response) => {
+      const sent = Promise.resolve(request === null ? null : handle(request)).then((response) => {
         if (response !== null) stream.send(encodeCall(1, response));
         stream.close();
       });

@@ -320,7 +320,7 @@ const PARTITIONS_MAX = 10_000;
  * lead again only by returning with the same disk.
  */
 export function decideUnregister(image: ClusterImage, id: NodeId, context: DecideContext): Decision<AdminReply> {
-  const answer = (
+  const toDecision = (
     result: Pick<AdminResult, "error" | "message">,
     records: readonly MetadataRecord[] = [],
   ): Decision<AdminReply> => ({
@@ -329,17 +329,17 @@ export function decideUnregister(image: ClusterImage, id: NodeId, context: Decid
   });
   const broker = image.broker(id);
   if (broker === null || broker.unregistered === true)
-    return answer({ error: "BROKER_ID_NOT_REGISTERED", message: `Broker ID ${id} is not currently registered` });
+    return toDecision({ error: "BROKER_ID_NOT_REGISTERED", message: `Broker ID ${id} is not currently registered` });
   // If the broker is already fenced, its leadership has moved or is being moved.
   const { records, next } = broker.fenced
     ? { records: [], next: null }
     : fenceBlock(image, id, { from: START, limit: PARTITIONS_MAX }, context);
   if (next !== null)
-    return answer({
+    return toDecision({
       error: "POLICY_VIOLATION",
       message: `broker ${id} is running and is in the ISR of too many partitions to be removed in one operation: stop it first`,
     });
-  return answer({ error: "NONE", message: null }, [
+  return toDecision({ error: "NONE", message: null }, [
     ...records,
     { kind: "broker-unregistered", id, secret: `${context.uuid()}${context.uuid()}` },
     ...cordonRemoval(image, String(id)),

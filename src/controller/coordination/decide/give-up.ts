@@ -54,29 +54,29 @@ export function decideGiveUp(
 ): Decision<AdminReply> {
   const { topicId, partition, keep } = command;
   const topic = image.topicById(topicId);
-  const answer = (error: ErrorName, message: string | null, records: readonly MetadataRecord[] = []) => ({
+  const toDecision = (error: ErrorName, message: string | null, records: readonly MetadataRecord[] = []) => ({
     records,
     reply: { error: null, message: null, results: [{ error, message, name: topic?.name ?? "", partition }] },
   });
   const p = topic?.partition(partition) ?? null;
-  if (topic === null || p === null) return answer("UNKNOWN_TOPIC_OR_PARTITION", "the partition does not exist");
+  if (topic === null || p === null) return toDecision("UNKNOWN_TOPIC_OR_PARTITION", "the partition does not exist");
   if (p.partitionEpoch !== command.partitionEpoch)
-    return answer("INVALID_UPDATE_VERSION", "the partition state has changed since it was read");
+    return toDecision("INVALID_UPDATE_VERSION", "the partition state has changed since it was read");
   const obstacle = obstacleOf(image, p);
-  if (obstacle !== null) return answer("POLICY_VIOLATION", obstacle);
+  if (obstacle !== null) return toDecision("POLICY_VIOLATION", obstacle);
   const survivors = p.replicas.filter((id) => copyStateOf(image, p, id) === "up");
   if (p.leader !== null ? keep !== p.leader : keep === null ? survivors.length > 0 : !survivors.includes(keep))
-    return answer(
+    return toDecision(
       "INVALID_REQUEST",
       "the replica to keep must be the leader or, without a leader, an online replica if one exists",
     );
   const first = command.firstNewOffset;
   if (!Number.isSafeInteger(first) || first < 0 || first > FIRST_NEW_OFFSET_MAX)
-    return answer("INVALID_REQUEST", `the first new offset must be from 0 to ${FIRST_NEW_OFFSET_MAX}`);
+    return toDecision("INVALID_REQUEST", `the first new offset must be from 0 to ${FIRST_NEW_OFFSET_MAX}`);
 
   const { replicas, leader } = replicasAfter(image, p, keep, context);
   if (replicas.length === 0)
-    return answer("INVALID_REPLICATION_FACTOR", "no broker is available to host a new replica");
+    return toDecision("INVALID_REPLICATION_FACTOR", "no broker is available to host a new replica");
   const row: ReassignedRow = {
     index: partition,
     replicas,
@@ -101,7 +101,7 @@ export function decideGiveUp(
       ? changed({ ...p, ...row }, { isr: [leader], elr: [], leader, recovering: true, unclean: true })
       : null;
   if (election !== null) records.push({ kind: "partitions-changed", topicId, rows: [election] });
-  return answer("NONE", null, records);
+  return toDecision("NONE", null, records);
 }
 
 /**

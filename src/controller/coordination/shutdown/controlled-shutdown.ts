@@ -56,7 +56,7 @@ export const MOVE_MS = 5_000;
 
 export const STAYS: StopStanding = { phase: "stays", waits: [], broke: [], costs: [] };
 
-const NO_ANSWER: StopVerdict = {
+const NO_RESPONSE: StopVerdict = {
   ...UNDECIDED,
   harms: ["no active controller is available to approve the controlled shutdown"],
 };
@@ -132,13 +132,13 @@ export class ShutdownRequest {
   /** Checks whether the node could shut down now. Resolves with null if the controller does not support the check. */
   ask(deadlineMs: number): Promise<StopVerdict | null> {
     return new Promise((resolve) => {
-      const timer = this.world.clock.after(deadlineMs, () => answered(NO_ANSWER));
-      const answered = (verdict: StopVerdict | null): void => {
+      const timer = this.world.clock.after(deadlineMs, () => onResult(NO_RESPONSE));
+      const onResult = (verdict: StopVerdict | null): void => {
         timer.cancel();
-        this.#asked = this.#asked.filter((callback) => callback !== answered);
+        this.#asked = this.#asked.filter((callback) => callback !== onResult);
         resolve(verdict);
       };
-      this.#asked.push(answered);
+      this.#asked.push(onResult);
       this.onSay();
     });
   }
@@ -150,7 +150,7 @@ export class ShutdownRequest {
   ): void {
     const { stop } = reply;
     if (said.wish !== undefined && stop?.partial !== true)
-      for (const answered of [...this.#asked]) answered(stop ?? null);
+      for (const onResult of [...this.#asked]) onResult(stop ?? null);
     if (this.#phase === "asks" && said.wish?.kind === "wants") {
       if (stop === undefined) return this.#go(false); // older controllers allow every shutdown
       this.#verdict = stop;
@@ -172,7 +172,7 @@ export class ShutdownRequest {
    * no approval yet keeps waiting for a controller.
    */
   orphaned(): void {
-    if (this.#phase === "asks" && !this.#together) this.#verdict = NO_ANSWER;
+    if (this.#phase === "asks" && !this.#together) this.#verdict = NO_RESPONSE;
     else this.safe();
   }
 

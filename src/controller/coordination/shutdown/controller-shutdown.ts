@@ -23,7 +23,7 @@ export interface LeavingQuorum {
 const SOON_MS = 50;
 /** The resend interval. The active controller forgets a shutdown request unless it is repeated. */
 const LATER_MS = 500;
-const ANSWER_MS = 1_000;
+const RESPONSE_TIMEOUT_MS = 1_000;
 /** How long to wait for a new active controller to be elected. */
 const LEADERLESS_MS = 1_500;
 
@@ -104,6 +104,6 @@ export class ControllerShutdown {
       });
       this.#call = { to: leader, stream };
     }
-    return this.#call.stream.ask(request, ANSWER_MS);
+    return this.#call.stream.ask(request, RESPONSE_TIMEOUT_MS);
   }
 }

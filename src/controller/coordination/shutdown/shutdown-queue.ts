@@ -102,7 +102,7 @@ export class ShutdownQueue {
     if (known.kind === "asks") known.sinceMs = nowMs;
     if (beat.stopping) known.kind = "leaves";
     else if (known.kind !== "leaves") known.kind = beat.wish?.kind ?? "wants";
-    return beat.wish === undefined ? null : this.#answer(id, known, nowMs);
+    return beat.wish === undefined ? null : this.#decide(id, known, nowMs);
   }
 
   /** Handles a shutdown request from a controller-only node, which follows the same rules but has no registration. */
@@ -117,7 +117,7 @@ export class ShutdownQueue {
     };
   }
 
-  #answer(id: NodeId, known: Known, nowMs: number): StopVerdict {
+  #decide(id: NodeId, known: Known, nowMs: number): StopVerdict {
     if (known.kind === "leaves") return { ...known.verdict, may: true, waits: [], harms: [] };
     const asking = {
       id,

@@ -131,18 +131,18 @@ export function onVote(raft: Raft, from: MemberKey, request: MessageOf<"vote">, 
   out.promise(from, { kind: "vote-answer", term: raft.term, granted: true, renewalMs: renewalLeftMs(raft, out.nowMs) });
 }
 
-export function onPreVoteAnswer(raft: Raft, from: MemberKey, answer: MessageOf<"pre-vote-answer">, out: Out): void {
-  if (raft.role.name !== "prospective" || !answer.granted || answer.term !== raft.term + 1) return;
+export function onPreVoteResponse(raft: Raft, from: MemberKey, response: MessageOf<"pre-vote-answer">, out: Out): void {
+  if (raft.role.name !== "prospective" || !response.granted || response.term !== raft.term + 1) return;
   raft.role.granted.add(from);
   const { granted } = raft.role;
   if (isQuorum(raft.log.members, (key) => granted.has(key))) becomeCandidate(raft, false, out);
 }
 
-export function onVoteAnswer(raft: Raft, from: MemberKey, answer: MessageOf<"vote-answer">, out: Out): void {
+export function onVoteResponse(raft: Raft, from: MemberKey, response: MessageOf<"vote-answer">, out: Out): void {
   const votes = votesOf(raft);
-  if (votes === undefined || !answer.granted) return;
+  if (votes === undefined || !response.granted) return;
   raft.role = { name: "candidate", granted: votes.add(from) };
-  learnRenewal(raft, answer.renewalMs, out.nowMs);
+  learnRenewal(raft, response.renewalMs, out.nowMs);
   countVotes(raft, out);
 }
 

@@ -48,12 +48,12 @@ export function onAppend(raft: Raft, from: MemberKey, append: MessageOf<"append"
   const agreed = Math.max(end, Math.min(raft.commit, log.last.index));
   if (append.commit <= agreed) raft.caughtUpMs = out.nowMs;
   if (raft.repair !== null) learnRepair(raft, append, agreed, out);
-  const answer = (match: Index) =>
+  const reply = (match: Index) =>
     ({ kind: "append-answer", term: raft.term, ok: true, previous: end, match, hint: ORIGIN, round }) as const;
   const durable = raft.writing.durable;
   // Heartbeats are acknowledged immediately with the durable index, so that a slow disk does not look like a failure.
-  if (agreed <= durable || append.entries.length === 0) out.send(from, answer(Math.min(agreed, durable)));
-  if (agreed > durable) out.promise(from, answer(agreed));
+  if (agreed <= durable || append.entries.length === 0) out.send(from, reply(Math.min(agreed, durable)));
+  if (agreed > durable) out.promise(from, reply(agreed));
 }
 
 /** The last point where a log that contains `previous` may agree with this one. */
@@ -89,10 +89,10 @@ export function endRepair(raft: Raft, out: Out): void {
 export function onSnapshot(raft: Raft, from: MemberKey, message: MessageOf<"snapshot">, out: Out): void {
   onLeaderMessage(raft, from, out);
   const { point, total, position, chunk, round } = message;
-  const answer = (next: number, done: boolean) =>
+  const reply = (next: number, done: boolean) =>
     out.send(from, { kind: "snapshot-answer", term: raft.term, index: point.index, next, done, round });
   // The log already has all entries of the snapshot. If they are not durable yet, a later append response reports them.
-  if (point.index <= Math.min(raft.commit, raft.writing.durable)) return answer(total, true);
+  if (point.index <= Math.min(raft.commit, raft.writing.durable)) return reply(total, true);
   if (point.index <= raft.commit) return;
 
   const known = raft.incoming;
@@ -105,7 +105,7 @@ export function onSnapshot(raft: Raft, from: MemberKey, message: MessageOf<"snap
   ) {
     // The previous snapshot is still being verified, and only one is installed at a time.
     if (known !== null && known.bytes === known.total) return;
-    if (position !== 0) return answer(0, false);
+    if (position !== 0) return reply(0, false);
     raft.incoming = { index: point.index, term: point.term, from, total, bytes: 0, round };
   }
   const incoming = raft.incoming;
@@ -114,10 +114,10 @@ export function onSnapshot(raft: Raft, from: MemberKey, message: MessageOf<"snap
   // The snapshot is complete and is being verified.
   if (incoming.bytes === total) return;
   if (position !== incoming.bytes || position + chunk.length > total || chunk.length === 0)
-    return answer(incoming.bytes, false);
+    return reply(incoming.bytes, false);
   incoming.bytes += chunk.length;
   out.push({ do: "store-chunk", point, position, chunk });
-  if (incoming.bytes < total) return answer(incoming.bytes, false);
+  if (incoming.bytes < total) return reply(incoming.bytes, false);
   out.push({ do: "install", point, total });
 }
 

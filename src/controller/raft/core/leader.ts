@@ -95,15 +95,15 @@ export function onLeaderTick(raft: Raft, role: LeaderRole, out: Out): void {
   announce(raft, role, out);
 }
 
-export function onAppendAnswer(raft: Raft, from: MemberKey, answer: MessageOf<"append-answer">, out: Out): void {
+export function onAppendResponse(raft: Raft, from: MemberKey, response: MessageOf<"append-answer">, out: Out): void {
   const { role } = raft;
   if (role.name !== "leader") return;
   const progress = role.progress.get(from);
   if (progress === undefined || progress.state === "lost") return; // a response on an older connection
   progress.heardMs = out.nowMs;
-  progress.round = Math.max(progress.round, answer.round);
-  if (answer.ok) onAppendAccepted(raft, role, from, progress, answer, out);
-  else onAppendRejected(raft, progress, answer);
+  progress.round = Math.max(progress.round, response.round);
+  if (response.ok) onAppendAccepted(raft, role, from, progress, response, out);
+  else onAppendRejected(raft, progress, response);
   if (raft.role !== role) return;
   confirmReads(raft, out);
   replicate(raft, role, from, out);
@@ -114,15 +114,15 @@ function onAppendAccepted(
   role: LeaderRole,
   from: MemberKey,
   progress: Progress,
-  answer: MessageOf<"append-answer">,
+  response: MessageOf<"append-answer">,
   out: Out,
 ): void {
   // The response refers to another leader's log.
-  if (Math.max(answer.match, answer.previous) > raft.log.last.index) return;
-  arrived(progress, answer.match);
-  if (progress.state === "probe" && answer.previous >= progress.next - 1) {
+  if (Math.max(response.match, response.previous) > raft.log.last.index) return;
+  arrived(progress, response.match);
+  if (progress.state === "probe" && response.previous >= progress.next - 1) {
     progress.state = "stream";
-    progress.next = Math.max(progress.match, answer.previous) + 1;
+    progress.next = Math.max(progress.match, response.previous) + 1;
     // Heartbeats could not advance the follower's commit index during the probe.
     announceCommitSoon(role, out);
   }
@@ -136,41 +136,47 @@ function onAppendAccepted(
   if (raft.role === role) finishTransfer(raft, role, from, out);
 }
 
-function onAppendRejected(raft: Raft, progress: Progress, answer: MessageOf<"append-answer">): void {
+function onAppendRejected(raft: Raft, progress: Progress, response: MessageOf<"append-answer">): void {
   // The rejection is stale.
-  if (answer.previous <= progress.match || progress.state === "snapshot") return;
+  if (response.previous <= progress.match || progress.state === "snapshot") return;
   // The rejection belongs to an earlier probe.
-  if (progress.state === "probe" && answer.previous !== progress.next - 1) return;
+  if (progress.state === "probe" && response.previous !== progress.next - 1) return;
   probe(progress);
-  progress.reported = Math.min(progress.reported, answer.hint.index);
-  const agreed = raft.log.lastWithin(Math.min(answer.hint.index, answer.previous - 1), answer.hint.term);
+  progress.reported = Math.min(progress.reported, response.hint.index);
+  const agreed = raft.log.lastWithin(Math.min(response.hint.index, response.previous - 1), response.hint.term);
   // If the search stopped at the base, that entry may differ too. Then continue before it, which leads to a snapshot.
-  const known = (raft.log.termAt(agreed) ?? Infinity) <= answer.hint.term && answer.hint.index >= raft.log.base.index;
+  const known =
+    (raft.log.termAt(agreed) ?? Infinity) <= response.hint.term && response.hint.index >= raft.log.base.index;
   progress.next = Math.max(
     progress.match + 1,
-    known ? agreed + 1 : Math.min(raft.log.base.index, answer.hint.index + 1),
+    known ? agreed + 1 : Math.min(raft.log.base.index, response.hint.index + 1),
   );
 }
 
-export function onSnapshotAnswer(raft: Raft, from: MemberKey, answer: MessageOf<"snapshot-answer">, out: Out): void {
+export function onSnapshotResponse(
+  raft: Raft,
+  from: MemberKey,
+  response: MessageOf<"snapshot-answer">,
+  out: Out,
+): void {
   const { role } = raft;
   if (role.name !== "leader") return;
   const progress = role.progress.get(from);
   if (progress === undefined || progress.state === "lost") return;
   progress.heardMs = out.nowMs;
-  progress.round = Math.max(progress.round, answer.round);
+  progress.round = Math.max(progress.round, response.round);
   confirmReads(raft, out);
   const sending = progress.snapshot;
-  if (progress.state !== "snapshot" || sending === null || sending.of.index !== answer.index) return;
-  if (answer.done) {
+  if (progress.state !== "snapshot" || sending === null || sending.of.index !== response.index) return;
+  if (response.done) {
     progress.snapshot = null;
     probe(progress);
-    arrived(progress, answer.index);
+    arrived(progress, response.index);
     progress.next = progress.match + 1;
     tryCommit(raft, out);
     if (raft.role === role) replicate(raft, role, from, out);
-  } else if (answer.next !== sending.position && answer.next < sending.of.bytes)
-    sendChunk(raft, role, from, progress, answer.next, out);
+  } else if (response.next !== sending.position && response.next < sending.of.bytes)
+    sendChunk(raft, role, from, progress, response.next, out);
 }
 
 /** Commits the entries that a quorum has on disk, but only if the last of them belongs to the current term. */

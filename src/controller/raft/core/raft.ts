@@ -14,10 +14,10 @@ import {
   countVotes,
   onLeaderGone,
   onPreVote,
-  onPreVoteAnswer,
+  onPreVoteResponse,
   onTimeoutNow,
   onVote,
-  onVoteAnswer,
+  onVoteResponse,
   onVoterConnected,
   onVoteSaved,
   settleTerm,
@@ -25,11 +25,11 @@ import {
 } from "./election.js";
 import { endRepair, onAppend, onInstalled, onInstallFailed, onSnapshot } from "./follower.js";
 import {
-  onAppendAnswer,
+  onAppendResponse,
   onLeaderTick,
   onPeerConnected,
   onPeerLost,
-  onSnapshotAnswer,
+  onSnapshotResponse,
   onTransfer,
   propose,
   tryCommit,
@@ -133,17 +133,17 @@ function onMessage(raft: Raft, from: MemberKey, message: Message, out: Out): voi
   if (!settleTerm(raft, from, message, out)) return;
   switch (message.kind) {
     case "pre-vote-answer":
-      return onPreVoteAnswer(raft, from, message, out);
+      return onPreVoteResponse(raft, from, message, out);
     case "vote-answer":
-      return onVoteAnswer(raft, from, message, out);
+      return onVoteResponse(raft, from, message, out);
     case "append":
       return onAppend(raft, from, message, out);
     case "append-answer":
-      return onAppendAnswer(raft, from, message, out);
+      return onAppendResponse(raft, from, message, out);
     case "snapshot":
       return onSnapshot(raft, from, message, out);
     case "snapshot-answer":
-      return onSnapshotAnswer(raft, from, message, out);
+      return onSnapshotResponse(raft, from, message, out);
     case "timeout-now":
       return onTimeoutNow(raft, from, out);
     default:

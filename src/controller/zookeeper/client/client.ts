@@ -28,10 +28,10 @@ import type { Reply } from "./request-queue.js";
 import { Session, type ZkState, type ZooKeeperConfig } from "./session.js";
 
 /** After `connection-loss`, a write may have been executed. `zxid` is the server's last applied transaction. */
-export type Answer<T> =
+export type ZkResult<T> =
   { readonly ok: true; readonly value: T; readonly zxid: bigint } | { readonly ok: false; readonly error: ZkError };
 
-export type MultiAnswer =
+export type ZkMultiResult =
   | { readonly ok: true; readonly value: readonly ChangeResult[]; readonly zxid: bigint }
   /** `at` is the index of the failed operation, or -1 if the whole request failed. */
   | { readonly ok: false; readonly error: ZkError; readonly at: number };
@@ -91,7 +91,7 @@ class ZooKeeperClient {
    * least `negotiatedMs` after that.
    */
   get lastContactMs(): number {
-    return this.#session.answeredMs;
+    return this.#session.lastContactMs;
   }
 
   /** A message that explains why the client is disconnected, or null while it is connected. */
@@ -108,15 +108,15 @@ class ZooKeeperClient {
     return this.#session.counters;
   }
 
-  get(path: string): Promise<Answer<{ readonly data: Uint8Array; readonly stat: Stat }>> {
+  get(path: string): Promise<ZkResult<{ readonly data: Uint8Array; readonly stat: Stat }>> {
     return this.#read(OPCODES.getData, path, (from) => ({ data: from.buffer() ?? NO_DATA, stat: readStat(from) }));
   }
 
-  exists(path: string): Promise<Answer<Stat | null>> {
+  exists(path: string): Promise<ZkResult<Stat | null>> {
     return this.#read<Stat | null>(OPCODES.exists, path, readStat, { "no-node": null });
   }
 
-  children(path: string): Promise<Answer<{ readonly names: readonly string[]; readonly stat: Stat }>> {
+  children(path: string): Promise<ZkResult<{ readonly names: readonly string[]; readonly stat: Stat }>> {
     return this.#read(OPCODES.getChildren2, path, (from) => ({
       names: from.list(() => from.text()),
       stat: readStat(from),
@@ -128,23 +128,23 @@ class ZooKeeperClient {
     path: string,
     data: Uint8Array,
     { ephemeral = false, sequential = false } = {},
-  ): Promise<Answer<{ readonly path: string; readonly stat: Stat }>> {
+  ): Promise<ZkResult<{ readonly path: string; readonly stat: Stat }>> {
     return this.#change(OPCODES.create2, { kind: "create", path, data, ephemeral, sequential }, (from) => ({
       path: withoutChroot(this.#chroot, from.text()),
       stat: readStat(from),
     }));
   }
 
-  set(path: string, data: Uint8Array, version = ANY_VERSION): Promise<Answer<Stat>> {
+  set(path: string, data: Uint8Array, version = ANY_VERSION): Promise<ZkResult<Stat>> {
     return this.#change(OPCODES.setData, { kind: "setData", path, data, version }, readStat);
   }
 
-  delete(path: string, version = ANY_VERSION): Promise<Answer<null>> {
+  delete(path: string, version = ANY_VERSION): Promise<ZkResult<null>> {
     return this.#change(OPCODES.delete, { kind: "delete", path, version }, nothing);
   }
 
   /** Executes all operations, or none. */
-  multi(changes: readonly Change[]): Promise<MultiAnswer> {
+  multi(changes: readonly Change[]): Promise<ZkMultiResult> {
     const invalid = changes.findIndex(isInvalid);
     if (invalid >= 0) return Promise.resolve({ ok: false, error: "bad-arguments", at: invalid });
     const write = (out: JuteWriter): void =>
@@ -153,16 +153,20 @@ class ZooKeeperClient {
         changes.map((change) => this.#withChroot(change)),
       );
     this.#session.counters.writes++;
-    return this.#session.ask<MultiAnswer>(OPCODES.multi, write, (reply) => {
-      const answer = parseReply(reply, readMultiOutcome);
-      if (!answer.ok) return { ...answer, at: -1 };
-      if (!answer.value.ok) return multiError(answer.value.errors);
-      return { ok: true, value: answer.value.results.map((result) => this.#withoutChroot(result)), zxid: answer.zxid };
+    return this.#session.ask<ZkMultiResult>(OPCODES.multi, write, (reply) => {
+      const response = parseReply(reply, readMultiOutcome);
+      if (!response.ok) return { ...response, at: -1 };
+      if (!response.value.ok) return multiError(response.value.errors);
+      return {
+        ok: true,
+        value: response.value.results.map((result) => this.#withoutChroot(result)),
+        zxid: response.zxid,
+      };
     });
   }
 
   /** Later reads are at least as new as the leader's state at the time of this call. */
-  sync(path: string): Promise<Answer<null>> {
+  sync(path: string): Promise<ZkResult<null>> {
     return this.#ask(OPCODES.sync, path, (out, fullPath) => out.text(fullPath), nothing);
   }
 
@@ -172,7 +176,7 @@ class ZooKeeperClient {
    * reply that reflects its change, and follows older replies. A server older than 3.6 responds with `unimplemented`,
    * and then closes the connection.
    */
-  watch(path: string, mode: WatchMode): Promise<Answer<null>> {
+  watch(path: string, mode: WatchMode): Promise<ZkResult<null>> {
     const write = (out: JuteWriter, fullPath: string) => out.text(fullPath).int(WATCH_MODES.indexOf(mode));
     return this.#ask(OPCODES.addWatch, path, write, () => {
       this.#session.watches.add(withChroot(this.#chroot, path), mode);
@@ -206,12 +210,12 @@ class ZooKeeperClient {
     path: string,
     read: (from: JuteReader) => T,
     errorResults?: ErrorResults<T>,
-  ): Promise<Answer<T>> {
+  ): Promise<ZkResult<T>> {
     // The request sets no one-shot watch.
     return this.#ask(opcode, path, (out, fullPath) => out.text(fullPath).bool(false), read, errorResults);
   }
 
-  #change<T>(opcode: number, change: Change, read: (from: JuteReader) => T): Promise<Answer<T>> {
+  #change<T>(opcode: number, change: Change, read: (from: JuteReader) => T): Promise<ZkResult<T>> {
     if (isInvalid(change)) return Promise.resolve({ ok: false, error: "bad-arguments" });
     this.#session.counters.writes++;
     const write = (out: JuteWriter): void => writeChange(out, this.#withChroot(change));
@@ -224,7 +228,7 @@ class ZooKeeperClient {
     write: (out: JuteWriter, fullPath: string) => void,
     read: (from: JuteReader) => T,
     errorResults: ErrorResults<T> = {},
-  ): Promise<Answer<T>> {
+  ): Promise<ZkResult<T>> {
     if (pathError(path) !== null) return Promise.resolve({ ok: false, error: "bad-arguments" });
     const fullPath = withChroot(this.#chroot, path);
     return this.#session.ask(
@@ -255,7 +259,7 @@ function withoutChroot(chroot: string, path: string): string {
 /** Errors that are regular results of an operation. */
 type ErrorResults<T> = { readonly [error in ZkError]?: T };
 
-function parseReply<T>(reply: Reply, read: (from: JuteReader) => T, errorResults: ErrorResults<T> = {}): Answer<T> {
+function parseReply<T>(reply: Reply, read: (from: JuteReader) => T, errorResults: ErrorResults<T> = {}): ZkResult<T> {
   const { zxid } = reply;
   if (!reply.ok) {
     const value = errorResults[reply.error];
@@ -276,7 +280,7 @@ function isInvalid(change: Change): boolean {
 }
 
 /** The operations before the failed one have no error, those after it `runtime-inconsistency`. */
-function multiError(errors: readonly (ZkError | null)[]): MultiAnswer {
+function multiError(errors: readonly (ZkError | null)[]): ZkMultiResult {
   const at = errors.findIndex((error) => error !== null && error !== "runtime-inconsistency");
   return { ok: false, error: errors[at] ?? "system-error", at };
 }
@@ -285,16 +289,16 @@ function multiError(errors: readonly (ZkError | null)[]): MultiAnswer {
  * Creates the missing nodes of the chroot, in a separate session: nothing can be created below a chroot that does not
  * exist. Kafka's brokers do so at startup.
  */
-export async function createChroot(world: World, config: ZooKeeperConfig): Promise<Answer<null>> {
+export async function createChroot(world: World, config: ZooKeeperConfig): Promise<ZkResult<null>> {
   const names = config.chroot.split("/").slice(1);
   if (names.length === 0) return { ok: true, value: null, zxid: 0n };
   const root = connectZooKeeper(world, { ...config, chroot: "" });
   let zxid = 0n;
   try {
     for (let depth = 1; depth <= names.length; depth++) {
-      const answer = await root.create(`/${names.slice(0, depth).join("/")}`, new Uint8Array(0));
-      if (answer.ok) zxid = answer.zxid;
-      else if (answer.error !== "node-exists") return answer;
+      const response = await root.create(`/${names.slice(0, depth).join("/")}`, new Uint8Array(0));
+      if (response.ok) zxid = response.zxid;
+      else if (response.error !== "node-exists") return response;
     }
     return { ok: true, value: null, zxid };
   } finally {

@@ -46,7 +46,7 @@ export interface ConnectionUser {
   onReply(header: ReplyHeader, body: JuteReader): void;
   onEvent(event: WatchEvent): void;
   /** Called when the server responds to a request that was sent at `sentMs`. */
-  onAnswered(sentMs: number): void;
+  onResponse(sentMs: number): void;
   /** The final callback. `why` is a human-readable reason. */
   onEnd(why: string): void;
 }
@@ -74,7 +74,7 @@ export class ServerConnection {
   #sentMs = 0;
   #receivedMs = 0;
   /** When the first request since the last received data was sent, or null if no response is expected. */
-  #unansweredSinceMs: number | null = null;
+  #pendingSinceMs: number | null = null;
   #timeout: Timer;
   #nextPing: Timer | null = null;
 
@@ -97,7 +97,7 @@ export class ServerConnection {
 
   send(frame: Uint8Array): void {
     this.#sentMs = this.#world.clock.nowMs();
-    this.#unansweredSinceMs ??= this.#sentMs;
+    this.#pendingSinceMs ??= this.#sentMs;
     this.#options.counters.sentBytes += frame.length;
     this.#connection?.write([frame]);
   }
@@ -131,7 +131,7 @@ export class ServerConnection {
   #received(chunk: Uint8Array): void {
     if (this.#ended) return;
     this.#receivedMs = this.#world.clock.nowMs();
-    this.#unansweredSinceMs = null;
+    this.#pendingSinceMs = null;
     this.#options.counters.receivedBytes += chunk.length;
     try {
       for (const frame of this.#splitter.push(chunk)) this.#inbox.push(frame);
@@ -162,7 +162,7 @@ export class ServerConnection {
         if (isEvent && hasReplied && how === "in order") return this.#world.clock.soon(() => this.#deliver(how));
         this.#inbox.shift();
         if (isEvent) this.#deliverEvent(from);
-        else if (header.xid === XIDS.ping) this.#user.onAnswered(this.#pings.shift() ?? 0);
+        else if (header.xid === XIDS.ping) this.#user.onResponse(this.#pings.shift() ?? 0);
         else {
           hasReplied = true;
           this.#user.onReply(header, from);
@@ -182,7 +182,7 @@ export class ServerConnection {
   #onHandshake(response: ConnectResponse): void {
     this.#isHandshakeDone = true;
     this.#timeout.cancel();
-    this.#user.onAnswered(this.#sentMs);
+    this.#user.onResponse(this.#sentMs);
     this.#user.onSession(response);
     if (this.#ended) return;
     this.#watchSilence((response.timeoutMs * 2) / 3);
@@ -196,7 +196,7 @@ export class ServerConnection {
    */
   #watchSilence(silenceMaxMs: number): void {
     const leftMs = (): number =>
-      Math.max(this.#receivedMs + silenceMaxMs, (this.#unansweredSinceMs ?? 0) + silenceMaxMs / 2) -
+      Math.max(this.#receivedMs + silenceMaxMs, (this.#pendingSinceMs ?? 0) + silenceMaxMs / 2) -
       this.#world.clock.nowMs();
     this.#timeout = this.#world.clock.after(leftMs(), () =>
       this.#world.clock.soon(() => {

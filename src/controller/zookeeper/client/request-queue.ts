@@ -19,7 +19,7 @@ export interface Request {
   readonly xid: number;
   readonly frame: Uint8Array;
   /** Called exactly once, with the reply or an error. */
-  readonly answer: (reply: Reply) => void;
+  readonly onReply: (reply: Reply) => void;
 }
 
 /** Enough for a controller that writes the state of 50,000 partitions, 300 bytes each. */
@@ -61,7 +61,7 @@ export class RequestQueue {
   }
 
   /** Removes and returns the oldest in-flight request, or returns null if its xid does not match. */
-  answered(xid: number): Request | null {
+  complete(xid: number): Request | null {
     const request = this.#requests[this.#first] ?? null;
     return this.inFlight > 0 && request?.xid === xid ? this.#take() : null;
   }

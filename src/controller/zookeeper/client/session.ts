@@ -54,7 +54,7 @@ export class Session {
   id = 0n;
   negotiatedMs = 0;
   /** The send time of the latest acknowledged request. */
-  answeredMs = -Infinity;
+  lastContactMs = -Infinity;
   onState: (state: ZkState) => void = () => undefined;
   onEvent: (event: WatchEvent) => void = () => undefined;
   readonly #world: World;
@@ -103,9 +103,9 @@ export class Session {
   ask<T>(opcode: number, write: (out: JuteWriter) => void, parse: (reply: Reply) => T): Promise<T> {
     const error = this.#isClosing || this.isOver ? "session-expired" : null;
     return new Promise((resolve) => {
-      const answer = (reply: Reply): void => resolve(parse(reply));
-      if (error !== null) answer({ ok: false, zxid: 0n, error });
-      else this.#enqueue(opcode, write, answer);
+      const onReply = (reply: Reply): void => resolve(parse(reply));
+      if (error !== null) onReply({ ok: false, zxid: 0n, error });
+      else this.#enqueue(opcode, write, onReply);
     });
   }
 
@@ -128,7 +128,7 @@ export class Session {
     this.#connection?.drop();
     this.#connection = null;
     this.#setState(state);
-    for (const request of this.#queue.clear()) request.answer({ ok: false, zxid: 0n, error: "session-expired" });
+    for (const request of this.#queue.clear()) request.onReply({ ok: false, zxid: 0n, error: "session-expired" });
   }
 
   #connect(): void {
@@ -149,7 +149,7 @@ export class Session {
           this.counters.events++;
           this.onEvent(event);
         },
-        onAnswered: (sentMs) => (this.answeredMs = Math.max(this.answeredMs, sentMs)),
+        onResponse: (sentMs) => (this.lastContactMs = Math.max(this.lastContactMs, sentMs)),
         onEnd: (why) => this.#onLost(server, why),
       },
     );
@@ -192,10 +192,10 @@ export class Session {
     this.#reminder.begin();
     const lost = this.#queue.clear();
     this.#setState("connecting");
-    for (const request of lost) request.answer({ ok: false, zxid: 0n, error: "connection-loss" });
+    for (const request of lost) request.onReply({ ok: false, zxid: 0n, error: "connection-loss" });
   }
 
-  #enqueue(opcode: number, write: (out: JuteWriter) => void, answer: (reply: Reply) => void): void {
+  #enqueue(opcode: number, write: (out: JuteWriter) => void, onReply: (reply: Reply) => void): void {
     const xid = this.#lastXid === XID_MAX ? 1 : this.#lastXid + 1;
     const out = new JuteWriter().int(xid).int(opcode);
     write(out);
@@ -206,12 +206,12 @@ export class Session {
         { opcode, bytes, maxBytes: FRAME_OUT_MAX_BYTES },
         "request exceeds jute.maxbuffer of ZooKeeper",
       );
-      return answer({ ok: false, zxid: 0n, error: "bad-arguments" });
+      return onReply({ ok: false, zxid: 0n, error: "bad-arguments" });
     }
-    if (!this.#queue.hasRoomFor(frame.length)) return answer({ ok: false, zxid: 0n, error: "throttled" });
+    if (!this.#queue.hasRoomFor(frame.length)) return onReply({ ok: false, zxid: 0n, error: "throttled" });
     this.#lastXid = xid;
     this.counters.requests++;
-    this.#queue.add({ xid, frame, answer, sentMs: -Infinity });
+    this.#queue.add({ xid, frame, onReply, sentMs: -Infinity });
     this.#send();
   }
 
@@ -230,10 +230,10 @@ export class Session {
       if (error !== null) this.#connection?.end(`the server rejected the watches: ${error}`);
       return;
     }
-    const request = this.#queue.answered(xid);
+    const request = this.#queue.complete(xid);
     if (request === null) return this.#connection?.end("the server's responses are out of order");
-    this.answeredMs = Math.max(this.answeredMs, request.sentMs);
-    request.answer(error === null ? { ok: true, zxid, body } : { ok: false, zxid, error });
+    this.lastContactMs = Math.max(this.lastContactMs, request.sentMs);
+    request.onReply(error === null ? { ok: true, zxid, body } : { ok: false, zxid, error });
     this.#send();
   }
 

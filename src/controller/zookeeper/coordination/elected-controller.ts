@@ -46,7 +46,7 @@ const HOST: SessionHost = {
   mayRenew: () => true, // leases do not depend on heartbeats
   notActive: () => NOT_ACTIVE,
   voters: () => [],
-  answerOnQuorum: () => NOT_ACTIVE,
+  handleQuorumRequest: () => NOT_ACTIVE,
   onAlive: () => undefined,
   onEnd: () => undefined,
 };

@@ -10,7 +10,7 @@ import type { PartitionState, ReassignedRow } from "../../metadata/partition-col
 import { fromOlder, type MetadataRecord } from "../../metadata/records.js";
 import { replay } from "../../metadata/replay.js";
 import type { Clock } from "../../../platform/world/clock.js";
-import type { Answer, ZooKeeper } from "../client/client.js";
+import type { ZkResult, ZooKeeper } from "../client/client.js";
 import type { Change, Stat, ZkError } from "../wire/messages.js";
 import * as paths from "./paths.js";
 import { create, remove } from "./transactions.js";
@@ -203,8 +203,8 @@ class Loading {
   /** Writes repairs in batches that fit into a transaction. Repairs can safely be interrupted at any point. */
   async #write(changes: readonly Change[]): Promise<void> {
     for (let at = 0; at < changes.length; at += 500) {
-      const answer = await this.client.multi(fenced(this.fence, changes.slice(at, at + 500)));
-      if (!answer.ok) throw new LoadFault(answer.error);
+      const response = await this.client.multi(fenced(this.fence, changes.slice(at, at + 500)));
+      if (!response.ok) throw new LoadFault(response.error);
     }
   }
 
@@ -221,10 +221,10 @@ class Loading {
   }
 
   async #get(path: string): Promise<Node | null> {
-    const answer = await asked(() => this.client.get(path));
-    if (answer.ok) return answer.value;
-    if (answer.error === "no-node") return null;
-    throw new LoadFault(answer.error);
+    const response = await asked(() => this.client.get(path));
+    if (response.ok) return response.value;
+    if (response.error === "no-node") return null;
+    throw new LoadFault(response.error);
   }
 
   /** Reads the znodes, and returns null for each one that does not exist. */
@@ -238,10 +238,10 @@ class Loading {
 }
 
 /** Retries a read after a connection loss, which is safe because no other broker writes these znodes. */
-async function asked<T>(read: () => Promise<Answer<T>>): Promise<Answer<T>> {
+async function asked<T>(read: () => Promise<ZkResult<T>>): Promise<ZkResult<T>> {
   for (;;) {
-    const answer = await read();
-    if (answer.ok || answer.error !== "connection-loss") return answer;
+    const response = await read();
+    if (response.ok || response.error !== "connection-loss") return response;
   }
 }
 

@@ -30,8 +30,8 @@ export async function prepareNodes(
     if (!root.ok) return unavailableMessage(root.error);
     if (root.value === null) await createChroot(world, zookeeper);
   }
-  for (const answer of await Promise.all(PARENT_ZNODES.map((path) => client.create(path, new Uint8Array(0)))))
-    if (!answer.ok && answer.error !== "node-exists") return unavailableMessage(answer.error);
+  for (const response of await Promise.all(PARENT_ZNODES.map((path) => client.create(path, new Uint8Array(0)))))
+    if (!response.ok && response.error !== "node-exists") return unavailableMessage(response.error);
   for (const path of [CONTROLLER, brokerPath(nodeId)]) {
     const watched = await client.watch(path, "persistent");
     if (!watched.ok) return watched.error === "unimplemented" ? TOO_OLD : unavailableMessage(watched.error);

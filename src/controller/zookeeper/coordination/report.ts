@@ -5,7 +5,7 @@ import { addressText } from "../../../platform/world/address.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import type { Remote } from "../../../platform/world/network.js";
 import { within } from "../../../platform/world/within.js";
-import type { Answer, ZooKeeper } from "../client/client.js";
+import type { ZkResult, ZooKeeper } from "../client/client.js";
 import { brokerIn, epochIn } from "./election.js";
 import { BROKERS, CONTROLLER, CONTROLLER_EPOCH } from "./paths.js";
 import { ZnodeError } from "./znodes.js";
@@ -29,9 +29,9 @@ export function halvesOf(zxid: bigint): NonNullable<ZooKeeperServer["zxid"]> {
 export async function readZnodes(clock: Clock, client: ZooKeeper): Promise<Znodes | null> {
   if (client.state !== "connected") return null;
   const reads = Promise.all([client.get(CONTROLLER), client.get(CONTROLLER_EPOCH), client.children(BROKERS)]);
-  const answers = await within(clock, REPORT_MS, reads, null);
-  if (answers === null || answers.some((one) => !one.ok && one.error !== "no-node")) return null;
-  const [controller, epoch, brokers] = answers;
+  const responses = await within(clock, REPORT_MS, reads, null);
+  if (responses === null || responses.some((one) => !one.ok && one.error !== "no-node")) return null;
+  const [controller, epoch, brokers] = responses;
   return znodesOf(
     { controller: valueOf(controller)?.data, epoch: valueOf(epoch)?.data },
     valueOf(brokers)?.names ?? [],
@@ -57,6 +57,6 @@ export function znodesOf(
   }
 }
 
-function valueOf<T>(answer: Answer<T>): T | undefined {
-  return answer.ok ? answer.value : undefined;
+function valueOf<T>(response: ZkResult<T>): T | undefined {
+  return response.ok ? response.value : undefined;
 }

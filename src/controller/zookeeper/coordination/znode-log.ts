@@ -12,7 +12,7 @@ import { ClusterImage } from "../../metadata/cluster-image.js";
 import { Publisher } from "../../metadata/publisher.js";
 import { encodeBatch, type MetadataRecord } from "../../metadata/records.js";
 import { replay } from "../../metadata/replay.js";
-import type { MultiAnswer, ZooKeeper } from "../client/client.js";
+import type { ZkMultiResult, ZooKeeper } from "../client/client.js";
 import type { Change } from "../wire/messages.js";
 import { CONTROLLER_EPOCH } from "./paths.js";
 import { transactionsOf } from "./transactions.js";
@@ -87,10 +87,10 @@ export class ZnodeLog implements DecisionLog {
     const after = replay(before, records, position, changes);
     this.newest = after;
     this.open.push({ position, records });
-    const answers = this.#write(before, after, changes);
+    const responses = this.#write(before, after, changes);
     // Apply commits in decision order, even if several responses arrive together.
     const committed = this.#tail.then(async () => {
-      if (!this.#isWritten(await answers)) return false;
+      if (!this.#isWritten(await responses)) return false;
       this.image = after;
       this.open.shift();
       this.publisher.applied(after, encodeBatch(records, before));
@@ -101,7 +101,7 @@ export class ZnodeLog implements DecisionLog {
     return (await committed) ? { ok: true, reply, position } : this.#failure(true);
   }
 
-  #write(before: ClusterImage, after: ClusterImage, changes: ChangeLog): Promise<readonly MultiAnswer[]> {
+  #write(before: ClusterImage, after: ClusterImage, changes: ChangeLog): Promise<readonly ZkMultiResult[]> {
     const writing = { controllerEpoch: this.fence.epoch, batched: this.batched };
     return Promise.all(
       transactionsOf(before, after, changes, writing).map((one) => {
@@ -112,9 +112,9 @@ export class ZnodeLog implements DecisionLog {
     );
   }
 
-  #isWritten(answers: readonly MultiAnswer[]): boolean {
+  #isWritten(responses: readonly ZkMultiResult[]): boolean {
     if (this.newest === null) return false;
-    const failure = answers.find((one) => !one.ok);
+    const failure = responses.find((one) => !one.ok);
     if (failure === undefined) return true;
     this.end();
     this.hooks.onLost(reasonOf(failure));
@@ -126,10 +126,10 @@ export class ZnodeLog implements DecisionLog {
   }
 }
 
-function reasonOf(answer: MultiAnswer): string {
-  if (answer.ok) return "";
-  if (answer.error === "bad-version" && answer.at === 0) return "another controller has been elected";
-  if (answer.error === "connection-loss") return "the ZooKeeper connection was lost before a write was acknowledged";
-  if (answer.error === "session-expired") return "the session with ZooKeeper has expired";
-  return `ZooKeeper rejected a write (${answer.error}): another program has modified the znodes`;
+function reasonOf(response: ZkMultiResult): string {
+  if (response.ok) return "";
+  if (response.error === "bad-version" && response.at === 0) return "another controller has been elected";
+  if (response.error === "connection-loss") return "the ZooKeeper connection was lost before a write was acknowledged";
+  if (response.error === "session-expired") return "the session with ZooKeeper has expired";
+  return `ZooKeeper rejected a write (${response.error}): another program has modified the znodes`;
 }

@@ -32,7 +32,7 @@ export interface ServerSide extends Readable<ClientConnection> {
   sync(done: () => void): void;
   touch(sessionId: bigint): void;
   /** Returns the response to a four-letter command, or null if the command is unknown. */
-  answerWord(word: string): string | null;
+  handleFourLetterWord(word: string): string | null;
   onEnd(connection: ClientConnection): void;
 }
 
@@ -142,7 +142,7 @@ export class ClientConnection {
     this.#first = bytes;
     if (bytes.length < WORD_BYTES) return null;
     this.#first = null;
-    const text = this.server.answerWord(asBuffer(bytes).toString("latin1", 0, WORD_BYTES));
+    const text = this.server.handleFourLetterWord(asBuffer(bytes).toString("latin1", 0, WORD_BYTES));
     if (text === null) return bytes;
     this.connection.write([Buffer.from(text)]);
     this.#finish();
@@ -229,13 +229,13 @@ export class ClientConnection {
     if (this.#isPaused && this.#session !== null) this.server.touch(this.#session.id);
     switch (outcome.kind) {
       case "changes":
-        this.#answer(pending, changeResponse(pending.opcode, outcome.outcome, outcome.opcodes));
+        this.#respond(pending, changeResponse(pending.opcode, outcome.outcome, outcome.opcodes));
         return this.#advance();
       case "refused":
-        this.#answer(pending, outcome.error);
+        this.#respond(pending, outcome.error);
         return this.#finish(); // the session has moved or expired, or the request was malformed
       case "closed":
-        this.#answer(pending, EMPTY);
+        this.#respond(pending, EMPTY);
         return this.#finish();
       default:
         unreachable(outcome);
@@ -269,7 +269,7 @@ export class ClientConnection {
   #read(pending: Pending): void {
     try {
       const from = new JuteReader(pending.body);
-      this.#answer(
+      this.#respond(
         pending,
         handleRead(pending.opcode, from, this.server, this, (event) => this.send(encodeEvent(event))),
       );
@@ -278,9 +278,9 @@ export class ClientConnection {
     }
   }
 
-  #answer({ xid, body }: Pending, answer: Response): void {
+  #respond({ xid, body }: Pending, response: Response): void {
     this.#pendingBytes -= HEADER_BYTES + body.length;
-    this.send(encodeResponse(xid, this.server.zxid, answer));
+    this.send(encodeResponse(xid, this.server.zxid, response));
   }
 
   /** @param frame an encoded response or event */

@@ -38,7 +38,7 @@ export interface ServerFacts {
 }
 
 /** Returns null for an unknown command, in which case the bytes are the start of a handshake. */
-export function answerWord(word: string, facts: () => ServerFacts): string | null {
+export function handleFourLetterWord(word: string, facts: () => ServerFacts): string | null {
   switch (word) {
     case "ruok":
       return "imok"; // even before the server accepts clients

@@ -17,7 +17,7 @@ import { encodeEvent } from "./responses.js";
 import { ClientConnection, type ServerSide } from "./connection.js";
 import { countedWorld, Counters } from "./counters.js";
 import type { DataTree } from "./data-tree.js";
-import { answerWord, type ServerCounters, type ServerFacts, type ServerMode } from "./four-letter-words.js";
+import { handleFourLetterWord, type ServerCounters, type ServerFacts, type ServerMode } from "./four-letter-words.js";
 import { ZooKeeperMachine } from "./machine.js";
 import { EnsembleMember } from "./ensemble-member.js";
 import type { ConnectionKey } from "./sessions.js";
@@ -120,7 +120,7 @@ export async function startZooKeeperServer(world: World, config: ZooKeeperServer
     submit: (request) => members.role?.submit(request),
     sync: (done) => members.role?.sync(done),
     touch: (sessionId) => members.role?.touch(sessionId),
-    answerWord: (word) => answerWord(word, facts),
+    handleFourLetterWord: (word) => handleFourLetterWord(word, facts),
     onEnd: (connection) => connections.delete(connection.key),
   };
   const quorum = await startQuorum(countedWorld(world, counters), config.quorum, machine);

@@ -7,7 +7,7 @@
  */
 import * as fs from "node:fs";
 import { withSystemLibrary } from "../system-library.js";
-import { answersAt } from "./lock.js";
+import { isListeningAt } from "./lock.js";
 
 const F_GETLK = 5;
 const [F_WRLCK, F_UNLCK] = [1, 2];
@@ -18,7 +18,7 @@ const FLOCK_WORDS = 16;
 export async function isLockedByOther(file: string): Promise<boolean | null> {
   const stats = fs.statSync(file, { bigint: true, throwIfNoEntry: false });
   if (stats === undefined) return false;
-  if (stats.isSocket()) return answersAt(file); // a Kontiki node's lock
+  if (stats.isSocket()) return isListeningAt(file); // a Kontiki node's lock
   if (process.platform !== "linux") return null;
   return askKernel(file) ?? (listsLock(readLocks(), stats) ? true : null);
 }

@@ -40,7 +40,7 @@ export async function lockFile(file: string): Promise<HeldLock | null> {
     const short = `/proc/self/fd/${directory}/${path.basename(file)}`;
     const second = await lockByPath(file, short).catch(async (error: unknown) => {
       if (NO_SOCKETS_HERE.has(errorCode(error))) return "unsupported" as const;
-      if (NO_ROOM.has(errorCode(error))) return (await answers(short)) ? null : ("unsupported" as const);
+      if (NO_ROOM.has(errorCode(error))) return (await isListening(short)) ? null : ("unsupported" as const);
       first.release();
       throw error;
     });
@@ -63,7 +63,7 @@ export async function lockFile(file: string): Promise<HeldLock | null> {
 async function lockByOpening(file: string, exclusive: number): Promise<HeldLock | null> {
   const { O_RDWR, O_CREAT } = fs.constants;
   const open = (path: string, flags: number) => fs.openSync(path, O_RDWR | O_CREAT | flags, 0o640);
-  const fd = await openExclusively(file, exclusive, { open, answers });
+  const fd = await openExclusively(file, exclusive, { open, isListening });
   return fd === null ? null : { release: () => fs.closeSync(fd) };
 }
 
@@ -88,7 +88,7 @@ async function lockByPath(file: string, short: string): Promise<HeldLock | null>
           },
         };
       }
-      if (await answers(short)) break;
+      if (await isListening(short)) break;
       await setAside(short);
     }
   } catch (error) {
@@ -120,7 +120,7 @@ async function setAside(short: string): Promise<void> {
     if (errorCode(error) === "ENOENT") return;
     throw error;
   }
-  if (await answers(aside)) link(aside, short); // a live holder has just created this socket, so restore it
+  if (await isListening(aside)) link(aside, short); // a live holder has just created this socket, so restore it
   fs.rmSync(aside, { force: true });
 }
 
@@ -135,18 +135,18 @@ function link(from: string, to: string): boolean {
 }
 
 /** Whether a process listens on this socket path, which may have any length. */
-export async function answersAt(file: string): Promise<boolean> {
-  if (process.platform !== "linux") return answers(file);
+export async function isListeningAt(file: string): Promise<boolean> {
+  if (process.platform !== "linux") return isListening(file);
   const directory = fs.openSync(path.dirname(file), "r");
   try {
-    return await answers(`/proc/self/fd/${directory}/${path.basename(file)}`);
+    return await isListening(`/proc/self/fd/${directory}/${path.basename(file)}`);
   } finally {
     fs.closeSync(directory);
   }
 }
 
 /** Only a refused connection means that the lock is free; a full backlog is a frozen holder. */
-function answers(address: string): Promise<boolean> {
+function isListening(address: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = net.connect({ path: address });
     socket.once("connect", () => {
@@ -190,7 +190,7 @@ export interface OpenLockSystem {
   /** Creates the file if it is missing. @throws if another holder has it open exclusively */
   open(file: string, exclusive: number): number;
   /** Whether a process listens at this socket. */
-  answers(file: string): Promise<boolean>;
+  isListening(file: string): Promise<boolean>;
 }
 
 /** @returns the open file, which is the lock; null if it is taken */
@@ -201,7 +201,7 @@ export async function openExclusively(file: string, flags: number, system: OpenL
     if (TAKEN.has(errorCode(error))) return null;
     if (!IS_SOCKET.has(errorCode(error)) || !isSocket(file)) throw error;
   }
-  if (await system.answers(file)) return null;
+  if (await system.isListening(file)) return null;
   fs.rmSync(file, { force: true });
   return openExclusively(file, flags, system);
 }

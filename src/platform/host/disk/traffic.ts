@@ -46,7 +46,7 @@ export class DiskTraffic {
         gate?.leave(pooled);
         this.#running--;
         unwatch?.();
-        silence?.answered();
+        silence?.completed();
         try {
           after();
           this.#settle();

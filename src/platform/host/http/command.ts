@@ -3,7 +3,7 @@ import * as http from "node:http";
 import { COMMAND_HEADER } from "./http.js";
 import { networkFault } from "../network/network-fault.js";
 
-const ANSWER_MAX_BYTES = 1024 * 1024;
+const RESPONSE_MAX_BYTES = 1024 * 1024;
 
 /** @throws NetworkFault if there is no response in time */
 export function commandOverHttp(to: {
@@ -30,7 +30,7 @@ export function commandOverHttp(to: {
         let bytes = 0;
         response.on("data", (part: Buffer) => {
           bytes += part.length;
-          if (bytes > ANSWER_MAX_BYTES) return void request.destroy();
+          if (bytes > RESPONSE_MAX_BYTES) return void request.destroy();
           parts.push(part);
         });
         response.on("error", failed);

@@ -8,25 +8,25 @@ import { pipeline } from "node:stream/promises";
 import { errorCode, isBytes } from "../../base/realm.js";
 import { listenAt, plainHost, startListening } from "../network/listening.js";
 
-export interface HttpAnswer {
+export interface HttpReply {
   readonly status: number;
   readonly contentType: string;
   readonly body: string | Uint8Array;
 }
 
 /** A response whose body is generated as the client reads it. */
-export interface StreamedAnswer extends Omit<HttpAnswer, "body"> {
+export interface StreamedReply extends Omit<HttpReply, "body"> {
   readonly body: AsyncIterable<Uint8Array>;
 }
 
 /** By path, for instance "/metrics". An exception becomes a 500 without details. */
 export interface HttpRoutes {
-  readonly [path: string]: () => StreamedAnswer | HttpAnswer | Promise<HttpAnswer>;
+  readonly [path: string]: () => StreamedReply | HttpReply | Promise<HttpReply>;
 }
 
 /** By path; called with the query string. */
 export interface HttpCommands {
-  readonly [path: string]: (words: URLSearchParams) => HttpAnswer | Promise<HttpAnswer>;
+  readonly [path: string]: (words: URLSearchParams) => HttpReply | Promise<HttpReply>;
 }
 
 interface Served {
@@ -66,7 +66,7 @@ async function serveAt(host: string, port: number, served: Served): Promise<Http
     headersTimeout: REQUEST_MAX_MS,
     keepAliveTimeout: 5_000,
   };
-  const server = http.createServer(limits, (request, response) => void answer(served, request, response));
+  const server = http.createServer(limits, (request, response) => void respond(served, request, response));
   server.maxConnections = CONNECTIONS_MAX;
   server.setTimeout(REQUEST_MAX_MS);
   // A net.Socket, though the type is wider.
@@ -96,7 +96,7 @@ function rejectMalformed(
   socket.destroySoon();
 }
 
-async function answer(served: Served, request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
+async function respond(served: Served, request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
   const { status, contentType, body } = await judge(served, request);
   const isWhole = typeof body === "string" || isBytes(body);
   const head: http.OutgoingHttpHeaders = {
@@ -114,7 +114,7 @@ async function answer(served: Served, request: http.IncomingMessage, response: h
   else await stream(body, response);
 }
 
-async function stream(body: StreamedAnswer["body"], response: http.ServerResponse): Promise<void> {
+async function stream(body: StreamedReply["body"], response: http.ServerResponse): Promise<void> {
   // The timeout is for a client that does not read. A busy node may take longer to produce the next piece.
   response.on("timeout", () => void (response.writableLength > 0 && response.destroy()));
   await pipeline(body, response).catch(() => response.destroy()); // the client sees that it is incomplete
@@ -123,7 +123,7 @@ async function stream(body: StreamedAnswer["body"], response: http.ServerRespons
 async function judge(
   { routes, commands = {} }: Served,
   request: http.IncomingMessage,
-): Promise<HttpAnswer | StreamedAnswer> {
+): Promise<HttpReply | StreamedReply> {
   const [path = "/", words = ""] = (request.url ?? "/").split("?", 2);
   const command = request.method === "POST" && Object.hasOwn(commands, path) ? commands[path] : undefined;
   if (command === undefined && request.method !== "GET" && request.method !== "HEAD")
@@ -164,7 +164,7 @@ function isLoopback(address: string): boolean {
   return address === "::1" || /^127\.\d+\.\d+\.\d+$/.test(address);
 }
 
-function text(status: number, body: string): HttpAnswer {
+function text(status: number, body: string): HttpReply {
   return { status, contentType: "text/plain; charset=utf-8", body };
 }
 

@@ -11,7 +11,7 @@ export interface LocalRequest {
   readonly body: Uint8Array;
 }
 
-export interface LocalAnswer {
+export interface LocalResponse {
   readonly status: number;
   /** JSON. */
   readonly body: string;
@@ -25,20 +25,20 @@ const CONNECTIONS_MAX = 256;
 const REQUEST_MAX_MS = 30_000;
 
 export const jsonText = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
-export const errorResponse = (status: number, error: string): LocalAnswer => ({ status, body: jsonText({ error }) });
+export const errorResponse = (status: number, error: string): LocalResponse => ({ status, body: jsonText({ error }) });
 
 /**
  * Listens on 127.0.0.1 and ::1.
- * @param answer must not reject
+ * @param handle must not reject
  * @throws NetworkFault "address-in-use", "failed"
  */
 export async function serveLocally(
   port: number,
-  answer: (request: LocalRequest) => Promise<LocalAnswer>,
+  handle: (request: LocalRequest) => Promise<LocalResponse>,
 ): Promise<HttpServer> {
   const servers = await listenAt({ host: "localhost", port }, async (host, at) => {
     const limits = { requestTimeout: REQUEST_MAX_MS, headersTimeout: REQUEST_MAX_MS };
-    const server = http.createServer(limits, (request, response) => receive(request, response, answer));
+    const server = http.createServer(limits, (request, response) => receive(request, response, handle));
     server.maxConnections = CONNECTIONS_MAX;
     return { port: (await startListening(server, host, at)).port, close: () => close(server) };
   });
@@ -51,11 +51,11 @@ export async function serveLocally(
 function receive(
   request: http.IncomingMessage,
   response: http.ServerResponse,
-  answer: (request: LocalRequest) => Promise<LocalAnswer>,
+  handle: (request: LocalRequest) => Promise<LocalResponse>,
 ): void {
   const parts: Buffer[] = [];
   let bytes = 0;
-  const judge = async (): Promise<LocalAnswer> => {
+  const judge = async (): Promise<LocalResponse> => {
     if (!isFromHere(request) || isFromPage(request))
       return errorResponse(
         403,
@@ -63,10 +63,10 @@ function receive(
       );
     if (bytes > BODY_MAX_BYTES)
       return errorResponse(413, `the request body of ${bytes} bytes exceeds the limit of ${BODY_MAX_BYTES}`);
-    return answer({ method: request.method ?? "", target: request.url ?? "", body: Buffer.concat(parts) });
+    return handle({ method: request.method ?? "", target: request.url ?? "", body: Buffer.concat(parts) });
   };
   request.on("data", (part: Buffer) => (bytes += part.length) <= BODY_MAX_BYTES && parts.push(part));
-  request.on("end", () => void judge().then((answered) => send(response, answered)));
+  request.on("end", () => void judge().then((result) => send(response, result)));
 }
 
 /** A page's GET for an image or a script has no Origin. "none" is an address that the user has typed. */
@@ -74,7 +74,7 @@ function isFromPage({ headers }: http.IncomingMessage): boolean {
   return (headers["sec-fetch-site"] ?? "none") !== "none";
 }
 
-function send(response: http.ServerResponse, { status, body, allow }: LocalAnswer): void {
+function send(response: http.ServerResponse, { status, body, allow }: LocalResponse): void {
   response.writeHead(status, {
     "content-type": "application/json; charset=utf-8",
     "content-length": Buffer.byteLength(body),
@@ -88,7 +88,7 @@ function send(response: http.ServerResponse, { status, body, allow }: LocalAnswe
 }
 
 /** Sends a request without a timeout. @throws NetworkFault */
-export function askLocally(port: number, { method, target, body }: LocalRequest): Promise<LocalAnswer> {
+export function askLocally(port: number, { method, target, body }: LocalRequest): Promise<LocalResponse> {
   return new Promise((resolve, reject) => {
     const failed = (error: unknown): void => reject(networkFault(error));
     const headers = { "content-type": "application/json", "content-length": body.length };

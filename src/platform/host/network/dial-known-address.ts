@@ -14,11 +14,11 @@ export const HEAD_START_MS = 30;
  * How long to wait for DNS after the last known address has failed. A lookup takes milliseconds, or seconds if a name
  * server is down.
  */
-const ANSWER_MS = 500;
+const LOOKUP_WAIT_MS = 500;
 
 /** The resolved addresses that are not already being tried. */
-export function unknownAmong(answer: readonly LookupAddress[], known: readonly LookupAddress[]): LookupAddress[] {
-  return answer.filter(({ address }) => !known.some((one) => one.address === address));
+export function unknownAmong(resolved: readonly LookupAddress[], known: readonly LookupAddress[]): LookupAddress[] {
+  return resolved.filter(({ address }) => !known.some((one) => one.address === address));
 }
 
 /**
@@ -41,10 +41,10 @@ export async function connectKnownFirst<Connected>(
   const before = dial(lookupFor(known));
   const enough = before.then(
     () => known,
-    () => sleep(ANSWER_MS).then(() => known),
+    () => sleep(LOOKUP_WAIT_MS).then(() => known),
   );
-  const answer = asked.catch(() => known);
-  const anew = Promise.race([answer, enough]).then((found) => {
+  const resolved = asked.catch(() => known);
+  const anew = Promise.race([resolved, enough]).then((found) => {
     const others = unknownAmong(found, known);
     return others.length === 0 ? before : dial(lookupFor(others));
   });

@@ -30,7 +30,7 @@ function addressOf(name: string): { readonly at: string; readonly isFile: boolea
  * @param answer must not reject
  * @returns false if the name is in use or cannot be bound
  */
-export async function serveName(name: string, answer: (question: unknown) => Promise<unknown>): Promise<boolean> {
+export async function serveName(name: string, handle: (question: unknown) => Promise<unknown>): Promise<boolean> {
   const { at, isFile } = addressOf(name);
   if (isFile && !(await isNameServed(name))) await fs.promises.rm(at, { force: true }).catch(() => undefined);
   const server = net.createServer((socket) => {
@@ -38,7 +38,7 @@ export async function serveName(name: string, answer: (question: unknown) => Pro
     void readLine(socket).then(async (question) => {
       socket.setTimeout(0);
       if (question === undefined) socket.destroy();
-      else socket.end(`${JSON.stringify(await answer(question))}\n`);
+      else socket.end(`${JSON.stringify(await handle(question))}\n`);
     });
   });
   server.maxConnections = CONNECTIONS_MAX;
@@ -62,9 +62,9 @@ export async function askName(name: string, question: unknown, timeoutMs: number
   const socket = net.connect(addressOf(name).at);
   socket.setTimeout(timeoutMs, () => socket.destroy());
   socket.write(`${JSON.stringify(question)}\n`);
-  const answer = await readLine(socket);
+  const response = await readLine(socket);
   socket.destroy();
-  return answer;
+  return response;
 }
 
 /** @returns undefined if the socket closes early, or the line is too long or not JSON */

@@ -44,7 +44,7 @@ export class NameResolver {
       asked = (this.#slow.has(name) ? this.#slowLookups.run(ask) : ask()).finally(() => this.#asked.delete(name));
       this.#asked.set(name, asked);
     }
-    const answer = asked;
+    const lookup = asked;
     return new Promise((resolve, reject) => {
       const fail = (why: string, cause?: unknown) =>
         reject(
@@ -53,7 +53,7 @@ export class NameResolver {
             : new NetworkFault("unresolved", `the name ${name} ${why}`, { cause }),
         );
       const late = setTimeout(() => fail(`was not resolved within ${withinMs} ms`), withinMs);
-      answer
+      lookup
         .then(
           (addresses) => (addresses.length === 0 ? fail("has no address") : resolve(addresses)),
           (error: unknown) => fail("cannot be resolved", error),
@@ -101,7 +101,7 @@ export function lookupFor(addresses: readonly dns.LookupAddress[]): net.LookupFu
 
 const CHANNEL = "kontiki-names";
 
-interface Answer {
+interface LookupResult {
   readonly name: string;
   readonly addresses: readonly LookupAddress[];
 }
@@ -111,7 +111,7 @@ function sharedNames(): Pick<KnownNames<LookupAddress>, "of" | "note"> {
   const known = new KnownNames<LookupAddress>();
   const channel = new BroadcastChannel(CHANNEL);
   channel.onmessage = (event) => {
-    const { name, addresses } = (event as { readonly data: Answer }).data; // only this function posts to the channel
+    const { name, addresses } = (event as { readonly data: LookupResult }).data; // only this function posts to the channel
     known.note(name, addresses);
   };
   channel.unref();
@@ -119,7 +119,7 @@ function sharedNames(): Pick<KnownNames<LookupAddress>, "of" | "note"> {
     of: (name) => known.of(name),
     note(name, addresses) {
       known.note(name, addresses);
-      channel.postMessage({ name, addresses } satisfies Answer);
+      channel.postMessage({ name, addresses } satisfies LookupResult);
     },
   };
 }

@@ -14,7 +14,7 @@ const VARIABLE = "KONTIKI_SIDECAR_QUIT_URL";
 const START_MS = 30_000;
 const TRIES = 5;
 const RETRY_MS = 1_000;
-const ANSWER_MS = 5_000;
+const RESPONSE_TIMEOUT_MS = 5_000;
 const USAGE = 2;
 
 export interface QuitAddress {
@@ -79,7 +79,7 @@ async function quit(address: QuitAddress): Promise<void> {
   let outcome = "";
   for (let i = 0; i < TRIES; i++) {
     try {
-      const { status } = await commandOverHttp({ ...address, timeoutMs: ANSWER_MS });
+      const { status } = await commandOverHttp({ ...address, timeoutMs: RESPONSE_TIMEOUT_MS });
       if (status < 400) return;
       outcome = `HTTP status ${status}`;
     } catch (error) {

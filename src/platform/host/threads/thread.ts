@@ -30,7 +30,7 @@ export interface ThreadSide {
   ready(started: unknown): void;
   failed(error: unknown): void;
   send(fact: unknown): void;
-  answer(question: string, answerer: (argument: unknown) => unknown): void;
+  handle(question: string, handler: (argument: unknown) => unknown): void;
 }
 
 type FromThread =
@@ -131,14 +131,14 @@ export function threadSide(): ThreadSide | null {
   const port = parentPort;
   if (port === null) return null;
   const { data, rpcPort } = workerData as StartData; // set by startThread
-  const answerers = new Map<string, (argument: unknown) => unknown>();
+  const handlers = new Map<string, (argument: unknown) => unknown>();
   const send = (message: FromThread) => port.postMessage(message);
   port.on("message", (asked: Question) => void reply(asked));
   const reply = async ({ id, question, argument }: Question) => {
     try {
-      const answerer = answerers.get(question);
-      if (answerer === undefined) throw new Error(`no handler for ${question}`);
-      send({ kind: "answer", id, value: await answerer(argument) });
+      const handler = handlers.get(question);
+      if (handler === undefined) throw new Error(`no handler for ${question}`);
+      send({ kind: "answer", id, value: await handler(argument) });
     } catch (error) {
       send({ kind: "no-answer", id, error: errorFacts(error) });
     }
@@ -149,7 +149,7 @@ export function threadSide(): ThreadSide | null {
     ready: (started) => send({ kind: "ready", started }),
     failed: (error) => send({ kind: "failed", error: errorFacts(error) }),
     send: (fact) => send({ kind: "fact", fact }),
-    answer: (question, answerer) => void answerers.set(question, answerer),
+    handle: (question, handler) => void handlers.set(question, handler),
   };
 }
 

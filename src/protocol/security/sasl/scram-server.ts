@@ -67,14 +67,14 @@ export class ScramExchange implements Exchange {
     const credential = this.parts.credentialOf(user);
     const whole = `${nonce.slice(2)}${this.parts.nonce}`;
     const salt = Buffer.from(credential.salt).toString("base64");
-    const answer = `r=${whole},s=${salt},i=${credential.iterations}`;
+    const serverFirst = `r=${whole},s=${salt},i=${credential.iterations}`;
     const bare = attributes.join(",");
     const binding = Buffer.from(`${flag},${actFor},`).toString("base64");
     // librdkafka before 2.6.1, and therefore kcat, prepends the client nonce a second time. The server nonce is still
     // included in full, so the proof is equally strong.
     const nonces = [whole, `${nonce.slice(2)}${whole}`];
-    this.#opened = { user, credential, nonces, binding, messages: `${bare},${answer}` };
-    return { do: "challenge", token: Buffer.from(answer) };
+    this.#opened = { user, credential, nonces, binding, messages: `${bare},${serverFirst}` };
+    return { do: "challenge", token: Buffer.from(serverFirst) };
   }
 
   #final(message: string, { user, credential, nonces, binding, messages }: Opened): Step {

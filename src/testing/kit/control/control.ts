@@ -9,7 +9,7 @@ import { errorMessage, isError } from "../../../platform/base/realm.js";
 import { decodeText } from "../../../platform/base/text-file.js";
 import {
   jsonText,
-  type LocalAnswer,
+  type LocalResponse,
   type LocalRequest,
   errorResponse,
   serveLocally,
@@ -26,11 +26,11 @@ import { NotFound, type Session } from "./session.js";
  */
 export function serveControl(session: Session, port: number): Promise<HttpServer> {
   return serveLocally(port, (request) =>
-    answer(session, request).catch((error: unknown) => errorResponse(statusOf(error), errorMessage(error))),
+    handleRequest(session, request).catch((error: unknown) => errorResponse(statusOf(error), errorMessage(error))),
   );
 }
 
-async function answer(session: Session, { method, target, body }: LocalRequest): Promise<LocalAnswer> {
+async function handleRequest(session: Session, { method, target, body }: LocalRequest): Promise<LocalResponse> {
   const [, path = "", query = ""] = /^([^?]*)\??(.*)$/.exec(target) ?? [];
   const here = ROUTES.flatMap((route) => {
     const name = nameIn(path, route);

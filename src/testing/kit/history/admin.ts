@@ -46,14 +46,14 @@ function addCreations(source: Source): void {
   }
   for (const call of callsOf(evidence, "CreateTopics"))
     for (const { name, numPartitions: partitions } of call.request.validateOnly ? [] : call.request.topics) {
-      const answer = call.response?.topics.find((one) => one.name === name);
-      const topicId = topics.partition(answer ?? { name }, 0, call)?.topicId ?? NO_UUID;
-      const isCertain = topicId !== NO_UUID && (answer?.topicId === topicId || !topics.wasDeleted(name));
+      const itemResponse = call.response?.topics.find((one) => one.name === name);
+      const topicId = topics.partition(itemResponse ?? { name }, 0, call)?.topicId ?? NO_UUID;
+      const isCertain = topicId !== NO_UUID && (itemResponse?.topicId === topicId || !topics.wasDeleted(name));
       add(
         source,
         call,
         { kind: "create", topic: name, topicId, partitions },
-        answer?.errorCode,
+        itemResponse?.errorCode,
         shownUnless(isCertain),
       );
     }
@@ -65,30 +65,30 @@ function addDeletions(source: Source): void {
     const byName = call.request.topicNames.map((name) => ({ name, topicId: NO_UUID }));
     for (const { name, topicId } of [...byName, ...call.request.topics]) {
       const topic = name ?? source.topics.facts(topicId)?.name ?? "";
-      const answer = call.response?.responses.find((one) =>
+      const itemResponse = call.response?.responses.find((one) =>
         name === null ? one.topicId === topicId : one.name === name,
       );
-      add(source, call, { kind: "delete", topic, topicId, byName: true }, answer?.errorCode, "shown");
+      add(source, call, { kind: "delete", topic, topicId, byName: true }, itemResponse?.errorCode, "shown");
     }
   }
 }
 
 function addTrims(source: Source, allowances: Allowances): void {
   for (const call of callsOf(source.evidence, "DeleteRecords")) {
-    const answers = new Map(
+    const partitionResponses = new Map(
       call.response?.topics.flatMap((topic) =>
         topic.partitions.map((one) => [itemKey(topic, one.partitionIndex), one]),
       ),
     );
     for (const topic of call.request.topics)
       for (const { partitionIndex, offset: asked } of topic.partitions) {
-        const answer = answers.get(itemKey(topic, partitionIndex));
-        const lowWatermark = answer?.errorCode === 0 ? Number(answer.lowWatermark) : -1;
+        const itemResponse = partitionResponses.get(itemKey(topic, partitionIndex));
+        const lowWatermark = itemResponse?.errorCode === 0 ? Number(itemResponse.lowWatermark) : -1;
         const offset = asked >= 0n ? Number(asked) : Infinity; // -1 means the high watermark, which is unknown
         const partitions = source.topics.partitions(
           topic,
           partitionIndex,
-          answer ? call : { ...call, endedMs: Infinity },
+          itemResponse ? call : { ...call, endedMs: Infinity },
         );
         for (const partition of partitions) {
           const isJudged = asked >= 0n && partitions.length === 1 && !allowances.mayLose(partition);
@@ -96,7 +96,7 @@ function addTrims(source: Source, allowances: Allowances): void {
             source,
             call,
             { kind: "trim", partition, offset, lowWatermark },
-            answer?.errorCode,
+            itemResponse?.errorCode,
             shownUnless(isJudged),
           );
         }

@@ -34,7 +34,15 @@ export interface Result {
 export function callsOf<Name extends ApiName | OwnApiName>({ exchanges, nowMs }: Evidence, name: Name): CallOf<Name>[] {
   const messages = messagesOf(name);
   const calls: CallOf<Name>[] = [];
-  for (const { request: frame, response: answer, broker, sentMs, endedMs, isForwarded, isInjected } of exchanges) {
+  for (const {
+    request: frame,
+    response: responseFrame,
+    broker,
+    sentMs,
+    endedMs,
+    isForwarded,
+    isInjected,
+  } of exchanges) {
     if (apiKeyOf(frame) !== messages.request.key) continue;
     const header = decoded(() => decodeRequestHeader(frame));
     if (header === null || !messages.request.speaks(header.apiVersion)) continue;
@@ -43,7 +51,9 @@ export function callsOf<Name extends ApiName | OwnApiName>({ exchanges, nowMs }:
     if (request === null) continue;
     const hasEnded = endedMs <= nowMs; // writes acknowledged later may be missing from the logs that were read
     const response =
-      hasEnded && answer !== null ? decoded(() => decodeResponse(messages.response, version, answer).body) : null;
+      hasEnded && responseFrame !== null
+        ? decoded(() => decodeResponse(messages.response, version, responseFrame).body)
+        : null;
     calls.push({
       client: header.clientId === null || header.clientId === "" ? "(no client id)" : header.clientId,
       broker: `broker ${broker.id} (start ${broker.start})`,

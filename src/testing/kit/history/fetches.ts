@@ -15,7 +15,7 @@ export interface Fetched extends Batches, Question {
   readonly call: Call;
   readonly partition: Partition;
   readonly isReadCommitted: boolean;
-  readonly answer: FetchResponse["responses"][number]["partitions"][number];
+  readonly partitionResponse: FetchResponse["responses"][number]["partitions"][number];
 }
 
 interface Question {
@@ -38,20 +38,29 @@ export function fetchesOf({ evidence, topics }: Source): Fetched[] {
     const session = follow(sessions, call, listed);
     if (response === null || response.errorCode !== 0) continue;
     for (const { topic: name, topicId, partitions } of response.responses)
-      for (const answer of partitions) {
-        const isOutOfRange = answer.errorCode === ERROR_CODES.OFFSET_OUT_OF_RANGE && !call.isInjected;
-        if (!isOutOfRange && (answer.errorCode !== 0 || answer.divergingEpoch.epoch >= 0)) continue;
-        const partition = topics.partition({ name, topicId }, answer.partitionIndex, call);
+      for (const partitionResponse of partitions) {
+        const isOutOfRange = partitionResponse.errorCode === ERROR_CODES.OFFSET_OUT_OF_RANGE && !call.isInjected;
+        if (!isOutOfRange && (partitionResponse.errorCode !== 0 || partitionResponse.divergingEpoch.epoch >= 0))
+          continue;
+        const partition = topics.partition({ name, topicId }, partitionResponse.partitionIndex, call);
         if (partition === null) continue;
         const withKeys = topics.isCompacted(partition.topicId);
-        const read = readBatches(answer.records === null ? [] : [answer.records], { withKeys });
+        const read = readBatches(partitionResponse.records === null ? [] : [partitionResponse.records], { withKeys });
         if (call.isInjected && read.batches.length === 0) continue;
-        const key = itemKey({ name, topicId }, answer.partitionIndex);
+        const key = itemKey({ name, topicId }, partitionResponse.partitionIndex);
         const question = listed.get(key) ?? session?.get(key);
         const position = question?.position ?? read.batches[0]?.header.baseOffset;
         if (position === undefined) continue;
         const isReadCommitted = request.isolationLevel === READ_COMMITTED;
-        fetched.push({ call, partition, position, epoch: question?.epoch ?? -1, isReadCommitted, answer, ...read });
+        fetched.push({
+          call,
+          partition,
+          position,
+          epoch: question?.epoch ?? -1,
+          isReadCommitted,
+          partitionResponse,
+          ...read,
+        });
       }
   }
   return fetched;

@@ -18,14 +18,14 @@ export function addLookups({ evidence, topics, timeline }: Source, epochOf: Epoc
     );
     const stopsAtLastStable = request.isolationLevel === READ_COMMITTED;
     for (const topic of brokersResponse(call)?.topics ?? [])
-      for (const answer of topic.partitions) {
-        const question = questions.get(itemKey(topic, answer.partitionIndex));
-        const partition = topics.partition(topic, answer.partitionIndex, call);
-        if (answer.errorCode !== 0 || question === undefined || partition === null) continue;
+      for (const partitionResponse of topic.partitions) {
+        const question = questions.get(itemKey(topic, partitionResponse.partitionIndex));
+        const partition = topics.partition(topic, partitionResponse.partitionIndex, call);
+        if (partitionResponse.errorCode !== 0 || question === undefined || partition === null) continue;
         const { timestamp, currentLeaderEpoch } = question;
         const epoch = currentLeaderEpoch >= 0 ? currentLeaderEpoch : epochOf(partition, call);
         const shown = { reader: call.client, partition, epoch, invokedMs: call.sentMs };
-        const offset = Number(answer.offset);
+        const offset = Number(partitionResponse.offset);
         if (timestamp === EARLIEST) timeline.add({ f: "start", atMs, shown: { ...shown, start: offset } });
         else if (timestamp === LATEST)
           timeline.add(

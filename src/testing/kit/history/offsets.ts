@@ -90,9 +90,11 @@ interface TopicOf<Item> {
 
 function* itemsOf({ topics }: Source, call: CommitCall) {
   const asked: readonly TopicOf<{ readonly committedOffset: bigint }>[] = call.request.topics;
-  const answered: readonly TopicOf<{ readonly errorCode: number }>[] = call.response?.topics ?? [];
+  const responseTopics: readonly TopicOf<{ readonly errorCode: number }>[] = call.response?.topics ?? [];
   const errors = new Map(
-    answered.flatMap((topic) => topic.partitions.map((one) => [itemKey(topic, one.partitionIndex), one.errorCode])),
+    responseTopics.flatMap((topic) =>
+      topic.partitions.map((one) => [itemKey(topic, one.partitionIndex), one.errorCode]),
+    ),
   );
   for (const topic of asked)
     for (const { partitionIndex, committedOffset } of topic.partitions) {

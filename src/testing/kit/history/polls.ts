@@ -13,18 +13,18 @@ const LAST_READER = "(verify)";
 export function addPolls({ timeline }: Source, fetched: readonly Fetched[], writeOf: WriteOf, epochOf: EpochOf): void {
   const lastShown = new Map<string, string>();
   for (const one of fetched) {
-    const { call, partition, position, answer, batches, damage } = one;
+    const { call, partition, position, partitionResponse, batches, damage } = one;
     const epoch = one.epoch >= 0 ? one.epoch : epochOf(partition, call);
     const shown = { reader: call.client, partition, epoch, invokedMs: call.sentMs, position };
-    const logStart = Number(answer.logStartOffset);
-    if (answer.errorCode !== 0) {
+    const logStart = Number(partitionResponse.logStartOffset);
+    if (partitionResponse.errorCode !== 0) {
       // The error is not checked, because a consumer may seek to any offset.
       timeline.add({ f: "out-of-range", atMs: call.endedMs, refused: { ...shown, start: logStart } }, "shown");
       continue;
     }
     // Skip the identical empty responses that an idle consumer receives.
     const key = `${partition.number} ${call.client}`;
-    const state = `${position} ${epoch} ${answer.highWatermark} ${answer.lastStableOffset} ${logStart}`;
+    const state = `${position} ${epoch} ${partitionResponse.highWatermark} ${partitionResponse.lastStableOffset} ${logStart}`;
     if (batches.length === 0 && damage === null && lastShown.get(key) === state) continue;
     lastShown.set(key, state);
 
@@ -32,13 +32,15 @@ export function addPolls({ timeline }: Source, fetched: readonly Fetched[], writ
       batches,
       position,
       writeOf,
-      abortedAmong(batches, answer.abortedTransactions ?? []),
+      abortedAmong(batches, partitionResponse.abortedTransactions ?? []),
     );
-    const committed = one.isReadCommitted ? { committed: { hidden, lastStable: Number(answer.lastStableOffset) } } : {};
+    const committed = one.isReadCommitted
+      ? { committed: { hidden, lastStable: Number(partitionResponse.lastStableOffset) } }
+      : {};
     const poll: Poll = {
       ...shown,
       ...read,
-      highWatermark: Number(answer.highWatermark),
+      highWatermark: Number(partitionResponse.highWatermark),
       logStart,
       damage,
       ...committed,

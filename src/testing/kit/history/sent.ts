@@ -111,18 +111,18 @@ export function acknowledgement({ attempts }: Sent): Attempt | undefined {
 function* batchesIn(call: CallOf<"Produce">, { topics }: Source): Generator<Sent, void, void> {
   const { request, response, client } = call;
   const acks = request.acks === 0 ? 0 : request.acks === 1 ? 1 : -1;
-  const answers = new Map(
+  const partitionResponses = new Map(
     response?.responses.flatMap((topic) => topic.partitionResponses.map((one) => [itemKey(topic, one.index), one])),
   );
   // A request without a response may still be processed at any later time.
   const span = response === null ? { sentMs: call.sentMs, endedMs: Infinity } : call;
   for (const topic of request.topicData)
     for (const { index, records } of topic.partitionData) {
-      const answer = answers.get(itemKey(topic, index));
+      const partitionResponse = partitionResponses.get(itemKey(topic, index));
       const partitions = topics.partitions(topic, index, span);
-      let result = resultOf("produce", call, answer?.errorCode);
+      let result = resultOf("produce", call, partitionResponse?.errorCode);
       if (result.outcome === "ok" && partitions.length > 1) result = { outcome: "info", why: "its topic was replaced" };
-      const offset = result.outcome === "ok" ? Number(answer?.baseOffset) : -1;
+      const offset = result.outcome === "ok" ? Number(partitionResponse?.baseOffset) : -1;
       for (const partition of partitions) {
         const withKeys = topics.isCompacted(partition.topicId);
         const [batch] = readBatches(records === null ? [] : [records], { withKeys }).batches;

@@ -1,6 +1,6 @@
 /** Rewrites requests and responses to inject errors. All frames include the length prefix. */
 import { unsupportedApiVersions } from "../../../broker/server/api/18-api-versions.js";
-import { errorResponse } from "../../../broker/server/error-answers.js";
+import { errorResponse } from "../../../broker/server/error-responses.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import { ApiVersionsResponse } from "../../../protocol/wire/messages/18-api-versions.js";
 import { hasShareSession, levelsOf } from "./layouts.js";

@@ -34,7 +34,7 @@ export interface Arrival {
   readonly frame: Buffer;
   readonly state: RequestState;
   /** Called with the response that the client receives. */
-  readonly onAnswered?: (response: Uint8Array) => void;
+  readonly onClientResponse?: (response: Uint8Array) => void;
 }
 
 export class RequestPassage implements Passage {
@@ -109,7 +109,7 @@ export class RequestPassage implements Passage {
     this.#land();
     this.shared.members.onDone(this.#request);
     this.shared.recording.end(this.#exchange, response, this.shared.clock.nowMs());
-    if (response !== null) this.arrival.onAnswered?.(response);
+    if (response !== null) this.arrival.onClientResponse?.(response);
   }
 
   get #rebalance(): LiveFault | undefined {

@@ -127,19 +127,19 @@ class Conversation implements Inspector {
     const handshake = request.version === 0 ? request.as("SaslHandshake") : null;
     if (handshake === null) return new RequestPassage(this.shared, this.origin, { request, frame, state });
     this.#tokensDue = handshake.mechanism.startsWith("SCRAM") ? 2 : 1;
-    const onAnswered = (response: Uint8Array) => {
+    const onClientResponse = (response: Uint8Array) => {
       if (request.responseAs("SaslHandshake", response)?.errorCode !== 0) this.#tokensDue = 0;
     };
-    return new RequestPassage(this.shared, this.origin, { request, frame, state, onAnswered });
+    return new RequestPassage(this.shared, this.origin, { request, frame, state, onClientResponse });
   }
 
   /** Records AppendCopied requests. Faults do not apply to Kontiki's own APIs, but the history needs these records. */
   #recordCopy(request: Uint8Array): void {
     if (apiKeyOf(request) !== AppendCopiedRequest.key) return;
     const { connection, broker } = this.origin;
-    const unanswered = { response: null, endedMs: Infinity, isForwarded: true, isInjected: false };
+    const pending = { response: null, endedMs: Infinity, isForwarded: true, isInjected: false };
     const sentMs = this.shared.clock.nowMs();
-    this.shared.recording.add("AppendCopied", { connection, broker, request, sentMs, ...unanswered });
+    this.shared.recording.add("AppendCopied", { connection, broker, request, sentMs, ...pending });
   }
 
   onClientClose(): void {

@@ -104,8 +104,8 @@ export async function until<T>(
 ): Promise<T> {
   const endMs = clock.nowMs() + withinMs;
   for (;;) {
-    const answer = await ask();
-    if (answer !== null && answer !== undefined && answer !== false) return answer;
+    const result = await ask();
+    if (result !== null && result !== undefined && result !== false) return result;
     if (clock.nowMs() > endMs) throw new Error(`timed out after ${withinMs / 1000} s, waiting until ${what}`);
     await clock.sleep(lookMs);
   }

@@ -3,7 +3,7 @@ import { errorMessage } from "../../../platform/base/realm.js";
 import { freePorts } from "../../../platform/host/network/free-ports.js";
 import { pathBeside } from "../../../platform/host/process/process.js";
 import type { MetadataNode } from "../nodes/metadata-node.js";
-import type { AnswerFact } from "../nodes/metadata-process.js";
+import type { ResponseMessage } from "../nodes/metadata-process.js";
 import { clusterSettings } from "./cluster-settings.js";
 import { until, type Trial } from "./lab.js";
 import { LabCluster, NODES, READY } from "./lab-cluster.js";
@@ -82,11 +82,11 @@ export class MetadataCluster extends LabCluster {
 
 /** Returns an RPC function for the process. Calls wait until the process is listening, and fail if it exits. */
 function callsTo(process: LabProcess): Ask {
-  const open = new Map<number, (answer: AnswerFact) => void>();
+  const open = new Map<number, (response: ResponseMessage) => void>();
   let count = 0;
   const listens = new Promise<void>((resolve) =>
     process.onMessage((fact) => {
-      const message = fact as AnswerFact | { readonly listening: true };
+      const message = fact as ResponseMessage | { readonly listening: true };
       if ("listening" in message) return resolve();
       open.get(message.id)?.(message);
       open.delete(message.id);
@@ -95,12 +95,12 @@ function callsTo(process: LabProcess): Ask {
   const ask = async (what: keyof MetadataNode, argument?: unknown): Promise<unknown> => {
     await Promise.race([listens, process.ended]);
     const id = ++count;
-    const answered = new Promise<AnswerFact>((resolve) => open.set(id, resolve));
+    const pendingResponse = new Promise<ResponseMessage>((resolve) => open.set(id, resolve));
     process.send({ id, what, argument });
-    const answer = await Promise.race([answered, process.ended]);
-    if (answer === undefined) throw new Error(`${process.about.name} has exited: ${process.lastWords}`);
-    if ("wrong" in answer) throw new Error(answer.wrong);
-    return answer.value;
+    const response = await Promise.race([pendingResponse, process.ended]);
+    if (response === undefined) throw new Error(`${process.about.name} has exited: ${process.lastWords}`);
+    if ("wrong" in response) throw new Error(response.wrong);
+    return response.value;
   };
   return ask as Ask; // arguments and results are those of metadata-node.ts
 }

@@ -133,8 +133,8 @@ export class NodeCluster extends LabCluster {
     const { partitions, replicas, withinMs } = options;
     const topic = { name, numPartitions: partitions, replicationFactor: replicas, assignments: [], configs: [] };
     const request = { topics: [topic], timeoutMs: withinMs, validateOnly: false };
-    const answer = await link.ask(CreateTopicsRequest, CreateTopicsResponse, request, withinMs);
-    const code = answer?.topics[0]?.errorCode;
+    const response = await link.ask(CreateTopicsRequest, CreateTopicsResponse, request, withinMs);
+    const code = response?.topics[0]?.errorCode;
     return code === 0 || code === TOPIC_ALREADY_EXISTS;
   }
 

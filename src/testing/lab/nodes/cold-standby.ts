@@ -43,7 +43,7 @@ async function run(side: ThreadSide): Promise<void> {
     },
   }));
   hub.attach(side.rpcPort);
-  side.answer("metrics", () => Promise.resolve(world.metrics()));
+  side.handle("metrics", () => Promise.resolve(world.metrics()));
   side.ready({ port: hub.port });
 }
 

@@ -17,7 +17,7 @@ import { aliveReplicas, isrChange, ledBy, shrinkAndGrow } from "./isr-load.js";
 import { Seen } from "./seen.js";
 
 /** The timeout of one request to the controller. */
-const ANSWER_MS = 10_000;
+const REQUEST_TIMEOUT_MS = 10_000;
 /** The retry interval while there is no active controller. */
 const RETRY_MS = 5;
 const GIVE_UP_MS = 120_000;
@@ -208,7 +208,10 @@ export class MetadataNode {
   }
 
   async electPreferred(): Promise<void> {
-    await this.parts.coordination.admin({ kind: "elect-leaders", type: "preferred", partitions: null }, ANSWER_MS);
+    await this.parts.coordination.admin(
+      { kind: "elect-leaders", type: "preferred", partitions: null },
+      REQUEST_TIMEOUT_MS,
+    );
   }
 
   /** Arranges to request these topics from the last known controller as soon as this process resumes from a freeze. */
@@ -244,7 +247,7 @@ export class MetadataNode {
   /** Sends the request only once, because a retry would reach the new controller. */
   async #isAccepted(name: string): Promise<boolean> {
     const command: AdminCommand = { kind: "create-topics", topics: [newTopic(name, 1, 1)], validateOnly: false };
-    const reply = await this.parts.coordination.admin(command, ANSWER_MS);
+    const reply = await this.parts.coordination.admin(command, REQUEST_TIMEOUT_MS);
     return reply.error === null && reply.results.every((one) => one.error === "NONE");
   }
 
@@ -255,7 +258,7 @@ export class MetadataNode {
     for (;;) {
       const leftMs = untilMs - clock.nowMs();
       if (leftMs <= 0) return false;
-      if (isDone(await this.parts.coordination.admin(command, Math.min(leftMs, ANSWER_MS)))) return true;
+      if (isDone(await this.parts.coordination.admin(command, Math.min(leftMs, REQUEST_TIMEOUT_MS)))) return true;
       await clock.sleep(RETRY_MS);
     }
   }

@@ -38,7 +38,7 @@ export interface Question {
   readonly argument: unknown;
 }
 
-export type AnswerFact =
+export type ResponseMessage =
   { readonly id: number; readonly value: unknown } | { readonly id: number; readonly wrong: string };
 
 interface Running {
@@ -82,11 +82,11 @@ async function run(): Promise<void> {
     previousBrokerEpoch: -1n,
     cleanShutdown: false,
   });
-  onParentMessage((fact) => void answer(node, fact as Question));
+  onParentMessage((fact) => void handleRequest(node, fact as Question));
   sendToParent({ listening: true });
 }
 
-async function answer(node: MetadataNode, { id, what, argument }: Question): Promise<void> {
+async function handleRequest(node: MetadataNode, { id, what, argument }: Question): Promise<void> {
   try {
     // The caller's types ensure that the argument matches the method.
     const method = node[what] as (this: MetadataNode, argument: unknown) => Promise<unknown>;

@@ -17,7 +17,7 @@
  * Unlike the original, a member reads offsets only after claiming a partition, so that it cannot miss the last commit.
  */
 import type { World } from "../../../platform/world/world.js";
-import type { Answer, ZooKeeper } from "../../../controller/zookeeper/client/client.js";
+import type { ZkResult, ZooKeeper } from "../../../controller/zookeeper/client/client.js";
 import type { Counts, Group, Member } from "./measure.js";
 import { Ownerships, rangesOf } from "./ownership.js";
 
@@ -216,14 +216,14 @@ export class ZooKeeperMember implements Member {
    * @returns null if the znode is missing or already exists
    * @throws SessionExpired
    */
-  async #ask<T>(request: (zookeeper: ZooKeeper) => Promise<Answer<T>>): Promise<T | null> {
+  async #ask<T>(request: (zookeeper: ZooKeeper) => Promise<ZkResult<T>>): Promise<T | null> {
     const session = this.#session;
     for (;;) {
-      const answer = await request(session);
-      if (answer.ok) return answer.value;
-      if (answer.error === "no-node" || answer.error === "node-exists") return null;
-      if (answer.error === "session-expired") throw new SessionExpired();
-      if (answer.error !== "connection-loss") throw new Error(`ZooKeeper rejected a request: ${answer.error}`);
+      const response = await request(session);
+      if (response.ok) return response.value;
+      if (response.error === "no-node" || response.error === "node-exists") return null;
+      if (response.error === "session-expired") throw new SessionExpired();
+      if (response.error !== "connection-loss") throw new Error(`ZooKeeper rejected a request: ${response.error}`);
       await this.world.clock.sleep(RETRY_MS);
     }
   }

@@ -231,7 +231,7 @@ export const lateMessages: FaultInjector = {
     const { sim, seeded, fault } = stage;
     const here = new Set(stage.here);
     const [share, lateMs] = [stage.number("share", 0.1), stage.number("lateMs", 1_000)];
-    const answers = stage.flag("answers");
+    const delaysResponses = stage.flag("answers");
     const api = stage.number("api", -1);
     const isMeant = (key: number) => (api < 0 ? !stage.flag("transactions") || TRANSACTIONS.has(key) : key === api);
     const nodes = new Set(stage.cluster.nodes.map(({ machine }) => machine.name));
@@ -245,9 +245,9 @@ export const lateMessages: FaultInjector = {
       if (isRequest) {
         if (bytes.length < API_KEY_AT + 2 || !isMeant(((bytes[API_KEY_AT] ?? 0) << 8) | (bytes[API_KEY_AT + 1] ?? 0)))
           return 0;
-        if (answers) asked.add(stream);
+        if (delaysResponses) asked.add(stream);
       } else if (!asked.delete(stream)) return 0;
-      if (isRequest === answers || !seeded.chance(share)) return 0;
+      if (isRequest === delaysResponses || !seeded.chance(share)) return 0;
       return Math.max(0, Math.min(lateMs, endMs - sim.nowMs)); // the delay ends with the fault
     };
     stage.onEnd(stage.activeFaults.messages(late));

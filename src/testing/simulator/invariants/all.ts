@@ -10,7 +10,7 @@ import {
   visibleBelowHw,
 } from "./partition-log.js";
 import {
-  answersCommitted,
+  responsesCommitted,
   brokerEpoch,
   leaseConfirmed,
   readsLeased,
@@ -71,7 +71,7 @@ export const INVARIANTS: readonly Invariant[] = [
   voterChange,
   removedLeaderLeaves,
   // the metadata
-  answersCommitted,
+  responsesCommitted,
   leaseConfirmed,
   readsLeased,
   leasesExclusive,

@@ -6,13 +6,13 @@ import type { Incarnation, SimNode } from "../cluster/node.js";
 import { getOrInsert } from "../maps.js";
 import type { Invariant } from "./invariant.js";
 
-export const answersCommitted: Invariant = {
+export const responsesCommitted: Invariant = {
   name: "answers-committed",
   source: "Raft §5.3",
   says: "A controller responds to a broker only after a majority of voters has flushed the resulting metadata change to disk.",
   only: "raft",
   watch(_, { raft, controllers }, violate) {
-    controllers.onAnswered.on(({ from, to, position }) => {
+    controllers.onResponse.on(({ from, to, position }) => {
       if (position <= raft.committedEnd) return;
       const node = raft.nodes.get(from);
       // The leader's own disk may be the last to store the entry, if the followers alone form a majority.
@@ -137,7 +137,7 @@ const UNREAD_MS = 100;
  */
 const APART_MS = 50;
 /** A node that can receive messages responds to a new leader within this time. */
-const ANSWER_MS = 200;
+const RESPONSE_MS = 200;
 const ENTRIES_MAX = 2_000;
 
 /**
@@ -200,7 +200,7 @@ export const slowKeepsLeaders: Invariant = {
       const decision = written.get(`${position} ${term}`);
       if (decision === undefined || decision.yielding.includes(record.id)) return;
       const decidedMs = decision.atMs;
-      const isNew = decidedMs - (electedMs.get(term) ?? 0) < ANSWER_MS;
+      const isNew = decidedMs - (electedMs.get(term) ?? 0) < RESPONSE_MS;
       const messages = arrived.get(`${controller} ${record.id}`) ?? [];
       const times = messages.filter(({ isPreVote }) => isNew || !isPreVote).map(({ atMs }) => atMs);
       if (isHalfOpen([record.id, controller], decidedMs)) return run.excuse?.("half-open-connection", record.id);

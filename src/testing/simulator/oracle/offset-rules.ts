@@ -96,7 +96,7 @@ export const endGoesBack: Rule = {
 };
 
 interface Lookup extends TimeFound {
-  readonly answeredMs: number;
+  readonly respondedMs: number;
 }
 
 /** A lookup by timestamp may return no offset only if no matching record existed. */
@@ -112,7 +112,7 @@ export const foundByTime: Rule = {
      * still has. But compaction removes a value only after a later record with its key, and a tombstone only after any
      * later record. Such a record must have been sent before the response.
      */
-    function mayBeCompacted(log: FinalLog, at: number, answeredMs: number): boolean {
+    function mayBeCompacted(log: FinalLog, at: number, respondedMs: number): boolean {
       if (!allowances.isCompacted(log.partition)) return false;
       const value = log.values[at - log.start] ?? FOREIGN;
       const write = observed.write(value);
@@ -120,7 +120,7 @@ export const foundByTime: Rule = {
       if (own === undefined) return false;
       for (const { writes } of observed.writers.values())
         for (const { partition, keys = [], sentMs, offset, places } of writes) {
-          if (partition !== log.partition || sentMs >= answeredMs) continue;
+          if (partition !== log.partition || sentMs >= respondedMs) continue;
           const base = Math.max(offset, ...places);
           if (base >= 0 && keys.some(({ key }, i) => base + i > at && (own.tombstone || key === own.key))) return true;
         }
@@ -128,12 +128,12 @@ export const foundByTime: Rule = {
     }
 
     /** Offset of the record that should have been returned. */
-    function missed(log: FinalLog, { sinceMs, offset, epoch, invokedMs, answeredMs }: Lookup): number | null {
+    function missed(log: FinalLog, { sinceMs, offset, epoch, invokedMs, respondedMs }: Lookup): number | null {
       // Retention may have deleted the record on that leader, but not yet on the next one.
       if (offset >= 0 && allowances.hasRetention(log.partition)) return null;
       const end = offset < 0 ? log.end : offset;
       for (let at = log.start; at < end; at++) {
-        if ((log.times[at - log.start] ?? -1) < sinceMs || mayBeCompacted(log, at, answeredMs)) continue;
+        if ((log.times[at - log.start] ?? -1) < sinceMs || mayBeCompacted(log, at, respondedMs)) continue;
         if (offset >= 0) return at;
         // No record was returned: only records that this leader had acknowledged by then were certainly there.
         const write = observed.write(log.values[at - log.start] ?? -1);
@@ -161,7 +161,7 @@ export const foundByTime: Rule = {
     return (entry) => {
       if (entry.f === "final-log") check(entry.log);
       if (entry.f === "time")
-        getOrInsert(lookups, entry.shown.partition, () => []).push({ ...entry.shown, answeredMs: entry.atMs });
+        getOrInsert(lookups, entry.shown.partition, () => []).push({ ...entry.shown, respondedMs: entry.atMs });
     };
   },
 };

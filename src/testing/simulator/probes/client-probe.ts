@@ -78,7 +78,7 @@ export interface DeletedRecords {
 
 class Line {
   readonly asks = new FrameSplitter(FRAME_MAX_BYTES);
-  readonly answers = new FrameSplitter(FRAME_MAX_BYTES);
+  readonly responses = new FrameSplitter(FRAME_MAX_BYTES);
   readonly open = new Map<number, Asked>();
 }
 
@@ -127,7 +127,7 @@ export class ClientProbe {
   /** A broker sent bytes to a client. */
   wrote(node: number, connection: ObservedConnection, bytes: Uint8Array): void {
     const line = this.#line(connection);
-    for (const frame of line.answers.push(bytes)) {
+    for (const frame of line.responses.push(bytes)) {
       const view = Buffer.from(frame.buffer, frame.byteOffset, frame.length);
       const asked = view.length < 4 ? undefined : line.open.get(view.readInt32BE(0));
       if (asked === undefined) continue;

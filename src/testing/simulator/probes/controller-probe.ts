@@ -32,7 +32,7 @@ export class ControllerProbe {
   }>();
   readonly onRegistered = new Listeners<Registered>();
   /** A response that requires everything up to `position` to be committed. */
-  readonly onAnswered = new Listeners<{ readonly from: number; readonly to: number; readonly position: number }>();
+  readonly onResponse = new Listeners<{ readonly from: number; readonly to: number; readonly position: number }>();
   /** Emitted for a broker's request to confirm its lease (`stands` is null), and for the controller's response. */
   readonly onConfirm = new Listeners<{
     readonly broker: number;
@@ -138,12 +138,12 @@ export class ControllerProbe {
         if (message.epoch === undefined) return; // with ZooKeeper a broker knows its epoch before it registers
         this.onRegistered.emit({ to, epoch: message.epoch });
         if (!message.fenced) this.onStands.emit({ to });
-        return this.onAnswered.emit({ from, to, position: Number(message.epoch) });
+        return this.onResponse.emit({ from, to, position: Number(message.epoch) });
       case "producer-ids":
         if ("first" in message) this.onProducerIds.emit({ from, to, first: message.first, count: message.count });
         return;
       case "admin":
-        if ("position" in message) this.onAnswered.emit({ from, to, position: Number(message.position) });
+        if ("position" in message) this.onResponse.emit({ from, to, position: Number(message.position) });
         return;
       case "confirm":
         if (!("ok" in message)) return this.onConfirm.emit({ broker: from, controller: to, call: id, stands: null });

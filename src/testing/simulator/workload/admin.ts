@@ -133,10 +133,10 @@ export class Admin implements Actor {
     if (link === null) return "not connected";
     const op = context.invokeAdmin(client, work);
     this.#open = op;
-    const answer = await link.ask(request, response, version, value, ASK_MS + 2_000);
+    const reply = await link.ask(request, response, version, value, ASK_MS + 2_000);
     this.#open = null;
-    const code = answer.ok ? codeOf(answer.body) : undefined;
-    const { outcome, why } = outcomeIn(answer, "admin", code);
+    const code = reply.ok ? codeOf(reply.body) : undefined;
+    const { outcome, why } = outcomeIn(reply, "admin", code);
     context.endAdmin(op, outcome, why);
     return code === undefined ? "unknown" : errorName(code);
   }
@@ -270,7 +270,7 @@ export class Admin implements Actor {
     const invokedMs = context.nowMs();
     const isKnown = this.#acknowledged.has(`${from.node} ${partition.number}`);
     const byName = this.body.draws.chance(0.5);
-    const answer = await link.ask(
+    const reply = await link.ask(
       FetchRequest,
       FetchResponse,
       byName ? 12 : 13,
@@ -294,7 +294,7 @@ export class Admin implements Actor {
       },
       ASK_MS,
     );
-    const found = answer.ok ? answer.body.responses[0]?.partitions[0] : undefined;
+    const found = reply.ok ? reply.body.responses[0]?.partitions[0] : undefined;
     if (found?.errorCode !== 0) return;
     // A fetch by name may be served from a topic that was recreated meanwhile. Its leader epochs restart too, so only
     // its records reveal that.

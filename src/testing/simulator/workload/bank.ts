@@ -53,9 +53,9 @@ export class Bank implements Actor {
   }
 
   async #identify(): Promise<boolean> {
-    const answer = await this.#producer.identify();
-    if (answer === "fenced") await this.#giveWay();
-    return answer === "NONE";
+    const result = await this.#producer.identify();
+    if (result === "fenced") await this.#giveWay();
+    return result === "NONE";
   }
 
   async #transfer(): Promise<void> {

@@ -122,18 +122,18 @@ export class ClusterView {
   async ask(link: Link, names: readonly string[], final = false): Promise<boolean> {
     const { context, client, versions } = this.body;
     const invokedMs = context.nowMs();
-    const answer = await link.ask(
+    const response = await link.ask(
       MetadataRequest,
       MetadataResponse,
       versions.metadata,
       { topics: names.map((name) => ({ name, topicId: NO_UUID })), allowAutoTopicCreation: false },
       METADATA_MS,
     );
-    if (!answer.ok) return false;
-    this.metadata.update(answer.body);
+    if (!response.ok) return false;
+    this.metadata.update(response.body);
     const unknown: string[] = [];
     const shown = [];
-    for (const topic of answer.body.topics) {
+    for (const topic of response.body.topics) {
       const name = topic.name ?? "";
       if (topic.errorCode !== 0 || topic.topicId === NO_UUID) {
         unknown.push(name);

@@ -83,7 +83,7 @@ export class ConsumerMember implements Actor {
     const { context } = this.body;
     const joins = epoch === 0;
     const invokedMs = context.nowMs();
-    const answer = await this.#coordinator.ask(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, 1, {
+    const response = await this.#coordinator.ask(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, 1, {
       groupId: this.plan.group,
       memberId: this.#memberId,
       memberEpoch: epoch,
@@ -95,17 +95,17 @@ export class ConsumerMember implements Actor {
           }
         : {}),
     });
-    context.tally(!answer.ok ? "info" : answer.body.errorCode === 0 ? "ok" : "fail");
-    if (!answer.ok) {
+    context.tally(!response.ok ? "info" : response.body.errorCode === 0 ? "ok" : "fail");
+    if (!response.ok) {
       this.#hasNews = true;
       return false;
     }
-    const error = await this.#coordinator.judge(answer.body.errorCode);
+    const error = await this.#coordinator.judge(response.body.errorCode);
     if (error === "FENCED_MEMBER_EPOCH" || error === "UNKNOWN_MEMBER_ID") this.#fall();
     this.#hasNews = error !== "NONE"; // the coordinator may have changed the assignment despite the error
     if (error !== "NONE" || epoch === LEAVES) return error === "NONE";
-    this.#epoch = answer.body.memberEpoch;
-    const { assignment } = answer.body;
+    this.#epoch = response.body.memberEpoch;
+    const { assignment } = response.body;
     if (assignment === null) this.#hold(this.#held, invokedMs);
     else await this.#take(assignment.topicPartitions, invokedMs);
     return true;

@@ -14,7 +14,7 @@ import { indexesByTopic, offsetsByTopic } from "./requests.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { ClientProcess } from "./context.js";
 import type { Fetcher } from "./fetcher.js";
-import { type Answer, outcomeIn } from "./link.js";
+import { type RequestResult, outcomeIn } from "./link.js";
 import { listOffset } from "./list-offset.js";
 
 const ASK_MS = 5_000;
@@ -37,9 +37,9 @@ export class Coordinator {
   /** The offset commits in flight. */
   #commits: readonly Commit[] = [];
   /** The broker that sent the last response, even if it was an error. */
-  answeredBy: number | null = null;
+  lastResponder: number | null = null;
   /** The number of sent requests that got no response. They may still reach the broker. */
-  unanswered = 0;
+  lostResponses = 0;
 
   constructor(
     readonly body: ClientProcess,
@@ -57,7 +57,7 @@ export class Coordinator {
     version: number,
     value: QIn,
     timeoutMs = ASK_MS,
-  ): Promise<Answer<R>> {
+  ): Promise<RequestResult<R>> {
     const node = this.#node ?? (await this.#find());
     const link = node === null ? null : await this.view.live(node, PURPOSE[this.of]);
     if (link === null) {
@@ -65,11 +65,11 @@ export class Coordinator {
       await this.body.world.clock.sleep(this.body.draws.between(RETRY_MS / 2, RETRY_MS));
       return { ok: false, sent: false, why: "no coordinator" };
     }
-    const answer = await link.ask(request, response, version, value, timeoutMs);
-    if (answer.ok) this.answeredBy = node;
+    const reply = await link.ask(request, response, version, value, timeoutMs);
+    if (reply.ok) this.lastResponder = node;
     else this.#node = null;
-    if (!answer.ok && answer.sent) this.unanswered++;
-    return answer;
+    if (!reply.ok && reply.sent) this.lostResponses++;
+    return reply;
   }
 
   /**
@@ -97,14 +97,14 @@ export class Coordinator {
       partitionIndexes,
     }));
     const version = versions.offsetFetch;
-    const answer = await this.ask(
+    const reply = await this.ask(
       OffsetFetchRequest,
       OffsetFetchResponse,
       version,
       version >= 8 ? { groups: [{ groupId: this.key, topics }], requireStable: true } : { groupId: this.key, topics },
     );
-    if (!answer.ok) return null;
-    const { body } = answer;
+    if (!reply.ok) return null;
+    const { body } = reply;
     const group = version >= 8 ? body.groups[0] : body;
     if (group === undefined) return null;
     if (group.errorCode !== 0) {
@@ -156,7 +156,7 @@ export class Coordinator {
       context.invokeCommit({ member, generation, partition, offset }),
     );
     this.#commits = commits;
-    const answer = await this.ask(OffsetCommitRequest, OffsetCommitResponse, versions.commit, {
+    const reply = await this.ask(OffsetCommitRequest, OffsetCommitResponse, versions.commit, {
       groupId: this.key,
       generationIdOrMemberEpoch: generation,
       ...as,
@@ -167,12 +167,12 @@ export class Coordinator {
     let lastError = 0;
     for (const commit of commits) {
       const { topic: name, topicId, index } = commit.partition;
-      const code = answer.ok
-        ? answer.body.topics
+      const code = reply.ok
+        ? reply.body.topics
             .find((topic) => (versions.commit >= 10 ? topic.topicId === topicId : topic.name === name))
             ?.partitions.find((one) => one.partitionIndex === index)?.errorCode
         : undefined;
-      const { outcome, why } = outcomeIn(answer, "commit", code);
+      const { outcome, why } = outcomeIn(reply, "commit", code);
       context.tally(outcome);
       context.endCommit(commit, outcome, why);
       if (outcome !== "ok") failed.push(commit);
@@ -203,15 +203,15 @@ export class Coordinator {
     if (link === null) return null;
     const version = versions.findCoordinator;
     const keyType = this.of === "group" ? 0 : 1;
-    const answer = await link.ask(
+    const reply = await link.ask(
       FindCoordinatorRequest,
       FindCoordinatorResponse,
       version,
       version >= 4 ? { keyType, coordinatorKeys: [this.key] } : { key: this.key, keyType },
       ASK_MS,
     );
-    if (!answer.ok) return null;
-    const found = version >= 4 ? answer.body.coordinators[0] : answer.body;
+    if (!reply.ok) return null;
+    const found = version >= 4 ? reply.body.coordinators[0] : reply.body;
     if (found === undefined || found.errorCode !== 0) return null;
     this.#node = found.nodeId;
     return found.nodeId;

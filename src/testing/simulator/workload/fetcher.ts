@@ -189,7 +189,7 @@ export class Fetcher {
       lastFetchedEpoch: versions.fetch >= 12 ? one.epoch : -1,
       partitionMaxBytes: maxBytes,
     });
-    const answer = await session.link.ask(
+    const reply = await session.link.ask(
       FetchRequest,
       FetchResponse,
       versions.fetch,
@@ -207,13 +207,13 @@ export class Fetcher {
       maxWaitMs + SLACK_MS,
     );
     if (this.#stopped) return false;
-    if (!answer.ok) {
+    if (!reply.ok) {
       session.link.close();
       this.#fallBack(mine);
       await this.view.refresh();
       return false;
     }
-    const { errorCode, sessionId, responses } = answer.body;
+    const { errorCode, sessionId, responses } = reply.body;
     if (errorCode !== 0) {
       await world.clock.sleep(REST_MS / 4);
       return false;

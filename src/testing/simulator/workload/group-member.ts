@@ -85,7 +85,7 @@ export class GroupMember implements Actor {
   async #join(): Promise<Joined | null> {
     const { context, versions } = this.body;
     const joinedMs = context.nowMs();
-    const answer = await this.#coordinator.ask(
+    const response = await this.#coordinator.ask(
       JoinGroupRequest,
       JoinGroupResponse,
       versions.join,
@@ -101,14 +101,14 @@ export class GroupMember implements Actor {
       REBALANCE_MS + JOIN_SLACK_MS,
     );
     context.tally(
-      !answer.ok
+      !response.ok
         ? "info"
-        : answer.body.errorCode === 0 || errorName(answer.body.errorCode) === "MEMBER_ID_REQUIRED"
+        : response.body.errorCode === 0 || errorName(response.body.errorCode) === "MEMBER_ID_REQUIRED"
           ? "ok"
           : "fail",
     );
-    if (!answer.ok) return null;
-    const { body } = answer;
+    if (!response.ok) return null;
+    const { body } = response;
     const error = await this.#judge(body.errorCode);
     if (error === "NONE" || error === "MEMBER_ID_REQUIRED") this.#memberId = body.memberId;
     if (error !== "NONE") return null;
@@ -125,7 +125,7 @@ export class GroupMember implements Actor {
       isLeader ? as.members.map(({ memberId }) => memberId).sort() : [],
       this.plan.topics.map((topic) => ({ topic, partitions: this.#view.partitions(topic).length })),
     );
-    const answer = await this.#coordinator.ask(
+    const response = await this.#coordinator.ask(
       SyncGroupRequest,
       SyncGroupResponse,
       versions.sync,
@@ -140,11 +140,11 @@ export class GroupMember implements Actor {
       },
       REBALANCE_MS + JOIN_SLACK_MS,
     );
-    context.tally(!answer.ok ? "info" : answer.body.errorCode === 0 ? "ok" : "fail");
-    if (!answer.ok) return null;
-    if ((await this.#judge(answer.body.errorCode)) !== "NONE") return null;
-    this.#sharedBy = this.#coordinator.answeredBy;
-    const partitions = assigned(answer.body.assignment).flatMap(({ topic, index }) =>
+    context.tally(!response.ok ? "info" : response.body.errorCode === 0 ? "ok" : "fail");
+    if (!response.ok) return null;
+    if ((await this.#judge(response.body.errorCode)) !== "NONE") return null;
+    this.#sharedBy = this.#coordinator.lastResponder;
+    const partitions = assigned(response.body.assignment).flatMap(({ topic, index }) =>
       this.#view.partitions(topic).filter((one) => one.index === index),
     );
     context.add({
@@ -221,16 +221,16 @@ export class GroupMember implements Actor {
   /** @returns false if the member has to rejoin */
   async #heartbeat(): Promise<boolean> {
     const { versions } = this.body;
-    const answer = await this.#coordinator.ask(HeartbeatRequest, HeartbeatResponse, versions.heartbeat, {
+    const response = await this.#coordinator.ask(HeartbeatRequest, HeartbeatResponse, versions.heartbeat, {
       groupId: this.plan.group,
       generationId: this.#generation,
       memberId: this.#memberId,
       groupInstanceId: this.#instance,
     });
-    if (!answer.ok) return true;
-    if (answer.body.errorCode === 0 && this.#coordinator.answeredBy !== this.#sharedBy)
+    if (!response.ok) return true;
+    if (response.body.errorCode === 0 && this.#coordinator.lastResponder !== this.#sharedBy)
       this.body.context.site.cover("group lives on with another coordinator");
-    return !REJOINS.includes(await this.#judge(answer.body.errorCode));
+    return !REJOINS.includes(await this.#judge(response.body.errorCode));
   }
 
   /**

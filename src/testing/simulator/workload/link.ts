@@ -12,7 +12,7 @@ const RESPONSE_MAX_BYTES = 64 * 1024 * 1024;
 const SOFTWARE = { name: "kontiki-simulated", version: "1.0.0" };
 
 /** The result of a request. After a failure, `sent` indicates that part of the request may have reached the broker. */
-export type Answer<R> =
+export type RequestResult<R> =
   { readonly ok: true; readonly body: R } | { readonly ok: false; readonly sent: boolean; readonly why: string };
 
 export interface LinkOptions extends Remote {
@@ -64,7 +64,7 @@ export class Link {
     version: number,
     value: QIn,
     timeoutMs: number,
-  ): Promise<Answer<R>> {
+  ): Promise<RequestResult<R>> {
     return new Promise((resolve, reject) =>
       this.connection.send(
         request,
@@ -91,11 +91,11 @@ export class Link {
  * @param code the operation's error code, or undefined if no response contained one
  */
 export function outcomeIn(
-  answer: Answer<unknown>,
+  result: RequestResult<unknown>,
   subject: Subject,
   code: number | undefined,
 ): { readonly outcome: Completion; readonly why: string } {
   if (code !== undefined) return { outcome: outcomeOf(subject, code), why: code === 0 ? "" : errorName(code) };
-  if (answer.ok) return { outcome: "info", why: "no answer for it" };
-  return { outcome: answer.sent ? "info" : "fail", why: answer.why };
+  if (result.ok) return { outcome: "info", why: "no answer for it" };
+  return { outcome: result.sent ? "info" : "fail", why: result.why };
 }

@@ -26,7 +26,7 @@ export async function listOffset(
   const { epoch } = leader;
   const invokedMs = context.nowMs();
   const timestamp = what === "latest" || what === "stable" ? -1n : what === "earliest" ? -2n : BigInt(what.sinceMs);
-  const answer = await link.ask(
+  const response = await link.ask(
     ListOffsetsRequest,
     ListOffsetsResponse,
     versions.listOffsets,
@@ -43,8 +43,8 @@ export async function listOffset(
     },
     LIST_MS,
   );
-  const found = answer.ok ? answer.body.topics[0]?.partitions[0] : undefined;
-  context.tally(!answer.ok ? "info" : found?.errorCode === 0 ? "ok" : "fail");
+  const found = response.ok ? response.body.topics[0]?.partitions[0] : undefined;
+  context.tally(!response.ok ? "info" : found?.errorCode === 0 ? "ok" : "fail");
   if (found === undefined || found.errorCode !== 0) {
     await view.refresh();
     return null;

@@ -48,10 +48,10 @@ export async function produce(
   request: Input<typeof ProduceRequest>,
   timeoutMs: number,
 ): Promise<Produced> {
-  const answer = await link.ask(ProduceRequest, ProduceResponse, version, request, timeoutMs);
-  const found = answer.ok ? answer.body.responses[0]?.partitionResponses[0] : undefined;
+  const response = await link.ask(ProduceRequest, ProduceResponse, version, request, timeoutMs);
+  const found = response.ok ? response.body.responses[0]?.partitionResponses[0] : undefined;
   return {
-    ...outcomeIn(answer, "produce", found?.errorCode),
+    ...outcomeIn(response, "produce", found?.errorCode),
     isFinal: found !== undefined && !isRetriable(errorName(found.errorCode)),
     offset: found?.errorCode === 0 ? Number(found.baseOffset) : -1,
   };

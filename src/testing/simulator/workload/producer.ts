@@ -162,16 +162,16 @@ export class Producer implements Actor {
     for (;;) {
       const link = await this.#view.any();
       if (link !== null) {
-        const answer = await link.ask(
+        const response = await link.ask(
           InitProducerIdRequest,
           InitProducerIdResponse,
           versions.initProducerId,
           { transactionalId: null, transactionTimeoutMs: 0 },
           INIT_MS,
         );
-        context.tally(!answer.ok ? "info" : answer.body.errorCode === 0 ? "ok" : "fail");
-        if (answer.ok && answer.body.errorCode === 0)
-          return { id: answer.body.producerId, epoch: answer.body.producerEpoch };
+        context.tally(!response.ok ? "info" : response.body.errorCode === 0 ? "ok" : "fail");
+        if (response.ok && response.body.errorCode === 0)
+          return { id: response.body.producerId, epoch: response.body.producerEpoch };
       }
       await this.#view.refresh(); // all known brokers may be unreachable
       await world.clock.sleep(draws.between(RETRY_MS, RETRY_MS * 3));
@@ -277,12 +277,12 @@ export class Producer implements Actor {
     flight.state = "in-flight";
     const send = async () => {
       const produced = await produce(link, versions.produce, request, this.plan.requestTimeoutMs);
-      if (!this.#dead && flight.state === "in-flight") this.#answered(lane, flight, produced);
+      if (!this.#dead && flight.state === "in-flight") this.#handleResponse(lane, flight, produced);
     };
     world.own(send(), "sending a batch");
   }
 
-  #answered(lane: Lane, flight: Flight, { outcome, why, isFinal, offset }: Produced): void {
+  #handleResponse(lane: Lane, flight: Flight, { outcome, why, isFinal, offset }: Produced): void {
     const { context, world, draws } = this.body;
     const { write } = flight;
     context.tally(outcome);

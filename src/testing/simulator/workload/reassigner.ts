@@ -64,7 +64,7 @@ export class Reassigner implements Actor {
         .join(", "),
     });
     this.#open = op;
-    const answer = await link.ask(
+    const response = await link.ask(
       AlterPartitionReassignmentsRequest,
       AlterPartitionReassignmentsResponse,
       draws.below(2),
@@ -72,14 +72,14 @@ export class Reassigner implements Actor {
       ASK_MS + 2_000,
     );
     this.#open = null;
-    const codes = answer.ok
-      ? answer.body.responses.flatMap((one) => one.partitions.map(({ errorCode }) => errorCode))
+    const codes = response.ok
+      ? response.body.responses.flatMap((one) => one.partitions.map(({ errorCode }) => errorCode))
       : [];
     const worst =
       codes.find((code) => outcomeOf("admin", code) === "info") ??
       codes.find((code) => code !== 0) ??
-      (answer.ok ? answer.body.errorCode : undefined);
-    const { outcome, why } = outcomeIn(answer, "admin", worst);
+      (response.ok ? response.body.errorCode : undefined);
+    const { outcome, why } = outcomeIn(response, "admin", worst);
     context.endAdmin(op, outcome, why);
   }
 

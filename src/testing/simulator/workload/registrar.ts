@@ -12,7 +12,7 @@ const CALL_MS = 1_500;
 const READS_SHARE = 0.5;
 const DELETED_SHARE = 0.2;
 
-interface Answered {
+interface RegistryResponse {
   readonly status: number;
   readonly json: { readonly id?: number; readonly schema?: string };
   readonly broker: string;
@@ -51,10 +51,10 @@ export class Registrar implements Actor {
     const schema = `${name}-${++this.#count}`.replaceAll(/\W/g, "_");
     const subject = `/subjects/${schema}-value`;
     const text = JSON.stringify({ type: "record", name: schema, fields: [] });
-    const answer = await this.#call(node, "POST", `${subject}/versions`, JSON.stringify({ schema: text }));
-    if (answer?.json.id === undefined) return;
-    const { id } = answer.json;
-    const shown = { id, schema, broker: answer.broker, invokedMs: answer.invokedMs };
+    const response = await this.#call(node, "POST", `${subject}/versions`, JSON.stringify({ schema: text }));
+    if (response?.json.id === undefined) return;
+    const { id } = response.json;
+    const shown = { id, schema, broker: response.broker, invokedMs: response.invokedMs };
     context.add({ f: "schema", shown: { ...shown, step: "registered" } });
     context.schemaIds.push(id);
     await this.#read(id, draws.pick(context.nodes));
@@ -66,25 +66,26 @@ export class Registrar implements Actor {
 
   /** @returns whether the registry returned the schema or "not found" */
   async #read(id: number, node: number): Promise<boolean> {
-    const answer = await this.#call(node, "GET", `/schemas/ids/${id}`);
-    if (answer?.status !== 200 && answer?.status !== 404) return false;
-    const { json, broker, invokedMs } = answer;
+    const response = await this.#call(node, "GET", `/schemas/ids/${id}`);
+    if (response?.status !== 200 && response?.status !== 404) return false;
+    const { json, broker, invokedMs } = response;
     const schema = json.schema === undefined ? null : (JSON.parse(json.schema) as { name: string }).name;
     this.body.context.add({ f: "schema", shown: { step: "read", id, schema, broker, invokedMs } });
     return true;
   }
 
-  async #call(node: number, method: string, target: string, body = ""): Promise<Answered | null> {
+  async #call(node: number, method: string, target: string, body = ""): Promise<RegistryResponse | null> {
     const { context } = this.body;
     const link = await this.#view.live(node);
     if (link === null) return null;
     const invokedMs = context.nowMs();
     const value = { method, target, body: Buffer.from(body) };
-    const answer = await link.ask(CallRegistryRequest, CallRegistryResponse, 0, value, CALL_MS);
-    if (answer.ok && answer.body.isOff) throw new Error("a plan with a registrar must set kontiki.schemas.listener");
-    context.tally(answer.ok && answer.body.status < 500 ? "ok" : "info");
-    if (!answer.ok) return null;
-    const json = JSON.parse(asBuffer(answer.body.body).toString()) as Answered["json"];
-    return { status: answer.body.status, json, broker: link.broker, invokedMs };
+    const response = await link.ask(CallRegistryRequest, CallRegistryResponse, 0, value, CALL_MS);
+    if (response.ok && response.body.isOff)
+      throw new Error("a plan with a registrar must set kontiki.schemas.listener");
+    context.tally(response.ok && response.body.status < 500 ? "ok" : "info");
+    if (!response.ok) return null;
+    const json = JSON.parse(asBuffer(response.body.body).toString()) as RegistryResponse["json"];
+    return { status: response.body.status, json, broker: link.broker, invokedMs };
   }
 }

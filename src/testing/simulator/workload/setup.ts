@@ -61,15 +61,15 @@ export class Setup implements Actor {
         assignments: [],
         configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
       }));
-      const answer = await link.ask(
+      const response = await link.ask(
         CreateTopicsRequest,
         CreateTopicsResponse,
         7,
         { topics, timeoutMs: ASK_MS, validateOnly: false },
         ASK_MS + 1_000,
       );
-      if (!answer.ok) continue;
-      for (const { name: made, errorCode, errorMessage } of answer.body.topics) {
+      if (!response.ok) continue;
+      for (const { name: made, errorCode, errorMessage } of response.body.topics) {
         const error = errorName(errorCode);
         if (error === "INVALID_CONFIG" || error === "INVALID_REQUEST" || error === "INVALID_PARTITIONS")
           throw new Error(`the plan's topics cannot be created: ${error} ${errorMessage ?? ""}`);
@@ -88,8 +88,14 @@ export class Setup implements Actor {
       configs: Object.entries(shareSettingsOf(plan)).map(([name, value]) => ({ name, configOperation: 0, value })),
     }));
     const request = { resources, validateOnly: false };
-    const answer = await link.ask(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, 1, request, ASK_MS);
-    for (const { resourceName, errorCode, errorMessage } of answer.ok ? answer.body.responses : []) {
+    const response = await link.ask(
+      IncrementalAlterConfigsRequest,
+      IncrementalAlterConfigsResponse,
+      1,
+      request,
+      ASK_MS,
+    );
+    for (const { resourceName, errorCode, errorMessage } of response.ok ? response.body.responses : []) {
       const error = errorName(errorCode);
       if (error === "INVALID_CONFIG" || error === "INVALID_REQUEST")
         throw new Error(`the plan's group ${resourceName} cannot be configured: ${error} ${errorMessage ?? ""}`);

@@ -75,22 +75,22 @@ export class ShareMember implements Actor {
 
   async #beat(membership: Membership, memberEpoch: number): Promise<void> {
     const isFull = memberEpoch === 0 || (memberEpoch > 0 && !this.#isHeard);
-    const answer = await this.#coordinator.ask(ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, 1, {
+    const response = await this.#coordinator.ask(ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, 1, {
       groupId: this.plan.group,
       memberId: membership.memberId,
       memberEpoch,
       subscribedTopicNames: isFull ? this.plan.topics : null,
     });
-    this.body.context.tally(!answer.ok ? "info" : answer.body.errorCode === 0 ? "ok" : "fail");
-    const error = answer.ok ? await this.#coordinator.judge(answer.body.errorCode) : null;
+    this.body.context.tally(!response.ok ? "info" : response.body.errorCode === 0 ? "ok" : "fail");
+    const error = response.ok ? await this.#coordinator.judge(response.body.errorCode) : null;
     this.#isHeard = error === "NONE";
     if (error === "FENCED_MEMBER_EPOCH" || error === "UNKNOWN_MEMBER_ID") {
       this.#epoch = 0;
       membership.assigned = [];
     }
-    if (!answer.ok || error !== "NONE") return;
-    this.#epoch = answer.body.memberEpoch;
-    const { assignment } = answer.body;
+    if (!response.ok || error !== "NONE") return;
+    this.#epoch = response.body.memberEpoch;
+    const { assignment } = response.body;
     if (assignment === null) return;
     membership.assigned = this.plan.topics
       .flatMap((topic) => this.#view.partitions(topic))

@@ -30,10 +30,10 @@ export async function shareLags(
   partitions: readonly Partition[],
 ): Promise<ReadonlyMap<Partition, number> | null> {
   const topics = indexesByTopic(partitions).map(({ name, partitions }) => ({ topicName: name, partitions }));
-  const answer = await coordinator.ask(DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, 1, {
+  const response = await coordinator.ask(DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, 1, {
     groups: [{ groupId: coordinator.key, topics }],
   });
-  const group = answer.ok ? answer.body.groups[0] : undefined;
+  const group = response.ok ? response.body.groups[0] : undefined;
   if (group === undefined || (await coordinator.judge(group.errorCode)) !== "NONE") return null;
   const lags = new Map<Partition, number>();
   for (const partition of partitions) {
@@ -59,8 +59,8 @@ export async function readDeadLetters(
   for (let at = 0; at < end;) {
     const wanted = { partition: partition.index, fetchOffset: BigInt(at), partitionMaxBytes: FETCH_MAX_BYTES };
     const request = { maxWaitMs: 0, minBytes: 0, topics: byTopic([[partition, wanted]]) };
-    const answer = await link.ask(FetchRequest, FetchResponse, body.versions.fetch, request, ASK_MS);
-    const bytes = answer.ok ? answer.body.responses[0]?.partitions[0]?.records : null;
+    const response = await link.ask(FetchRequest, FetchResponse, body.versions.fetch, request, ASK_MS);
+    const bytes = response.ok ? response.body.responses[0]?.partitions[0]?.records : null;
     if (bytes === null || bytes === undefined || bytes.length === 0) return null;
     for (const span of splitBatches(bytes).spans) {
       for (const record of eachRecord(bytes.subarray(span.position, span.position + span.bytes))) {

@@ -18,7 +18,7 @@ import {
 } from "../oracle/share-history.js";
 import { byTopic, indexesByTopic } from "./requests.js";
 import type { ClientProcess } from "./context.js";
-import { type Answer, type Link, outcomeIn } from "./link.js";
+import { type RequestResult, type Link, outcomeIn } from "./link.js";
 import { readAll } from "./read-all.js";
 
 /** The acknowledgements for each partition, in ascending offset order. */
@@ -87,15 +87,15 @@ export class ShareSession {
       forgottenTopicsData: indexesByTopic(forgotten),
     };
     const timeoutMs = limits.maxWaitMs + SLACK_MS;
-    const answer = await this.link.ask(ShareFetchRequest, ShareFetchResponse, versions.share, request, timeoutMs);
-    this.#end(answer, (found) => found.acknowledgeErrorCode);
+    const response = await this.link.ask(ShareFetchRequest, ShareFetchResponse, versions.share, request, timeoutMs);
+    this.#end(response, (found) => found.acknowledgeErrorCode);
     const wasStuck = context.nowMs() - invokedMs > limits.maxWaitMs + STUCK_MS;
-    if (!answer.ok || wasStuck) this.#missed();
+    if (!response.ok || wasStuck) this.#missed();
     this.#fetching = [];
     const deliveries: Delivery[] = [];
     let isStale = false;
     for (const partition of partitions) {
-      const found = answer.ok ? partitionIn(answer.body, partition) : undefined;
+      const found = response.ok ? partitionIn(response.body, partition) : undefined;
       if (found === undefined) continue;
       if (found.errorCode !== 0) {
         isStale = true;
@@ -133,8 +133,8 @@ export class ShareSession {
   async #acknowledge(epoch: number, verdicts: Verdicts): Promise<void> {
     const request = this.#begin(epoch, [...verdicts.keys()], verdicts);
     const { share } = this.body.versions;
-    const answer = await this.link.ask(ShareAcknowledgeRequest, ShareAcknowledgeResponse, share, request, SLACK_MS);
-    this.#end(answer, (found) => found.errorCode);
+    const response = await this.link.ask(ShareAcknowledgeRequest, ShareAcknowledgeResponse, share, request, SLACK_MS);
+    this.#end(response, (found) => found.errorCode);
   }
 
   /** @returns the fields that ShareFetch and ShareAcknowledge requests have in common */
@@ -157,16 +157,16 @@ export class ShareSession {
   }
 
   #end<P extends { readonly partitionIndex: number }>(
-    answer: Answer<Responses<P>>,
+    response: RequestResult<Responses<P>>,
     codeOf: (found: P) => number,
   ): void {
     const { context } = this.body;
-    const whole = answer.ok ? answer.body.errorCode : undefined;
+    const whole = response.ok ? response.body.errorCode : undefined;
     context.tally(whole === undefined ? "info" : whole === 0 ? "ok" : "fail");
     for (const one of this.#open) {
-      const found = answer.ok && whole === 0 ? partitionIn(answer.body, one.partition) : undefined;
+      const found = response.ok && whole === 0 ? partitionIn(response.body, one.partition) : undefined;
       const code = found !== undefined ? codeOf(found) : whole === 0 ? undefined : whole;
-      const { outcome, why } = outcomeIn(answer, "acknowledge", code);
+      const { outcome, why } = outcomeIn(response, "acknowledge", code);
       context.endAcknowledgement(one, outcome, why);
       if (outcome === "ok" && renews(one)) context.site.cover("lock renewed");
       if (why === "INVALID_RECORD_STATE") context.site.cover("acknowledgement refused after its lock");

@@ -101,7 +101,7 @@ export class TransactionalProducer {
     const { timeoutMs, requestTimeoutMs } = this.options;
     const raised = versions.initProducerId >= 3 && draws.chance(0.5) ? this.#identity : null;
     const invokedMs = context.nowMs();
-    const answer = await this.coordinator.ask(
+    const reply = await this.coordinator.ask(
       InitProducerIdRequest,
       InitProducerIdResponse,
       versions.initProducerId,
@@ -112,11 +112,11 @@ export class TransactionalProducer {
       },
       requestTimeoutMs,
     );
-    context.tally(!answer.ok ? "info" : answer.body.errorCode === 0 ? "ok" : "fail");
-    if (!answer.ok) return "later";
-    const error = await this.coordinator.judge(answer.body.errorCode);
+    context.tally(!reply.ok ? "info" : reply.body.errorCode === 0 ? "ok" : "fail");
+    if (!reply.ok) return "later";
+    const error = await this.coordinator.judge(reply.body.errorCode);
     if (error === "NONE") {
-      this.#goOnAs(answer.body.producerId, answer.body.producerEpoch, invokedMs);
+      this.#goOnAs(reply.body.producerId, reply.body.producerEpoch, invokedMs);
       return "NONE";
     }
     if (!FENCED.has(error)) return "later";
@@ -147,8 +147,8 @@ export class TransactionalProducer {
     const transaction = context.transaction(this.body.name, identity);
     this.#transaction = transaction;
     const asked = [this.coordinator, ...(work.offsets === null ? [] : [work.offsets.group])];
-    const unanswered = () => asked.reduce((sum, one) => sum + one.unanswered, 0);
-    const before = unanswered();
+    const countLostResponses = () => asked.reduce((sum, one) => sum + one.lostResponses, 0);
+    const before = countLostResponses();
     const done = await this.#fill(transaction, writer, work);
     if (!done) this.#stale = true;
     if (work.end === "never") {
@@ -156,7 +156,7 @@ export class TransactionalProducer {
       this.#settle(transaction, "fail", "it was left open");
     } else await this.#end(transaction, work.end === "commit" && done, work.offsets);
     // A classic EndTxn does not bump the epoch, so a delayed request would be attributed to the next transaction.
-    if (this.#second !== true && unanswered() > before) this.#stale = true;
+    if (this.#second !== true && countLostResponses() > before) this.#stale = true;
     return transaction;
   }
 
@@ -255,8 +255,8 @@ export class TransactionalProducer {
     const { timeoutMs, requestTimeoutMs } = this.options;
     const untilMs = context.nowMs() + timeoutMs;
     while (context.nowMs() < untilMs) {
-      const answer = await coordinator.ask(request, response, version, value, requestTimeoutMs);
-      const code = answer.ok ? codeOf(answer.body) : null;
+      const reply = await coordinator.ask(request, response, version, value, requestTimeoutMs);
+      const code = reply.ok ? codeOf(reply.body) : null;
       context.tally(code === null ? "info" : code === 0 ? "ok" : "fail");
       if (code === 0) return true;
       if (code !== null) {
@@ -285,16 +285,16 @@ export class TransactionalProducer {
     while (context.nowMs() < untilMs) {
       transaction.attempts++;
       const invokedMs = context.nowMs();
-      const answer = await this.coordinator.ask(
+      const reply = await this.coordinator.ask(
         EndTxnRequest,
         EndTxnResponse,
         version,
         { ...inRequest(transaction.identity), committed: commit },
         this.options.requestTimeoutMs,
       );
-      context.tally(!answer.ok ? "info" : answer.body.errorCode === 0 ? "ok" : "fail");
-      if (answer.ok) {
-        const { errorCode, producerId, producerEpoch } = answer.body;
+      context.tally(!reply.ok ? "info" : reply.body.errorCode === 0 ? "ok" : "fail");
+      if (reply.ok) {
+        const { errorCode, producerId, producerEpoch } = reply.body;
         if (errorCode === 0) {
           this.#settle(transaction, "ok", "");
           if (version >= SECOND_SINCE && !this.#stale) this.#goOnAs(producerId, producerEpoch, invokedMs);
@@ -306,7 +306,7 @@ export class TransactionalProducer {
           return this.#settle(transaction, unknowns === 0 ? "fail" : "info", error);
         }
         if (!UNDONE.has(error)) unknowns++;
-      } else if (answer.sent) unknowns++;
+      } else if (reply.sent) unknowns++;
       await world.clock.sleep(draws.between(RETRY_MS / 2, RETRY_MS));
     }
     this.#stale = true;

@@ -65,15 +65,15 @@ export class VoterAdmin implements Actor {
 
   async #look(): Promise<{ readonly voters: readonly Member[]; readonly observers: readonly Member[] } | null> {
     const link = await this.#view.any();
-    const answer = await link?.ask(
+    const response = await link?.ask(
       DescribeQuorumRequest,
       DescribeQuorumResponse,
       2,
       { topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }] },
       LOOK_MS,
     );
-    if (answer?.ok !== true || answer.body.errorCode !== 0) return null;
-    const { nodes, topics } = answer.body;
+    if (response?.ok !== true || response.body.errorCode !== 0) return null;
+    const { nodes, topics } = response.body;
     const found = topics[0]?.partitions[0];
     if (found === undefined) return null;
     const members = (replicas: typeof found.currentVoters) =>
@@ -92,14 +92,14 @@ export class VoterAdmin implements Actor {
     const link = await this.#view.any();
     if (link === null || !this.removals.begin(id)) return;
     this.#asked.set(id, Infinity);
-    const answer = await link.ask(
+    const response = await link.ask(
       RemoveRaftVoterRequest,
       RemoveRaftVoterResponse,
       0,
       { clusterId: null, voterId: id, voterDirectoryId: directoryId },
       REMOVE_MS,
     );
-    const { outcome } = outcomeIn(answer, "admin", answer.ok ? answer.body.errorCode : undefined);
+    const { outcome } = outcomeIn(response, "admin", response.ok ? response.body.errorCode : undefined);
     context.tally(outcome);
     this.#asked.set(id, world.clock.nowMs() + (outcome === "info" ? LATE_MS : 0));
   }
@@ -116,7 +116,7 @@ export class VoterAdmin implements Actor {
       const observer = quorum.observers.find((one) => one.id === id);
       const link = await this.#view.any();
       if (observer === undefined || link === null) continue;
-      const answer = await link.ask(
+      const response = await link.ask(
         AddRaftVoterRequest,
         AddRaftVoterResponse,
         draws.pick([0, 1]),
@@ -129,7 +129,7 @@ export class VoterAdmin implements Actor {
         },
         2 * ADD_MS,
       );
-      context.tally(outcomeIn(answer, "admin", answer.ok ? answer.body.errorCode : undefined).outcome);
+      context.tally(outcomeIn(response, "admin", response.ok ? response.body.errorCode : undefined).outcome);
     }
     if (this.#whole < 2 || [...this.#asked.values()].some((untilMs) => world.clock.nowMs() < untilMs)) return true;
     for (const id of this.#asked.keys()) this.removals.end(id);

@@ -101,8 +101,9 @@ export async function planCluster(side: ClusterClient, stored: StoredCluster, pa
 
 function importUsers(side: ClusterClient, credentials: NonNullable<StoredCluster["users"]>): Promise<void> {
   return side.anyBroker(async (client) => {
-    const answer = await importCredentials(client, credentials);
-    if (answer === null) throw new Retriable("a broker has closed the connection: it may be running an older version");
-    if (answer.error !== "NONE") throw errorOf("cannot add the users", answer);
+    const response = await importCredentials(client, credentials);
+    if (response === null)
+      throw new Retriable("a broker has closed the connection: it may be running an older version");
+    if (response.error !== "NONE") throw errorOf("cannot add the users", response);
   });
 }

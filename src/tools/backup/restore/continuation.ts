@@ -4,7 +4,7 @@
  * log therefore contains no records from other writers.
  */
 import { counted, thousands } from "../../../platform/base/counted.js";
-import { answered } from "../../../client/cluster/errors.js";
+import { nullOnError } from "../../../client/cluster/errors.js";
 import type { TargetLog } from "../../copy/target-log.js";
 import { readCatalog, readManifest } from "../catalog.js";
 import { type Batch, loadChunk } from "../chunk.js";
@@ -85,14 +85,14 @@ export class Continuations {
   }
 
   #catalog(): Promise<readonly Header[]> {
-    return (this.#headers ??= answered(readCatalog(this.store)).then((catalog) => catalog?.headers ?? []));
+    return (this.#headers ??= nullOnError(readCatalog(this.store)).then((catalog) => catalog?.headers ?? []));
   }
 
   /** An origin mark from an older Kontiki version identifies a backup, whose manifest provides the leader epoch. */
   async #epochByBackup({ mark, end }: Tail, topic: StoredTopic, { partition }: StoredLog): Promise<number | null> {
     const id = (await this.#catalog()).find((one) => markOfBackup(one.id, topic.id, Infinity) === mark)?.id;
     if (id === undefined) return null;
-    const reading = this.#manifests.get(id) ?? answered(readManifest(this.store, id));
+    const reading = this.#manifests.get(id) ?? nullOnError(readManifest(this.store, id));
     this.#manifests.set(id, reading);
     const log = (await reading)?.logs.find((one) => one.topic === topic.name && one.partition === partition);
     return log === undefined ? null : (log.chunks.find((one) => one.end >= end)?.last.epoch ?? lastEpochOf(log));

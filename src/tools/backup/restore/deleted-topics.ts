@@ -2,7 +2,7 @@
  * Finds topics that were deleted before the chosen backup but exist in an earlier one. If a restore is rejected, these
  * may be the topics that the user wanted.
  */
-import { answered } from "../../../client/cluster/errors.js";
+import { nullOnError } from "../../../client/cluster/errors.js";
 import { readCatalog } from "../catalog.js";
 import type { Header } from "../manifest.js";
 import type { Store } from "../store/store.js";
@@ -19,7 +19,7 @@ export interface DeletedTopic {
 /** Lists the most recent deletion first. Returns nothing if the user specified --backup or --until. */
 export async function deletedBefore(store: Store, chosen: Header, options: RestoreOptions) {
   if (options.backup !== undefined || options.untilMs !== undefined) return [];
-  const catalog = await answered(readCatalog(store)); // errors are ignored: the result is only a hint
+  const catalog = await nullOnError(readCatalog(store)); // errors are ignored: the result is only a hint
   const earlier = (catalog?.headers ?? []).filter((one) => one.id < chosen.id && one.clusterId === chosen.clusterId);
   const ids = new Set(chosen.topics.map(({ id }) => id));
   const isMeant = (name: string) => [options.topics, chosen.scope].every((names) => names?.includes(name) !== false);

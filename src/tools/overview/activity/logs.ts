@@ -62,9 +62,9 @@ export type Logs = ReadonlyMap<string, TopicLogs>;
 export async function loadLogs(visit: Visit, names: readonly string[] | null): Promise<Loaded<Logs>> {
   if (names?.length === 0) return { value: new Map(), costMs: 0 };
   const topics = names === null || names.length > NAMED_TOPICS_MAX ? null : names;
-  const answers = await visit.ask({ wantsLogs: true, topics });
-  const logs = await logsIn(visit, answers, topics);
-  return { ...logs, costMs: answers.costMs + logs.costMs };
+  const responses = await visit.ask({ wantsLogs: true, topics });
+  const logs = await logsIn(visit, responses, topics);
+  return { ...logs, costMs: responses.costMs + logs.costMs };
 }
 
 /** Combines the responses to a `wantsLogs` query. Brokers without DescribeActivity are queried with ListOffsets. */

@@ -8,7 +8,7 @@ import type { ActivityQuery, TopicSummary } from "../../../client/admin/activity
 import { describeReplication } from "../../../client/admin/replication.js";
 import { Retriable } from "../../../client/cluster/errors.js";
 import { gather } from "../../../client/cluster/gather.js";
-import { askQuorum, type QuorumAnswer } from "../../voters/election.js";
+import { askQuorum, type QuorumStatus } from "../../voters/election.js";
 import { assess, type Assessment, type DiskFindings, diskFindings } from "../../cluster/diagnosis.js";
 import { disksOf } from "../../cluster/disk-usage.js";
 import { byReason, healthOf } from "../../cluster/health.js";
@@ -16,7 +16,7 @@ import { type Layout, readLayout, type TopicLayout } from "../../cluster/layout.
 import { readReplication, type Replication } from "../../cluster/replication.js";
 import type { Loaded } from "./cache.js";
 import type { Census, KnownLayout } from "./memory.js";
-import { answeredWithin, type BrokerActivities, COSTS, type Visit } from "./visit.js";
+import { responseWithin, type BrokerActivities, COSTS, type Visit } from "./visit.js";
 
 /** Brokers respond to DescribeQuorum within 900 ms. */
 const QUORUM_MS = 2_000;
@@ -31,7 +31,7 @@ const NAMED_PARTITIONS = 5;
 export const HEALTHS: readonly PartitionHealth[] = ["healthy", "degraded", "impaired", "offline"];
 
 export interface Survey extends Census {
-  readonly quorum: QuorumAnswer;
+  readonly quorum: QuorumStatus;
   readonly replication: Replication;
   /** The brokers' DescribeActivity responses, with disk states and any additionally requested data. */
   readonly answers: BrokerActivities;
@@ -41,15 +41,15 @@ export interface Survey extends Census {
 export async function survey(visit: Visit, topic: string | null, also: ActivityQuery = {}): Promise<Survey> {
   const { client, memory, cluster } = visit;
   visit.spend(2 * COSTS.request);
-  const [told, answers] = await Promise.all([
-    answeredWithin(visit.clock, QUORUM_MS, askQuorum(client)),
+  const [told, responses] = await Promise.all([
+    responseWithin(visit.clock, QUORUM_MS, askQuorum(client)),
     visit.ask({ ...also, wantsDisks: true, topics: topic === null ? null : [topic] }),
   ]);
-  visit.spend(answers.costMs);
+  visit.spend(responses.costMs);
   if (told === null) visit.note("the metadata quorum does not respond");
   const quorum = told ?? { kind: "undescribed", why: "it does not respond" };
   const layout = await layoutOf(visit, topic);
-  const disks = await disksOfCluster(visit, answers);
+  const disks = await disksOfCluster(visit, responses);
   const connections = await visit.connections;
   const alive = cluster.brokers.filter(({ isFenced }) => !isFenced).map(({ brokerId }) => brokerId);
   const hasQuorum = quorum.kind !== "leaderless";
@@ -61,7 +61,7 @@ export async function survey(visit: Visit, topic: string | null, also: ActivityQ
   const isSame = known?.assessment.layout === layout && known.assessment.disks === disks;
   const census = isSame ? known : censusOf(assess(layout, { connections, alive, hasQuorum, disks, replication }));
   if (topic === null) memory.census = { key, value: census };
-  return { ...census, quorum, answers, replication };
+  return { ...census, quorum, answers: responses, replication };
 }
 
 async function replicationOf(visit: Visit): Promise<Replication> {
@@ -97,9 +97,9 @@ async function loadLayout(
   const to = clients.has(own) ? [own] : [...clients.keys()].slice(0, 1);
   const asked = await visit.ask({ wantsLayout: true, topics, knownPosition: before?.position ?? -1n }, to);
   if (asked.isPartial) throw new Retriable(`broker ${to.join()} does not respond`);
-  const [answer] = asked.answers.values();
-  const sent = answer?.layout ?? null;
-  if (answer !== undefined && sent === null && before !== null) return { value: before, costMs: 0 };
+  const [response] = asked.answers.values();
+  const sent = response?.layout ?? null;
+  if (response !== undefined && sent === null && before !== null) return { value: before, costMs: 0 };
   const layout = sent === null ? (await readLayout(visit.client, topics)).layout : sent.topics.map(withMoves);
   const partitions = layout.reduce((sum, one) => sum + one.partitions.length, 0);
   return {
@@ -115,15 +115,15 @@ function withMoves(topic: TopicSummary): TopicLayout {
 const WELL = diskFindings(new Map());
 
 /** Sends DescribeLogDirs only to brokers that report a disk problem or do not support DescribeActivity. */
-async function disksOfCluster(visit: Visit, { answers, others }: BrokerActivities): Promise<DiskFindings> {
+async function disksOfCluster(visit: Visit, { answers: responses, others }: BrokerActivities): Promise<DiskFindings> {
   const { memory } = visit;
-  const shown = [...answers].filter(([, { disks }]) => disks.length > 0).map(([id]) => id);
+  const shown = [...responses].filter(([, { disks }]) => disks.length > 0).map(([id]) => id);
   const noted = await visit.cached(memory.diskNotes, null, shown.join(), async () => {
     const checked = await visit.ask({ wantsDisks: true, checksDisks: true }, shown);
     const value = [...checked.answers].filter(([, one]) => one.hasDiskNotes).map(([id]) => id);
     return { value, costMs: checked.costMs * 2 }; // the broker also lists its log directories
   });
-  const statesOf = (id: number) => answers.get(id)?.disks.map(({ state }) => state) ?? [];
+  const statesOf = (id: number) => responses.get(id)?.disks.map(({ state }) => state) ?? [];
   const ids = [
     ...shown.filter((id) => noted.includes(id) || statesOf(id).some((state) => state !== "ample")),
     ...others.keys(),
@@ -133,7 +133,7 @@ async function disksOfCluster(visit: Visit, { answers, others }: BrokerActivitie
   return visit.cached(memory.disks, null, JSON.stringify(ids.map((id) => [id, statesOf(id)])), async () => {
     const asked = [...clients].filter(([id]) => ids.includes(id)).sort(([a], [b]) => a - b);
     const found = await gather(asked, async (one) => [...((await visit.at(one[0], disksOf(new Map([one])))) ?? [])]);
-    const replicas = found.reduce((sum, [, answer]) => sum + replicasIn(answer), 0);
+    const replicas = found.reduce((sum, [, response]) => sum + replicasIn(response), 0);
     return { value: diskFindings(new Map(found)), costMs: replicas * PARTITION_COSTS.listed };
   });
 }

@@ -29,20 +29,23 @@ export function sumOfSteps(all: readonly Steps[], span: Span, nowMs: number): re
 }
 
 /** Extracts one metric from the responses to a `wantsTraffic` query. */
-export function stepsOf({ answers }: BrokerActivities, kind: keyof Flows<number> | "markers"): readonly Steps[] {
-  return [...answers.values()].flatMap(({ nowMs, traffic }) =>
+export function stepsOf(
+  { answers: responses }: BrokerActivities,
+  kind: keyof Flows<number> | "markers",
+): readonly Steps[] {
+  return [...responses.values()].flatMap(({ nowMs, traffic }) =>
     traffic === null ? [] : { nowMs, values: traffic[kind] },
   );
 }
 
 /** Returns null if no broker reports traffic. */
 export function trafficOf(visit: Visit, asked: BrokerActivities, span: Span): Traffic | null {
-  const answers = [...asked.answers.values()];
-  const sent = answers.flatMap(({ traffic }) => traffic ?? []);
+  const responses = [...asked.answers.values()];
+  const sent = responses.flatMap(({ traffic }) => traffic ?? []);
   if (sent.length === 0) return null;
   if (asked.others.size > 0)
     visit.note(`traffic and sizes on ${named("broker", [...asked.others.keys()])} are unavailable until an upgrade`);
-  const nowMs = Math.max(...answers.map((one) => one.nowMs));
+  const nowMs = Math.max(...responses.map((one) => one.nowMs));
   const sinceMs = Math.min(...sent.map((one) => one.sinceMs));
   const [startMs, { stepMs }] = [spanStartMs(span, nowMs), span];
   const now = flows((flow) => rounded(sent.reduce((sum, { rates }) => sum + (rates?.[flow] ?? 0), 0)));

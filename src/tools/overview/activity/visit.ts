@@ -11,7 +11,7 @@ import {
   type ClusterConnections,
   withClusterClient,
 } from "../../../client/cluster/cluster-client.js";
-import { answered, Retriable } from "../../../client/cluster/errors.js";
+import { nullOnError, Retriable } from "../../../client/cluster/errors.js";
 import { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import type { ClusterDescription } from "../../../client/cluster/lookups.js";
 import type { CostCache, Loaded } from "./cache.js";
@@ -22,7 +22,7 @@ import type { ViewMemory } from "./memory.js";
  */
 const GRACE_MS = 700;
 /** The timeout of the first connection, and of each request. */
-const ANSWER_MS = 5_000;
+const REQUEST_TIMEOUT_MS = 5_000;
 /** How long to wait before retrying DescribeActivity on a broker that does not support it. */
 const OLDER_BUILD_MS = 60_000;
 /**
@@ -56,8 +56,8 @@ export interface BrokerActivities {
 }
 
 /** @returns null if `work` exceeds `limitMs` or the broker does not respond */
-export function answeredWithin<T>(clock: Clock, limitMs: number, work: Promise<T>): Promise<T | null> {
-  return within(clock, limitMs, answered(work, Retriable), null);
+export function responseWithin<T>(clock: Clock, limitMs: number, work: Promise<T>): Promise<T | null> {
+  return within(clock, limitMs, nullOnError(work, Retriable), null);
 }
 
 export class Visit {
@@ -102,23 +102,23 @@ export class Visit {
     const found = await Promise.all(
       asked.map(async ([id, client]) => [id, await this.#ask(id, client, query)] as const),
     );
-    const [answers, others] = [new Map<number, Activity>(), new Map<number, KafkaClient>()];
+    const [responses, others] = [new Map<number, Activity>(), new Map<number, KafkaClient>()];
     let costMs = 0;
-    for (const [id, answer] of found) {
-      if (answer instanceof KafkaClient) others.set(id, answer);
-      else if (answer !== null) {
-        answers.set(id, answer);
-        costMs += answer.visited * COSTS.visit + (answer.logs.length + answer.groups.length) * COSTS.row;
+    for (const [id, response] of found) {
+      if (response instanceof KafkaClient) others.set(id, response);
+      else if (response !== null) {
+        responses.set(id, response);
+        costMs += response.visited * COSTS.visit + (response.logs.length + response.groups.length) * COSTS.row;
       }
     }
-    return { answers, others, costMs, isPartial: answers.size + others.size < asked.length };
+    return { answers: responses, others, costMs, isPartial: responses.size + others.size < asked.length };
   }
 
   /** Awaits requests to one broker. @returns null if the broker does not respond in time */
   async at<T>(id: number, work: Promise<T>): Promise<T | null> {
     this.#spendRequest(id);
     const progressMs = () => this.#clients.get(id)?.broker.connection.progressMs ?? -Infinity;
-    const result = await whileProgressing(this.clock, ANSWER_MS, progressMs, answered(work, Retriable));
+    const result = await whileProgressing(this.clock, REQUEST_TIMEOUT_MS, progressMs, nullOnError(work, Retriable));
     if (result === null) this.#silent.add(id);
     return result;
   }
@@ -191,7 +191,7 @@ export class Visit {
   #reconnect(id: number): Promise<KafkaClient | null> {
     const again =
       this.#reconnects.get(id) ??
-      answered(this.#brokers.connection(id)).then((client) => {
+      nullOnError(this.#brokers.connection(id)).then((client) => {
         this.#spendRequest(id);
         if (client === null) return null;
         this.#clients.set(id, client);
@@ -213,5 +213,5 @@ export function visiting<View extends object>(
     const visit = new Visit(client, memory, brokers, await brokers.describe(0));
     return { ...(await make(visit)), ...visit.live() };
   };
-  return withClusterClient(client, look, { requestMs: ANSWER_MS });
+  return withClusterClient(client, look, { requestMs: REQUEST_TIMEOUT_MS });
 }

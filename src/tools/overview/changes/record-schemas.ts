@@ -4,7 +4,7 @@
 import { within } from "../../../platform/world/within.js";
 import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/changes.js";
 import { readFramed, type RecordPart, type SchemaId } from "../../../protocol/schemas/framing.js";
-import { answered, UsageError, UserError } from "../../../client/cluster/errors.js";
+import { nullOnError, UsageError, UserError } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { hasRegistry } from "../../../client/schemas/cluster-transport.js";
 import { unlessMissing } from "../../../client/schemas/errors.js";
@@ -135,7 +135,7 @@ export async function subjectWarnings(
     return warnings;
   };
   const warnings = await withClusterRegistry(client, (registry) =>
-    within(clock, SCHEMA_TIMES.registryMs, answered(check(registry)), null),
+    within(clock, SCHEMA_TIMES.registryMs, nullOnError(check(registry)), null),
   );
   return (
     warnings ?? ["The schema registry did not respond, so the record was not checked against the topic's subjects."]

@@ -90,13 +90,13 @@ export class Merge implements Step {
     const share = Math.floor(ROUND_BYTES[this.matches === null ? "page" : "search"] / empty.length);
     const maxBytes = Math.min(Math.max(share, PARTITION_BYTES.min), PARTITION_BYTES.max);
     const wanted = empty.map((one) => this.#wanted(one, one.fetchOffset));
-    const answers = await reader.fetch(wanted, maxBytes);
+    const responses = await reader.fetch(wanted, maxBytes);
     for (const [i, scan] of empty.entries()) {
-      const answer = answers.get(scan.partition);
-      if (answer === undefined || (i > 0 && this.leftBytes <= 0)) continue;
-      if (answer !== "damaged") {
-        this.leftBytes -= answer.bytes.length;
-        scan.onAnswer(answer);
+      const response = responses.get(scan.partition);
+      if (response === undefined || (i > 0 && this.leftBytes <= 0)) continue;
+      if (response !== "damaged") {
+        this.leftBytes -= response.bytes.length;
+        scan.onResponse(response);
         await this.schemas?.arrived();
       } else if (scan.onDamage()) await this.#skipDamage(scan);
       await reader.leaders.first.reach.clock.yield();

@@ -37,7 +37,7 @@ export interface Step {
   leaveOut(partition: number, from: number, end: number, why: string): void;
 }
 
-export interface Answer {
+export interface PartitionResponse {
   readonly bytes: Uint8Array;
   readonly aborted: readonly AbortedTransaction[];
   /** The fetch's size limit for this partition. */
@@ -102,12 +102,12 @@ export class PartitionScan {
   }
 
   /** Processes the response for `fetchOffset`. At least one batch is scanned, even if the byte budget is exhausted. */
-  onAnswer(answer: Answer): void {
+  onResponse(response: PartitionResponse): void {
     const { step } = this;
     const [from, { at }] = [this.fetchOffset, this.#read];
-    const batches = batchesOf(answer);
+    const batches = batchesOf(response);
     const last = batches.at(-1)?.header;
-    if (last === undefined && !answer.isFirst) return;
+    if (last === undefined && !response.isFirst) return;
     const next = last === undefined ? Infinity : Math.max(from, last.lastOffset) + 1;
     if (step.direction === "newer") {
       const wanted = batches.filter(({ header }) => header.baseOffset < this.stop);
@@ -117,7 +117,7 @@ export class PartitionScan {
     const wanted = batches.filter(({ header }) => header.baseOffset < at).reverse();
     const low = Math.max(this.stop, Math.min(from, wanted.at(-1)?.header.baseOffset ?? from));
     const bytes = wanted.reduce((sum, one) => sum + one.bytes.length, 0);
-    this.#window = Math.ceil((at - low) * Math.min(WINDOW_GROWTH, (answer.maxBytes * FILL) / bytes));
+    this.#window = Math.ceil((at - low) * Math.min(WINDOW_GROWTH, (response.maxBytes * FILL) / bytes));
     this.#readAll(wanted, low);
   }
 
@@ -182,7 +182,7 @@ export class PartitionScan {
 }
 
 /** Splits a response into complete batches. Control batches, aborted batches and empty batches are marked as hidden. */
-function batchesOf({ bytes: all, aborted }: Answer): readonly Batch[] {
+function batchesOf({ bytes: all, aborted }: PartitionResponse): readonly Batch[] {
   const transactions = new AbortedRecords(aborted);
   return splitBatches(all).spans.map(({ position, bytes: size }): Batch => {
     const bytes = all.subarray(position, position + size);

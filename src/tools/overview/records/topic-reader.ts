@@ -13,7 +13,7 @@ import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { permissionFor } from "../../../client/cluster/error-responses.js";
 import type { TopicLeaders } from "../../../client/cluster/topic-leaders.js";
 import { denial } from "../forms.js";
-import type { Answer } from "./partition-scan.js";
+import type { PartitionResponse } from "./partition-scan.js";
 
 const RESPONSE_MAX_BYTES = 4 << 20;
 /**
@@ -60,33 +60,36 @@ export class TopicReader {
    * Fetches without waiting for new records. The first partition on each leader gets at least one whole batch.
    * @returns a response for each partition that has not failed
    */
-  async fetch(wanted: readonly Wanted[], maxBytes: number): Promise<ReadonlyMap<number, Answer | "damaged">> {
+  async fetch(
+    wanted: readonly Wanted[],
+    maxBytes: number,
+  ): Promise<ReadonlyMap<number, PartitionResponse | "damaged">> {
     const { topic, topicId } = this.leaders;
-    const answers = new Map<number, Answer | "damaged">();
+    const responses = new Map<number, PartitionResponse | "damaged">();
     await this.#atLeaders(wanted, async (leader, ones) => {
       const partitions = ones.map(({ partition, fetchOffset }) => {
         return { partition, fetchOffset: BigInt(fetchOffset), partitionMaxBytes: maxBytes };
       });
-      const answer = await leader.ask(FetchRequest, FetchResponse, {
+      const response = await leader.ask(FetchRequest, FetchResponse, {
         ...{ maxWaitMs: 0, minBytes: 0, maxBytes: RESPONSE_MAX_BYTES, sessionEpoch: -1, rackId: "" },
         isolationLevel: this.isCommitted ? 1 : 0,
         topics: [{ topic, topicId, partitions }],
       });
-      if (answer.throttleTimeMs > 0 && answer.responses.length === 0)
-        throw new UserError(`your fetch quota is exceeded: try again in ${answer.throttleTimeMs} ms`);
-      const found = new Map(answer.responses[0]?.partitions.map((one) => [one.partitionIndex, one]));
+      if (response.throttleTimeMs > 0 && response.responses.length === 0)
+        throw new UserError(`your fetch quota is exceeded: try again in ${response.throttleTimeMs} ms`);
+      const found = new Map(response.responses[0]?.partitions.map((one) => [one.partitionIndex, one]));
       for (const [i, { partition, end }] of ones.entries()) {
         const one = found.get(partition);
         const bytes = one?.records ?? new Uint8Array(0);
-        const errorCode = one === undefined ? answer.errorCode || -1 : one.errorCode;
-        if (errorName(errorCode) === "CORRUPT_MESSAGE" || isGarbled(bytes)) answers.set(partition, "damaged");
+        const errorCode = one === undefined ? response.errorCode || -1 : one.errorCode;
+        if (errorName(errorCode) === "CORRUPT_MESSAGE" || isGarbled(bytes)) responses.set(partition, "damaged");
         else if (one === undefined || errorCode !== 0) this.#onError(partition, errorName(errorCode));
         else if (Number(this.isCommitted ? one.lastStableOffset : one.highWatermark) < end)
           this.failed.set(partition, "the leader has just changed");
-        else answers.set(partition, { bytes, aborted: one.abortedTransactions ?? [], maxBytes, isFirst: i === 0 });
+        else responses.set(partition, { bytes, aborted: one.abortedTransactions ?? [], maxBytes, isFirst: i === 0 });
       }
     });
-    return answers;
+    return responses;
   }
 
   /** One sentence per distinct failure reason. */

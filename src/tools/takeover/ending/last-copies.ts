@@ -27,7 +27,7 @@ import { imageOf } from "../steps/running-cluster.js";
 import type { LogEnd } from "../stored.js";
 import type { LogSurvey } from "../types.js";
 import { compareLog, hasOtherBatch } from "./missing-offsets.js";
-import { ANSWER_MS, type EndingOptions, type TakenNode } from "./taken-node.js";
+import { METADATA_TIMEOUT_MS, type EndingOptions, type TakenNode } from "./taken-node.js";
 
 export async function lastCopies(world: World, node: TakenNode, options: EndingOptions): Promise<FindingsBuilder> {
   const check = new LogCheck(world, node, options);
@@ -161,7 +161,8 @@ class LogCheck {
   /** Fetches the metadata once, and only if needed, because `finish` must also work with the cluster stopped. */
   async #image(): Promise<MetadataImage | null> {
     const voters = this.options.config?.voters ?? [];
-    const image = voters.length === 0 ? null : await (this.#fetched ??= imageOf(this.world, voters, ANSWER_MS));
+    const image =
+      voters.length === 0 ? null : await (this.#fetched ??= imageOf(this.world, voters, METADATA_TIMEOUT_MS));
     return image?.clusterId === this.node.record.clusterId ? image : null;
   }
 }

@@ -29,7 +29,7 @@ export interface EndingOptions {
 }
 
 /** The idle timeout for fetching the metadata from the controllers. */
-export const ANSWER_MS = 5_000;
+export const METADATA_TIMEOUT_MS = 5_000;
 
 export interface TakenNode {
   /** The takeover record, updated with the directories' current paths. */

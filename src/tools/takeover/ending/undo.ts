@@ -28,7 +28,14 @@ import type { DirectorySurvey } from "../types.js";
 import { metadataSince, writtenSince } from "./changes-since.js";
 import { lostStarts, restoreStarts } from "./log-starts.js";
 import { type Loss, lossLines } from "./loss-lines.js";
-import { ANSWER_MS, confirm, type EndingOptions, type Source, type TakenNode, withNode } from "./taken-node.js";
+import {
+  METADATA_TIMEOUT_MS,
+  confirm,
+  type EndingOptions,
+  type Source,
+  type TakenNode,
+  withNode,
+} from "./taken-node.js";
 
 export interface Undone {
   /** Kafka's directories. Empty if nothing was taken over. */
@@ -88,7 +95,7 @@ async function checkClusterStopped(world: World, record: TakenOver, options: End
   await lookout.look();
   if (lookout.found?.clusterId !== record.clusterId) return;
   // A broker that was excluded from the running cluster must undo its earlier takeover before it can join.
-  const image = config?.roles.broker === true ? await imageOf(world, voters, ANSWER_MS) : null;
+  const image = config?.roles.broker === true ? await imageOf(world, voters, METADATA_TIMEOUT_MS) : null;
   if (image?.broker(nodeId(record.nodeId))?.directories.length === 0) return;
   rejectTakeover(
     "cluster-running",

@@ -1,5 +1,5 @@
 /** Copies znodes from a running ZooKeeper, read-only. A znode with denied access is never treated as missing. */
-import { type Answer, connectZooKeeper, type ZooKeeper } from "../../../controller/zookeeper/client/client.js";
+import { type ZkResult, connectZooKeeper, type ZooKeeper } from "../../../controller/zookeeper/client/client.js";
 import type { ZooKeeperConfig } from "../../../controller/zookeeper/client/session.js";
 import { BROKERS } from "../../../controller/zookeeper/coordination/paths.js";
 import { whileProgressing } from "../../../platform/world/while-progressing.js";
@@ -11,7 +11,7 @@ export const USE_FILES =
 
 const SESSION_MS = 30_000;
 /** A batch of requests times out after this long without any response. */
-const ANSWER_MS = 20_000;
+const RESPONSE_TIMEOUT_MS = 20_000;
 const AT_ONCE = 1_000;
 const TRIES = 5;
 const POLL_MS = 250;
@@ -84,35 +84,35 @@ class TreeReader {
   }
 
   /** Nodes that do not exist are left out. */
-  async #askAll<T>(paths: readonly string[], ask: (path: string) => Promise<Answer<T>>) {
+  async #askAll<T>(paths: readonly string[], ask: (path: string) => Promise<ZkResult<T>>) {
     const found: { readonly path: string; readonly value: T }[] = [];
     const { clock } = this.world;
-    let answeredMs = -Infinity;
+    let lastResponseMs = -Infinity;
     for (let at = 0; at < paths.length; at += AT_ONCE) {
       const asked = paths.slice(at, at + AT_ONCE).map(async (path) => {
-        const answer = await retried(() => ask(path));
-        answeredMs = clock.nowMs();
-        return { path, answer };
+        const response = await retried(() => ask(path));
+        lastResponseMs = clock.nowMs();
+        return { path, response };
       });
-      const answers = await whileProgressing(clock, ANSWER_MS, () => answeredMs, Promise.all(asked));
-      if (answers === null)
+      const responses = await whileProgressing(clock, RESPONSE_TIMEOUT_MS, () => lastResponseMs, Promise.all(asked));
+      if (responses === null)
         rejectTakeover(
           "zookeeper-unreachable",
           `${this.client.awaits ?? "ZooKeeper is not responding"}. Start ZooKeeper. Alternatively, or if it requires TLS or SASL, ${USE_FILES}`,
         );
-      for (const { path, answer } of answers) {
-        if (answer.ok) {
-          found.push({ path, value: answer.value });
-          if (answer.zxid > this.zxid) this.zxid = answer.zxid;
-        } else if (answer.error === "no-auth")
+      for (const { path, response } of responses) {
+        if (response.ok) {
+          found.push({ path, value: response.value });
+          if (response.zxid > this.zxid) this.zxid = response.zxid;
+        } else if (response.error === "no-auth")
           rejectTakeover(
             "zookeeper-closed",
             `${this.chroot}${path} in ZooKeeper is readable only by Kafka: ${USE_FILES}`,
           );
-        else if (answer.error !== "no-node")
+        else if (response.error !== "no-node")
           rejectTakeover(
             "zookeeper-unreachable",
-            `ZooKeeper returned ${answer.error} for ${this.chroot}${path}. Try again. Alternatively, or if ZooKeeper requires SASL, ${USE_FILES}`,
+            `ZooKeeper returned ${response.error} for ${this.chroot}${path}. Try again. Alternatively, or if ZooKeeper requires SASL, ${USE_FILES}`,
           );
       }
     }
@@ -121,9 +121,9 @@ class TreeReader {
 }
 
 /** Retrying is safe: another server accepts the session only if it is at least as current as the earlier reads. */
-async function retried<T>(ask: () => Promise<Answer<T>>): Promise<Answer<T>> {
+async function retried<T>(ask: () => Promise<ZkResult<T>>): Promise<ZkResult<T>> {
   for (let tries = 1; ; tries++) {
-    const answer = await ask();
-    if (answer.ok || answer.error !== "connection-loss" || tries === TRIES) return answer;
+    const response = await ask();
+    if (response.ok || response.error !== "connection-loss" || tries === TRIES) return response;
   }
 }

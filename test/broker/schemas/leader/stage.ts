@@ -73,7 +73,7 @@ export class RegistryStage {
   async call(line: string, body?: unknown, may: Rights = () => true): Promise<Reply> {
     const [method = "", target = ""] = line.split(" ");
     const text = body === undefined ? "" : JSON.stringify(typeof body === "string" ? { schema: body } : body);
-    const response = await this.leader.answer({ method, target, body: text }, may);
+    const response = await this.leader.handle({ method, target, body: text }, may);
     const isBare = response.status === 200 && /\/schema(\?|$)/.test(target);
     return { status: response.status, body: isBare ? response.body : JSON.parse(response.body) };
   }

@@ -3,7 +3,7 @@ import { REGISTRY_LIMITS } from "../../../../src/broker/schemas/limits.js";
 import { never } from "../../../../src/platform/world/lifetime.js";
 import { RegistryStage } from "./stage.js";
 
-const { answerMs, parseMs, waitingCalls } = REGISTRY_LIMITS;
+const { callTimeoutMs: answerMs, parseMs, waitingCalls } = REGISTRY_LIMITS;
 const REGISTER = "POST /subjects/s/versions";
 
 /** @returns the function that lets the writes go on */

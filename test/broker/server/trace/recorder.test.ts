@@ -13,7 +13,7 @@ const marks = (more: Partial<Marks> = {}): Marks => ({
   cameMs: 0,
   begunMs: 1,
   foundMs: 1,
-  answeredMs: 20,
+  respondedMs: 20,
   sentMs: 23,
   leftMs: 27,
   ...more,
@@ -48,7 +48,7 @@ describe("stages", () => {
   });
 
   test("of an unfinished request end at the current time", () => {
-    const open = marks({ answeredMs: Infinity, sentMs: Infinity, leftMs: Infinity });
+    const open = marks({ respondedMs: Infinity, sentMs: Infinity, leftMs: Infinity });
     const stages = stagesOf(open, appended({ replicatedMs: Infinity }), NOW);
     expect(stages).toEqual({ queueMs: 1, logMs: 2, syncMs: 4, followersMs: NOW - 3, answerMs: 0, sendMs: 0 });
   });
@@ -86,7 +86,7 @@ describe("a recorder", () => {
     recorder.came(frame);
     const trace = recorder.begin(apiKey, frame, client);
     nowMs += ms;
-    const reply = trace?.answered({ parts, release: null, drop: false, throttleMs: 0 });
+    const reply = trace?.onResponse({ parts, release: null, drop: false, throttleMs: 0 });
     reply?.trace?.sent();
     return reply;
   }

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
 import type { SimWorld } from "../../../../src/testing/sim-host/world.js";
-import { type Answer, connectZooKeeper, type ZooKeeper } from "../../../../src/controller/zookeeper/client/client.js";
+import { type ZkResult, connectZooKeeper, type ZooKeeper } from "../../../../src/controller/zookeeper/client/client.js";
 import type { ZkState, ZooKeeperConfig } from "../../../../src/controller/zookeeper/client/session.js";
 import { OPCODES, type WatchEvent } from "../../../../src/controller/zookeeper/wire/messages.js";
 import { PORT, ScriptedEnsemble } from "./scripted-ensemble.js";
@@ -261,7 +261,7 @@ test.each(Array.from({ length: 30 }, (_, seed) => seed + 1))(
       const path = `/${index}`;
       const isRead = draws.below(2) === 0;
       const isWrite = !isRead && draws.below(2) === 0;
-      const answer: Promise<Answer<unknown>> = isRead ? zk.get(path) : isWrite ? zk.set(path, none) : zk.exists(path);
+      const answer: Promise<ZkResult<unknown>> = isRead ? zk.get(path) : isWrite ? zk.set(path, none) : zk.exists(path);
       asked.push(
         answer.then((one) => {
           if (one.ok && isRead) expect(one.value).toMatchObject({ data: new Uint8Array(bytes(path)) });

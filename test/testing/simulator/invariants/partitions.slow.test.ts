@@ -15,7 +15,7 @@ import {
   visibleBelowHw,
 } from "../../../../src/testing/simulator/invariants/partition-log.js";
 import {
-  answersCommitted,
+  responsesCommitted,
   brokerEpoch,
   leaseConfirmed,
   readsLeased,
@@ -178,9 +178,9 @@ describe("metadata", () => {
   });
 
   test("answers-committed: a controller answers as of an entry that only its own disk has", () => {
-    const stage = new Stage(answersCommitted);
+    const stage = new Stage(responsesCommitted);
     stage.metadata(...BROKERS);
-    const answer = (position: number) => stage.probes.controllers.onAnswered.emit({ from: 1, to: 2, position });
+    const answer = (position: number) => stage.probes.controllers.onResponse.emit({ from: 1, to: 2, position });
     answer(5);
     stage.log(1, [VOTERS, ...Array.from({ length: 5 }, (_, i) => data(`t${i}`, 2))]);
     stage.log(2, [VOTERS, ...Array.from({ length: 5 }, (_, i) => data(`t${i}`, 2))]);
@@ -192,9 +192,9 @@ describe("metadata", () => {
   });
 
   test("answers-committed: a leader whose own disk is the last to have the entry may answer", () => {
-    const stage = new Stage(answersCommitted);
+    const stage = new Stage(responsesCommitted);
     stage.metadata(...BROKERS);
-    const answer = (position: number) => stage.probes.controllers.onAnswered.emit({ from: 1, to: 2, position });
+    const answer = (position: number) => stage.probes.controllers.onResponse.emit({ from: 1, to: 2, position });
     const longer = [VOTERS, ...Array.from({ length: 5 }, (_, i) => data(`t${i}`, 2))];
     stage.vote(1, 2, 1);
     stage.log(2, longer);

@@ -63,8 +63,8 @@ async function oneIsrChange(trial: Trial, cluster: MetadataCluster) {
   const spans: { readonly decide: number; readonly apply: number }[] = [];
   for (let i = 0; i < 2 * ISR_PROBES; i++) {
     const isWhole = i % 2 === 1;
-    const answers = await Promise.all(cluster.running.map((id) => cluster.node(id)("alterProbe", { name, isWhole })));
-    const done = answers.find((one) => one !== null);
+    const results = await Promise.all(cluster.running.map((id) => cluster.node(id)("alterProbe", { name, isWhole })));
+    const done = results.find((one) => one !== null);
     if (done === undefined) throw new Error("no leader could change its ISR");
     const { partitionEpoch } = done;
     const request = { name, partitionEpoch, withinMs: TIMEOUT_MS };

@@ -36,12 +36,12 @@ async function asked(
   i: number,
   all: readonly ZooKeeperServerProcess[],
 ): Promise<ZooKeeperServer> {
-  const answer = (await all.find(({ port }) => seen.name.endsWith(`:${port}`))?.ask("srvr")) ?? "";
-  const zxid = /^Zxid: (0x[0-9a-f]+)$/m.exec(answer)?.[1];
+  const response = (await all.find(({ port }) => seen.name.endsWith(`:${port}`))?.ask("srvr")) ?? "";
+  const zxid = /^Zxid: (0x[0-9a-f]+)$/m.exec(response)?.[1];
   return {
     name: `z${i + 1}`,
-    absence: answer === "" ? "silent" : null,
-    mode: (["leader", "follower"] as const).find((mode) => answer.includes(`Mode: ${mode}`)) ?? null,
+    absence: response === "" ? "silent" : null,
+    mode: (["leader", "follower"] as const).find((mode) => response.includes(`Mode: ${mode}`)) ?? null,
     zxid: zxid === undefined ? null : halvesOf(BigInt(zxid)),
   };
 }

@@ -29,9 +29,9 @@ export class BrokerLink {
   ): Promise<R | null> {
     try {
       const connection = this.#takeIdle() ?? (await this.#connect());
-      const answer = await connection.request(request, response, request.versions[1], value, withinMs);
+      const decoded = await connection.request(request, response, request.versions[1], value, withinMs);
       if (connection.isOpen) this.#idle.add(connection);
-      return answer;
+      return decoded;
     } catch (error) {
       if (error instanceof NetworkFault || error instanceof ConnectionLost) return null;
       throw error;

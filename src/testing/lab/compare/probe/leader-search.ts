@@ -6,7 +6,7 @@ import type { Remote } from "../../../../platform/world/network.js";
 import type { World } from "../../../../platform/world/world.js";
 import { BrokerLink } from "./broker-link.js";
 
-const ANSWER_MS = 250;
+const REQUEST_TIMEOUT_MS = 250;
 const RETRY_MS = 10;
 
 export interface Leader extends PartitionLeader {
@@ -32,8 +32,8 @@ export class Brokers {
 
   /** Returns the leader, or null if there is none. It waits for all brokers, so it is unsuitable for timing. */
   async leader(topic: string, partition: number): Promise<Leader | null> {
-    const answers = await Promise.all([...this.#links.values()].map((link) => describe(link, topic)));
-    return newestLeader(answers, topic, partition);
+    const responses = await Promise.all([...this.#links.values()].map((link) => describe(link, topic)));
+    return newestLeader(responses, topic, partition);
   }
 
   /**
@@ -60,12 +60,16 @@ export class Brokers {
 
 function describe(link: BrokerLink, topic: string): Promise<MetadataResponse | null> {
   const request = { topics: [{ name: topic }], allowAutoTopicCreation: false };
-  return link.ask(MetadataRequest, MetadataResponse, request, ANSWER_MS);
+  return link.ask(MetadataRequest, MetadataResponse, request, REQUEST_TIMEOUT_MS);
 }
 
-function newestLeader(answers: readonly (MetadataResponse | null)[], topic: string, partition: number): Leader | null {
+function newestLeader(
+  responses: readonly (MetadataResponse | null)[],
+  topic: string,
+  partition: number,
+): Leader | null {
   const metadata = new ClusterMetadata();
-  for (const answer of answers) if (answer !== null) metadata.update(answer);
+  for (const response of responses) if (response !== null) metadata.update(response);
   const found = metadata.leader(topic, partition);
   return found === null ? null : { ...found, topicId: metadata.topic(topic)?.id ?? NO_UUID };
 }

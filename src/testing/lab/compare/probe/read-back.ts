@@ -5,7 +5,7 @@ import { readBatchHeader, splitBatches } from "../../../../protocol/records/batc
 import { eachRecord } from "../../../../protocol/records/record.js";
 import type { Brokers } from "./leader-search.js";
 
-const ANSWER_MS = 10_000;
+const REQUEST_TIMEOUT_MS = 10_000;
 const PART_BYTES = 4 << 20;
 const AGAIN_MS = 100;
 
@@ -20,13 +20,13 @@ export async function readBack(
   let at = 0;
   while (clock.nowMs() < untilMs) {
     const leader = await brokers.leader(topic, partition);
-    const answer =
+    const response =
       leader === null
         ? null
         : await brokers
             .link(leader.id)
-            .ask(FetchRequest, FetchResponse, question(topic, leader.topicId, partition, at), ANSWER_MS);
-    const part = answer?.responses[0]?.partitions[0];
+            .ask(FetchRequest, FetchResponse, question(topic, leader.topicId, partition, at), REQUEST_TIMEOUT_MS);
+    const part = response?.responses[0]?.partitions[0];
     if (part === undefined || part.errorCode !== 0) {
       await clock.sleep(AGAIN_MS);
       continue;

@@ -10,7 +10,7 @@ import type { Acknowledged } from "./audit.js";
 import type { Brokers, Leader } from "./leader-search.js";
 
 /** A typical client request timeout. A failed leader is detected much sooner. */
-const ANSWER_MS = 30_000;
+const REQUEST_TIMEOUT_MS = 30_000;
 /** After waiting this long for a response, or after an error, the writer starts polling for a new leader. */
 const DOUBT_MS = 50;
 const RETRY_MS = 10;
@@ -89,16 +89,16 @@ export class ProbeWriter {
     const records = buildBatch([
       { key: null, value: Buffer.from(String(sequence)), timestamp: this.world.clock.wallMs() },
     ]);
-    const answer = await this.brokers.link(id).ask(
+    const response = await this.brokers.link(id).ask(
       ProduceRequest,
       ProduceResponse,
       {
         acks,
-        timeoutMs: ANSWER_MS,
+        timeoutMs: REQUEST_TIMEOUT_MS,
         topicData: [{ name: topic, topicId, partitionData: [{ index: partition, records }] }],
       },
-      ANSWER_MS,
+      REQUEST_TIMEOUT_MS,
     );
-    return answer?.responses[0]?.partitionResponses[0]?.errorCode === 0;
+    return response?.responses[0]?.partitionResponses[0]?.errorCode === 0;
   }
 }

@@ -7,7 +7,7 @@
 import { HttpClient } from "../../../../platform/host/http/client.js";
 import { wallMs } from "../../../../platform/host/machine-clock.js";
 import { pause } from "../../../../platform/host/process/process.js";
-import { answered } from "../../../../client/cluster/errors.js";
+import { nullOnError } from "../../../../client/cluster/errors.js";
 import { type StoreOptions, wordsOf } from "../options.js";
 import {
   byKey,
@@ -110,7 +110,7 @@ class BucketStore implements Store {
   }
 
   async #has(key: string, content: Uint8Array): Promise<boolean> {
-    const stored = await answered(this.get(key));
+    const stored = await nullOnError(this.get(key));
     return stored !== null && Buffer.compare(stored, content) === 0;
   }
 

@@ -2,7 +2,7 @@
 import { errorName, type ErrorName } from "../../../../../src/protocol/wire/errors.js";
 import type { Message } from "../../../../../src/protocol/wire/schema.js";
 import { BROKER_PORT } from "../../../../../src/testing/simulator/cluster/node.js";
-import { type Answer, Link } from "../../../../../src/testing/simulator/workload/link.js";
+import { type RequestResult, Link } from "../../../../../src/testing/simulator/workload/link.js";
 import type { World } from "../../../../../src/platform/world/world.js";
 import type { Stage } from "./stage.js";
 
@@ -33,7 +33,7 @@ export class Line {
     version: number,
     value: QIn,
     timeoutMs = ASK_MS,
-  ): Promise<Answer<R>> {
+  ): Promise<RequestResult<R>> {
     const link = await this.#link(node);
     return typeof link === "string"
       ? { ok: false, sent: false, why: link }
@@ -93,7 +93,7 @@ export class Client extends Line {
 }
 
 /** The code of an answer, or why there was none. */
-export function errorOf<R>(answer: Answer<R>, code: (body: R) => number | undefined): ErrorName | string {
+export function errorOf<R>(answer: RequestResult<R>, code: (body: R) => number | undefined): ErrorName | string {
   if (!answer.ok) return answer.why;
   const found = code(answer.body);
   return found === undefined ? "no answer for it" : errorName(found);

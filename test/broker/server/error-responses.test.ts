@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { errorResponse } from "../../../src/broker/server/error-answers.js";
+import { errorResponse } from "../../../src/broker/server/error-responses.js";
 import { APIS } from "../../../src/protocol/wire/apis.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { decodeResponse, encodeResponseFrame } from "../../../src/protocol/wire/frame.js";

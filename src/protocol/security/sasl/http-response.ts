@@ -1,12 +1,12 @@
 /** A minimal HTTP response parser for fetching a JWKS. It returns the status and the body, which may be chunked. */
 
-export type HttpAnswer = { readonly status: number; readonly body: Uint8Array } | { readonly wrong: string };
+export type HttpResponse = { readonly status: number; readonly body: Uint8Array } | { readonly wrong: string };
 
 const HEAD_MAX_BYTES = 64 * 1024;
 const BLANK_LINE = "\r\n\r\n";
 
 /** @param hasEnded whether the connection has closed @returns null if more bytes are needed */
-export function readHttpAnswer(bytes: Buffer, hasEnded: boolean): HttpAnswer | null {
+export function readHttpResponse(bytes: Buffer, hasEnded: boolean): HttpResponse | null {
   const headEnd = bytes.subarray(0, HEAD_MAX_BYTES).indexOf(BLANK_LINE);
   if (headEnd < 0)
     return hasEnded || bytes.length >= HEAD_MAX_BYTES ? { wrong: "the response is not valid HTTP" } : null;

@@ -1,9 +1,9 @@
 /** The little of HTTP that fetching a set of keys needs. */
 import { expect, test } from "vitest";
-import { readHttpAnswer } from "../../../../src/protocol/security/sasl/http-answer.js";
+import { readHttpResponse } from "../../../../src/protocol/security/sasl/http-response.js";
 
 function read(text: string, hasEnded = false) {
-  const answer = readHttpAnswer(Buffer.from(text, "latin1"), hasEnded);
+  const answer = readHttpResponse(Buffer.from(text, "latin1"), hasEnded);
   return answer === null || "wrong" in answer ? answer : [answer.status, Buffer.from(answer.body).toString()];
 }
 
