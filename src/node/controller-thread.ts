@@ -3,7 +3,7 @@
  * also runs here.
  */
 import "../platform/host/process/launch.js";
-import type { Patience } from "../controller/coordination/shutdown/controlled-shutdown.js";
+import type { ShutdownTimeouts } from "../controller/coordination/shutdown/controlled-shutdown.js";
 import { openLog, type LogLevel } from "../platform/host/logging/logger.js";
 import { observeThread } from "../platform/host/metrics/process-metrics.js";
 import { RpcHub } from "../platform/host/rpc/hub.js";
@@ -83,7 +83,7 @@ async function run(side: ThreadSide): Promise<void> {
     const { leader, awaits, behindMs = Infinity, electorate } = role.quorum.status();
     return { leader, awaits, behindMs, waitsInVain: electorate !== undefined && (await lone.check(electorate)) };
   });
-  side.handle("leave", (patience) => role.shutdown.leave(patience as Patience));
+  side.handle("leave", (timeouts) => role.shutdown.leave(timeouts as ShutdownTimeouts));
   side.handle("stay", () => role.shutdown.stay());
   side.handle("standing", () => role.shutdown.standing);
   side.handle("may-stop", (deadlineMs) => role.shutdown.ask(deadlineMs as number));

@@ -136,7 +136,7 @@ export function whatIsMissing(broker: Serving | null, quorum: ControllerStatus |
 }
 
 /** How long a liveness probe waits for the thread. Shorter than the default probe timeout of one second. */
-const PATIENCE_MS = 500;
+const PING_TIMEOUT_MS = 500;
 export const STUCK_MS = 60_000;
 
 /**
@@ -161,7 +161,10 @@ export class Pulse {
       this.#pingResponse = this.thread.ask("pulse").then(turned, turned); // an error is a response, too
     }
     let late = (): void => undefined;
-    await Promise.race([this.#pingResponse, new Promise<void>((resolve) => (late = deadline(PATIENCE_MS, resolve)))]);
+    await Promise.race([
+      this.#pingResponse,
+      new Promise<void>((resolve) => (late = deadline(PING_TIMEOUT_MS, resolve))),
+    ]);
     late();
     return this.#askedMs === null ? 0 : this.nowMs() - this.#askedMs;
   }

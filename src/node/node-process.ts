@@ -56,7 +56,7 @@ const GIVE_UP_MAX_MS = 1_000;
  * Signals within this time count as one. A single stop may send two: `timeout` signals both the process and its group,
  * and a Ctrl-C may come from both the terminal and npm.
  */
-const IMPATIENT_MS = 1_000;
+const DUPLICATE_SIGNAL_MS = 1_000;
 
 export interface Roles {
   readonly config: ProcessConfig;
@@ -104,7 +104,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
   };
   const stop = (why: string) => {
     // A second signal ends the process immediately.
-    if (stopping) return uptimeMs() - askedMs < IMPATIENT_MS ? undefined : exit(1, log);
+    if (stopping) return uptimeMs() - askedMs < DUPLICATE_SIGNAL_MS ? undefined : exit(1, log);
     stopping = true;
     askedMs = uptimeMs();
     lines.info({ event: "node-stopping", why }, running.started ? "stopping" : "stopping during startup");

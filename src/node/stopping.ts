@@ -6,7 +6,7 @@ import type { StopVerdict } from "../controller/coordination/shutdown/verdict.js
 import {
   MOVE_MS,
   STAYS,
-  type Patience,
+  type ShutdownTimeouts,
   type StopStanding,
 } from "../controller/coordination/shutdown/controlled-shutdown.js";
 import { deadline, uptimeMs } from "../platform/host/process/process.js";
@@ -23,7 +23,7 @@ const MAY_STOP_MS = 2_000;
 
 /** Controlled shutdown of this node: of the broker, or of a controller without a broker. */
 export interface NodeShutdown {
-  leave(patience: Patience): Promise<StopStanding>;
+  leave(timeouts: ShutdownTimeouts): Promise<StopStanding>;
   stay(): unknown;
   standing(): StopStanding | Promise<StopStanding>;
   /** Asks whether stopping is safe. Returns null if the active controller runs a version without this check. */
@@ -37,7 +37,7 @@ export function shutdownOf(
   if (broker !== null) {
     const { shutdown } = broker.coordination;
     return {
-      leave: (patience) => shutdown.leave(patience),
+      leave: (timeouts) => shutdown.leave(timeouts),
       stay: () => shutdown.stay(),
       standing: () => shutdown.standing,
       mayStop: (ms) => shutdown.ask(ms),
@@ -45,7 +45,7 @@ export function shutdownOf(
   }
   if (thread === null) return null;
   return {
-    leave: async (patience) => (await thread.ask("leave", patience)) as StopStanding,
+    leave: async (timeouts) => (await thread.ask("leave", timeouts)) as StopStanding,
     stay: () => thread.ask("stay"),
     standing: async () => (await thread.ask("standing")) as StopStanding,
     mayStop: async (ms) => (await thread.ask("may-stop", ms)) as StopVerdict | null,

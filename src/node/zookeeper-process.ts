@@ -41,7 +41,7 @@ export interface ZooKeeperProcess {
 }
 
 const CLOSE_MAX_MS = 10_000;
-const IMPATIENT_MS = 1_000;
+const DUPLICATE_SIGNAL_MS = 1_000;
 /** After the parent process exits, how long to wait for the stopping nodes to close their sessions. */
 const LAST_MAX_MS = 20_000;
 const LOOK_MS = 100;
@@ -97,7 +97,7 @@ export async function runZooKeeper(options: ZooKeeperProcess): Promise<void> {
   let askedMs = -Infinity;
   onStopSignal(() => {
     const nowMs = world.clock.nowMs();
-    if (closing && nowMs - askedMs >= IMPATIENT_MS) exit(1, log); // a second signal ends the process immediately
+    if (closing && nowMs - askedMs >= DUPLICATE_SIGNAL_MS) exit(1, log); // a second signal ends the process immediately
     if (!closing) askedMs = nowMs;
     stop();
   });

@@ -50,7 +50,7 @@ export class LogLane {
    * Retries an essential step until disk space is available. Call only from a running task.
    * @throws LogError "closed" after `stopWaiting`
    */
-  async patiently<T>(step: () => T | Promise<T>): Promise<T> {
+  async retryWhileFull<T>(step: () => T | Promise<T>): Promise<T> {
     try {
       return await untilRoom(this.state.services.world.clock, step, () => this.#waits());
     } catch (cause) {

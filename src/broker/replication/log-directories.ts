@@ -54,7 +54,7 @@ export class LogDirectories {
   readonly #measure = new Coalesced(() => this.each(({ room }) => room.measure()));
   readonly #saveList = new Coalesced(() =>
     this.each((directory) =>
-      ifRoom(() => directory.patiently(() => writeList(directory.disk, directory.path, this.#list))),
+      ifRoom(() => directory.retryWhileFull(() => writeList(directory.disk, directory.path, this.#list))),
     ),
   );
   readonly #replacing = new Set<string>();

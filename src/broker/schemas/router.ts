@@ -25,7 +25,7 @@ import { RegistryShard } from "./shard.js";
 import { partitionsFault, schemasTopic } from "./topic.js";
 
 /** No attempt starts after this time. Failover after a power loss takes much less. */
-const PATIENCE_MS = 20_000;
+const RETRY_TIMEOUT_MS = 20_000;
 const RETRY_MS = { first: 10, most: 250 };
 const CONFIRM_MS = 5_000;
 /** How long one attempt waits for the leader to load the topic. */
@@ -115,7 +115,7 @@ export class RegistryRouter implements SchemaRegistry {
     if (call.target.length > TARGET_MAX_CHARACTERS)
       return registryError(414, `The path and the query have more than ${TARGET_MAX_CHARACTERS} characters.`);
     const { clock } = this.world;
-    const untilMs = clock.nowMs() + PATIENCE_MS;
+    const untilMs = clock.nowMs() + RETRY_TIMEOUT_MS;
     let mayHaveRun = false;
     for (let pauseMs = RETRY_MS.first; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS.most)) {
       const attempt = await this.#attempt(call, caller);

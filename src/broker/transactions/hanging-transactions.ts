@@ -65,7 +65,7 @@ export function resolve(open: OpenTransaction, known: readonly KnownTransaction[
 
 interface Seen {
   readonly atMs: number;
-  readonly patienceMs: number;
+  readonly checkDelayMs: number;
 }
 
 /** The required methods of the local transaction coordinator. */
@@ -108,10 +108,10 @@ export class HangingTransactions {
       settings.number("transaction.abort.timed.out.transaction.cleanup.interval.ms"),
       INTERVAL_LEAST_MS,
     );
-    const patienceMs = Math.min(OPEN_LONG_MS, settings.number("transaction.max.timeout.ms"));
+    const checkDelayMs = Math.min(OPEN_LONG_MS, settings.number("transaction.max.timeout.ms"));
     while (!this.#closed) {
       await this.world.clock.sleep(intervalMs);
-      const long = this.#openLong(patienceMs);
+      const long = this.#openLong(checkDelayMs);
       if (long.length > 0) await this.#check(long);
     }
   }
@@ -119,16 +119,17 @@ export class HangingTransactions {
   /**
    * Returns the long-running transactions that are due for a check. A transaction's check interval doubles each time.
    */
-  #openLong(patienceMs: number): readonly OpenTransaction[] {
+  #openLong(checkDelayMs: number): readonly OpenTransaction[] {
     const nowMs = this.world.clock.nowMs();
     const since = new Map<string, Seen>();
     const long: OpenTransaction[] = [];
     for (const open of this.parts.replicas.openTransactions()) {
       const key = keyOf(open);
-      const known = this.#since.get(key) ?? { atMs: nowMs, patienceMs };
-      const isDue = long.length < PRODUCERS_MAX && (this.#suspects.has(key) || nowMs - known.atMs >= known.patienceMs);
+      const known = this.#since.get(key) ?? { atMs: nowMs, checkDelayMs };
+      const isDue =
+        long.length < PRODUCERS_MAX && (this.#suspects.has(key) || nowMs - known.atMs >= known.checkDelayMs);
       if (isDue) long.push(open);
-      since.set(key, isDue ? { atMs: nowMs, patienceMs: 2 * known.patienceMs } : known);
+      since.set(key, isDue ? { atMs: nowMs, checkDelayMs: 2 * known.checkDelayMs } : known);
     }
     this.#since = since;
     return long;

@@ -35,7 +35,7 @@ export interface ControlledOptions extends DevOptions {
   readonly idle?: boolean;
 }
 
-const IMPATIENT_MS = 1_000;
+const DUPLICATE_SIGNAL_MS = 1_000;
 
 /** @param hasData whether --data was given explicitly instead of defaulted */
 export async function runControlled(options: ControlledOptions, { hasData }: { hasData: boolean }): Promise<void> {
@@ -134,7 +134,7 @@ function closeOnStop(session: Session): void {
   };
   onNpmGone(stop);
   // Under npm, one Ctrl-C may be delivered twice. Only a later signal aborts a shutdown that is waiting for a request.
-  onStopSignal(() => (sinceMs !== null && uptimeMs() - sinceMs >= IMPATIENT_MS ? exit(1) : stop()));
+  onStopSignal(() => (sinceMs !== null && uptimeMs() - sinceMs >= DUPLICATE_SIGNAL_MS ? exit(1) : stop()));
 }
 
 /** Scripts wait for the line that begins with "control: ". */

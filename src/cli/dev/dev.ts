@@ -51,7 +51,7 @@ const COORDINATION_OFFSET = 1_000;
 /** The default of --bootstrap-server. */
 const DEFAULT_PORT = 9092;
 const HOST = "127.0.0.1";
-const IMPATIENT_MS = 1_000;
+const DUPLICATE_SIGNAL_MS = 1_000;
 
 export async function runDev(options: DevOptions): Promise<void> {
   const { nodes, port, coordination } = options;
@@ -110,7 +110,7 @@ export async function runDev(options: DevOptions): Promise<void> {
   });
   onStopSignal(() => {
     // Under npm, one Ctrl-C may arrive twice, from the terminal and from npm. Only a later signal kills the nodes.
-    if (processes.stopping && uptimeMs() - stopRequestedMs >= IMPATIENT_MS) processes.kill();
+    if (processes.stopping && uptimeMs() - stopRequestedMs >= DUPLICATE_SIGNAL_MS) processes.kill();
     if (processes.stopping) return;
     print("\nstopping\n");
     stop();

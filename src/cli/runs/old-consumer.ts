@@ -10,7 +10,7 @@ import { withProgress } from "../output/live-line.js";
 import { show, withWorld } from "../run-command.js";
 
 const SESSION_LEAST_MS = 1_000;
-const IMPATIENT_MS = 1_000;
+const DUPLICATE_SIGNAL_MS = 1_000;
 
 export async function oldConsumerLab({ json, ...options }: GroupsOptions & { readonly json: boolean }): Promise<void> {
   if (options.partitions <= options.members)
@@ -21,7 +21,7 @@ export async function oldConsumerLab({ json, ...options }: GroupsOptions & { rea
   const stopped = new Promise<never>((_, reject) => {
     let stoppedMs = Infinity;
     onStopSignal(() => {
-      if (uptimeMs() - stoppedMs >= IMPATIENT_MS) exit(1); // the second signal does not wait for the cleanup
+      if (uptimeMs() - stoppedMs >= DUPLICATE_SIGNAL_MS) exit(1); // the second signal does not wait for the cleanup
       stoppedMs = Math.min(stoppedMs, uptimeMs());
       reject(new UserError("stopped"));
     });

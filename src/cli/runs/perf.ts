@@ -7,7 +7,7 @@ import { perf } from "../../tools/perf/perf.js";
 import { STOPPED } from "../../tools/perf/report.js";
 
 /** Signals within this time count as one, because both the terminal and npm may deliver the same Ctrl-C. */
-const IMPATIENT_MS = 500;
+const DUPLICATE_SIGNAL_MS = 500;
 
 export async function runPerf(cluster: ClusterOptions, options: PerfOptions): Promise<void> {
   onOutputClosed(() => exit(0)); // safe, because stdout is not written before the temporary topic is deleted
@@ -21,7 +21,7 @@ export async function runPerf(cluster: ClusterOptions, options: PerfOptions): Pr
           let temporary: string | null = null;
           onStopSignal(() => {
             stoppedMs ??= world.clock.nowMs();
-            if (world.clock.nowMs() - stoppedMs < IMPATIENT_MS) return;
+            if (world.clock.nowMs() - stoppedMs < DUPLICATE_SIGNAL_MS) return;
             if (temporary !== null) line.warn(`"kontiki topics delete ${temporary}" removes the temporary topic`);
             exit(STOPPED);
           });

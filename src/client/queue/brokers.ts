@@ -55,7 +55,7 @@ export class Brokers {
       software: { name: "kontiki-queue", version: VERSION },
       timeoutMs,
       ...(settings.tlsFor && { tls: settings.tlsFor(address.host) }),
-      ...(settings.login && { login: impatient(settings.login, this.context) }),
+      ...(settings.login && { login: withTokenTimeout(settings.login, this.context) }),
     };
     let client: BrokerClient | null = null;
     try {
@@ -114,7 +114,7 @@ function noBroker({ cause }: Retriable): unknown {
 }
 
 /** Adds a timeout to the user's OAuth token callback, which could otherwise hang the worker loop silently. */
-function impatient(login: SaslLogin, { world, settings }: ClientContext): SaslLogin {
+function withTokenTimeout(login: SaslLogin, { world, settings }: ClientContext): SaslLogin {
   if (login.mechanism !== "OAUTHBEARER") return login;
   const ms = Math.min(settings.connectTimeoutMs, TOKEN_MAX_MS);
   return {

@@ -103,8 +103,8 @@ export class Sender {
 
   /** Looks up the topic, and passes the waiting jobs to its producer. */
   async #open(topic: Topic): Promise<void> {
-    const patience = { forMs: this.settings.connectTimeoutMs, everyMs: 2 * PAUSE_MS };
-    const opened = await retryFor(this.#world.clock, patience, async () => {
+    const retryPolicy = { forMs: this.settings.connectTimeoutMs, everyMs: 2 * PAUSE_MS };
+    const opened = await retryFor(this.#world.clock, retryPolicy, async () => {
       await this.#refresh(topic);
       return (topic.producer ??= await this.#producerFor(topic));
     }).catch(toError);

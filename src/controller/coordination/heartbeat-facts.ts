@@ -17,14 +17,14 @@ export class DiskHealth {
 
   constructor(
     readonly world: World,
-    readonly patienceMs: number,
+    readonly stallTimeoutMs: number,
   ) {}
 
   /** Whether the disk counts as stalled. Called for each heartbeat. */
   hangs(): boolean {
     const { clock, disk, events, logger } = this.world;
     const now = clock.nowMs();
-    if (disk.silentMs >= this.patienceMs) this.#hungMs = now;
+    if (disk.silentMs >= this.stallTimeoutMs) this.#hungMs = now;
     const hangs = now - this.#hungMs < PROBATION_MS;
     if (hangs === this.#hangs) return hangs;
     this.#hangs = hangs;

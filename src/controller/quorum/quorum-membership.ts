@@ -21,7 +21,7 @@ import type { ClusterImage } from "../metadata/cluster-image.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { World } from "../../platform/world/world.js";
 import type { AdminReply, Rejection } from "../coordination/admin.js";
-import { patienceMs, undisputedMs } from "../coordination/failure-detector/verdict.js";
+import { heartbeatTimeoutMs, undisputedMs } from "../coordination/failure-detector/verdict.js";
 import type { QuorumAdministration, QuorumDescription, VoterCommand } from "../coordination/quorum-administration.js";
 import { ControllerSearch } from "./controller-search.js";
 import { FeedClient } from "./feed-client.js";
@@ -63,7 +63,7 @@ export class QuorumMembership implements Membership {
   readonly allocateProducerIds = null;
   readonly feed: FeedClient;
   readonly #search: ControllerSearch;
-  readonly #patienceMs: number | null;
+  readonly #heartbeatTimeoutMs: number | null;
   #session: SessionPort | null = null;
   /** The stream to the controller that this broker is contacting or is registered with. */
   #call: CallStream | null = null;
@@ -88,7 +88,7 @@ export class QuorumMembership implements Membership {
     const { controllers, nodeId } = config;
     const isOwn = (controller: ControllerAddress): boolean => controller.id === nodeId;
     this.#search = new ControllerSearch(controllers, nodeId);
-    this.#patienceMs = patienceMs(config);
+    this.#heartbeatTimeoutMs = heartbeatTimeoutMs(config);
     this.feed = new FeedClient(
       world,
       () => [...controllers.filter(isOwn), ...this.#search.controllers.filter((controller) => !isOwn(controller))],
@@ -132,7 +132,7 @@ export class QuorumMembership implements Membership {
       sinceMs: this.#renewedMs,
       ms: leaseMs,
       confirmedMs: this.#confirmedMs,
-      undisputedMs: undisputedMs(this.#patienceMs, leaseMs),
+      undisputedMs: undisputedMs(this.#heartbeatTimeoutMs, leaseMs),
     };
   }
 
@@ -159,7 +159,7 @@ export class QuorumMembership implements Membership {
     return {
       ...broker,
       clusterId: broker.clusterId === "" ? this.image.clusterId : broker.clusterId,
-      ...(this.#patienceMs === null ? {} : { patienceMs: this.#patienceMs }),
+      ...(this.#heartbeatTimeoutMs === null ? {} : { patienceMs: this.#heartbeatTimeoutMs }),
     };
   }
 

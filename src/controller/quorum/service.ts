@@ -78,7 +78,7 @@ export class ControllerService {
       addresses: (id, epoch) => this.#addresses.of(id, epoch),
       vote: {
         silentMs: (id) => this.#voteSilentMs(id),
-        patienceMs: () => electionMs() / 2,
+        timeoutMs: () => electionMs() / 2,
         isGone: (id) => this.#votesOf(id).length > 0 && this.#votesOf(id).every((one) => one.gone === true),
       },
       onSuspect: ({ id }, how, isSilent) =>

@@ -66,7 +66,7 @@ export async function startQuorum(world: World, config: QuorumConfig, machine: S
     config.controllerAt !== undefined || config.peers.some((peer) => peer.id === config.nodeId),
     "this node is one of the expected peers",
   );
-  const lock = await room.patiently(() => lockDisk(world, directory));
+  const lock = await room.retryWhileFull(() => lockDisk(world, directory));
   await room.keepBallast();
   const opened = await openDisk(room.world, place);
   const driver = new Driver(world, config, machine, place, timing, opened.identity, lock);

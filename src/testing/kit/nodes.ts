@@ -23,7 +23,7 @@ import type { TestClusterOptions } from "./types.js";
 import { Wire } from "./wire/wire.js";
 
 /** The default wait timeout in simulated time, longer than any election or failover. */
-export const PATIENCE_MS = 30_000;
+export const WAIT_TIMEOUT_MS = 30_000;
 /** The event loop iterations needed for a socket to close, and for its peer to read EOF and close too. */
 const NOTICE_TURNS = 4;
 /** The time that brokers need to detect that they have lost the controller. */
@@ -164,7 +164,7 @@ export class Nodes {
    * @returns false if `withinMs` elapses first
    * @throws if a node has failed
    */
-  async until(isDone: () => boolean, withinMs = PATIENCE_MS): Promise<boolean> {
+  async until(isDone: () => boolean, withinMs = WAIT_TIMEOUT_MS): Promise<boolean> {
     this.check();
     const done = await new Promise<boolean>((resolve) => {
       this.#abandon = resolve;
@@ -196,7 +196,7 @@ export class Nodes {
   async admin(what: string, command: AdminCommand, harmless = "NONE"): Promise<void> {
     if (this.isCut || this.all.some(({ state }) => state === "frozen")) await this.run(LEASE_MS);
     await this.expect(what, () => this.ready.length > 0);
-    const asked = this.ready.slice(0, 1).map(({ coordination }) => coordination.admin(command, PATIENCE_MS / 2));
+    const asked = this.ready.slice(0, 1).map(({ coordination }) => coordination.admin(command, WAIT_TIMEOUT_MS / 2));
     const replies = await this.await(what, Promise.all(asked));
     for (const { error, message } of replies.flatMap((reply) => [reply, ...reply.results])) {
       if (error === null || error === "NONE" || error === harmless) continue;
@@ -220,7 +220,7 @@ export class Nodes {
       if (this.#cut.has(node)) return [`broker ${node.id} is isolated from other brokers`];
       return node.broker?.isReady() === true ? [] : [`broker ${node.id} is not ready (${node.broker?.awaits()})`];
     });
-    return found.length === 0 ? `timed out after ${PATIENCE_MS / 1_000} s on the nodes' clock` : found.join(", ");
+    return found.length === 0 ? `timed out after ${WAIT_TIMEOUT_MS / 1_000} s on the nodes' clock` : found.join(", ");
   }
 
   /** @throws if a node has failed */

@@ -25,7 +25,7 @@ import { rejectedSettings } from "./rejected-settings.js";
 import { send, type SendOptions, VALIDATED } from "./requests.js";
 import { subjectOf } from "./text.js";
 
-const PATIENCE_MS = 60_000;
+const RETRY_TIMEOUT_MS = 60_000;
 const RETRY_MS = 500;
 const METADATA_MS = 10_000;
 
@@ -74,7 +74,7 @@ export async function validate(
   });
   const hasOwn = (topic: string, setting: string) => topics?.get(topic)?.config.get(setting)?.isOwn === true;
   const check = (batch: readonly Change[]) =>
-    sendPatiently(cluster, batch, { validateOnly: true, passwords: new Map() });
+    sendWithRetries(cluster, batch, { validateOnly: true, passwords: new Map() });
   const all = withNewDefaults(fitting, hasOwn).filter(({ kind }) => VALIDATED.includes(kind));
   const { unknown, rest: validated } = file ? await rejectedSettings(file, all, check) : { unknown: [], rest: all };
   const rejected = new Map<string, Problem>();
@@ -115,7 +115,7 @@ export async function carryOut(
         for (const [change, why] of stuck)
           problems.push({ line: change.line, message: `${subjectOf(change)}: ${why}` });
       } else
-        for (const [change, result] of await sendPatiently(cluster, batch, { ...how, validateOnly: false })) {
+        for (const [change, result] of await sendWithRetries(cluster, batch, { ...how, validateOnly: false })) {
           const { error } = result;
           if (error !== "REQUEST_TIMED_OUT") statuses.set(change, error === "NONE" ? "done" : "failed");
           if (error !== "NONE") problems.push(problemOf(cluster, change, result));
@@ -133,12 +133,12 @@ export async function carryOut(
  * Sends a batch, and retries the changes that were definitely not applied. In ZooKeeper mode, Apache Kafka accepts
  * topic changes only on the controller.
  */
-async function sendPatiently(cluster: ClusterClient, batch: readonly Change[], how: SendOptions) {
+async function sendWithRetries(cluster: ClusterClient, batch: readonly Change[], how: SendOptions) {
   const { clock } = cluster;
   const latest = new Map<Change, Result>();
   const passing = ["NOT_CONTROLLER", "THROTTLING_QUOTA_EXCEEDED", ...(how.validateOnly ? ["REQUEST_TIMED_OUT"] : [])];
   let atController = false;
-  for (let left = batch, untilMs = clock.nowMs() + PATIENCE_MS; ; await clock.sleep(RETRY_MS)) {
+  for (let left = batch, untilMs = clock.nowMs() + RETRY_TIMEOUT_MS; ; await clock.sleep(RETRY_MS)) {
     const results = await send(
       atController || cluster.first.ended ? await cluster.controller() : cluster.first,
       left,

@@ -27,7 +27,7 @@ const FETCH_WAIT_MS = 250;
 const NOTE_MS = 5_000;
 const LOCATING_MAX = 32;
 /** Without --follow, the copy fails after this long without progress. A node restart takes less time. */
-const PATIENCE_MS = 120_000;
+const NO_PROGRESS_TIMEOUT_MS = 120_000;
 
 export interface RecordsOptions {
   readonly follow: boolean;
@@ -105,9 +105,9 @@ export class RecordsCopy {
       const nowMs = this.#clock.nowMs();
       const isFollowing = this.options.follow && !this.options.isStopped();
       if (isFollowing || reached() > before) movedMs = nowMs;
-      if (nowMs - movedMs >= PATIENCE_MS && goesOn())
+      if (nowMs - movedMs >= NO_PROGRESS_TIMEOUT_MS && goesOn())
         throw new UserError(
-          `no progress for ${durationText(PATIENCE_MS)}: ${this.#fault ?? "the source sends no records"}; run the same command again to resume`,
+          `no progress for ${durationText(NO_PROGRESS_TIMEOUT_MS)}: ${this.#fault ?? "the source sends no records"}; run the same command again to resume`,
         );
       if (this.#fault === null) {
         soundMs = nowMs;

@@ -19,7 +19,7 @@ const LOOK_AGAIN_MS = 500;
 /** Exceeds the total size of all in-flight appends. */
 const TIGHT_BYTES = 256 * 1024 * 1024;
 /** The same timeout as for other retriable errors. */
-const PATIENCE_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 /** The command was asked to stop. */
 export class Stopped extends UserError {}
@@ -52,13 +52,13 @@ export class RoomGate {
    * @throws Stopped, UserError after two minutes without space, or the error from `append`
    */
   async pass<T>(where: TopicPartition, bytes: number, append: () => Promise<T>): Promise<T> {
-    const untilMs = this.#clock.nowMs() + PATIENCE_MS;
+    const untilMs = this.#clock.nowMs() + TIMEOUT_MS;
     for (;;) {
       this.throwIfStopped();
       const admitted = await this.admit(where, bytes);
       if (!(admitted instanceof NoRoom)) return append().finally(admitted);
       if (this.#clock.nowMs() >= untilMs)
-        throw new UserError(`no progress for ${durationText(PATIENCE_MS)}: ${admitted.message}`);
+        throw new UserError(`no progress for ${durationText(TIMEOUT_MS)}: ${admitted.message}`);
       this.announce(admitted);
       await this.#clock.sleep(LOOK_AGAIN_MS);
     }

@@ -17,7 +17,7 @@ interface Both {
 }
 
 /** Limits how long a leaderless partition can delay the estimate. */
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
 export interface Needs {
   /** The bytes to copy for each partition, or null if the sizes are unknown. */
@@ -46,7 +46,7 @@ async function lookUp({ source, target }: Both, topics: readonly TopicPlan[]): P
     Array.from({ length: of.partitions }, (_, partition) => ({ of, topic: of.name, partition })),
   );
   const atLeaders = <T>(side: ClusterClient, ones: readonly TopicPartition[], look: () => Promise<T>) =>
-    side.anyBroker(() => side.refresh([...new Set(ones.map(({ topic }) => topic))], 0).then(look), PATIENCE_MS);
+    side.anyBroker(() => side.refresh([...new Set(ones.map(({ topic }) => topic))], 0).then(look), TIMEOUT_MS);
   const existing = all.filter(({ of }) => of.settings === null);
   const targetEnds = await atLeaders(target, existing, () => positions(target, existing, "end"));
   return atLeaders(source, all, async () => {

@@ -13,7 +13,7 @@ import { damage, diagnosePartition, noQuorum, openTransaction, stalled, unreadab
 import { diagnoseQueue, givenUp } from "./diagnose-queue.js";
 import { frequentRebalances, lastRebalance, rebalanceNow, stopsAll } from "./diagnose-rebalances.js";
 import { concerns } from "./diagnose-replica.js";
-import { type GroupFacts, PATIENCE_MS, type Reading } from "./facts.js";
+import { type GroupFacts, GRACE_PERIOD_MS, type Reading } from "./facts.js";
 import { memoryFull } from "./diagnose-memory.js";
 import { ago, gravestFirst, pastEvent, records, remedy, someLines, sumOf } from "./words.js";
 
@@ -248,7 +248,7 @@ function healthy(facts: GroupFacts): Finding {
   const how =
     lag === 0
       ? "no lag"
-      : `a lag of ${records(lag)}, which is no more than producers write between two commits or in ${PATIENCE_MS / 1_000} s`;
+      : `a lag of ${records(lag)}, which is no more than producers write between two commits or in ${GRACE_PERIOD_MS / 1_000} s`;
   return {
     cause: "healthy",
     severity: "ok",

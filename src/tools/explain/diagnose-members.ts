@@ -15,7 +15,7 @@ import { someNames } from "../../platform/format/lists.js";
 import { memberName } from "../../client/admin/groups.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { heartbeatText, isSilent, REVIVE_MEMBER } from "./diagnose-rebalances.js";
-import { type GroupFacts, PATIENCE_MS, type Reading } from "./facts.js";
+import { type GroupFacts, GRACE_PERIOD_MS, type Reading } from "./facts.js";
 import { ago, pastEvent, rateText, records, remedy, someLines, sumOf } from "./words.js";
 
 /** A member that needs longer than this to consume its lag is behind, regardless of the records' age. */
@@ -46,7 +46,7 @@ export const totalLag = (readings: readonly Reading[]): number => sumOf(readings
 export const maybeSkippedIn = (readings: readonly Reading[]): number =>
   sumOf(readings, (one) => Math.min(one.maybeSkipped, lagOf(one)));
 
-/** Counts the unconsumed records that are readable and older than `PATIENCE_MS`. */
+/** Counts the unconsumed records that are readable and older than `GRACE_PERIOD_MS`. */
 export function overdueOf(reading: Reading): number {
   const { offsets, committed, recentFrom, maybeSkipped } = reading;
   if (offsets === null) return 0;
@@ -98,10 +98,10 @@ function loadOf(
     activity?.sinceMs ?? nowMs,
     history?.rebalances[0]?.startedMs ?? 0,
   );
-  const isIdle = nowMs - sinceMs > Math.max(PATIENCE_MS, 2 * intervalMs);
+  const isIdle = nowMs - sinceMs > Math.max(GRACE_PERIOD_MS, 2 * intervalMs);
   const commitsInPlace = (activity?.lastCommitMs ?? 0) > sinceMs;
   const mayCommitRarely = intervalMs === 0 && !commitsInPlace && nowMs - sinceMs < RARE_COMMITS_MS;
-  const betweenCommits = intervalMs > PATIENCE_MS / 2 ? (1.5 * (consuming ?? 0) * intervalMs) / 1_000 : 0;
+  const betweenCommits = intervalMs > GRACE_PERIOD_MS / 2 ? (1.5 * (consuming ?? 0) * intervalMs) / 1_000 : 0;
   const isBehind =
     overdue > betweenCommits ||
     (consuming !== null && (lag - maybeSkippedIn(readings) - betweenCommits) * 1_000 > consuming * BACKLOG_MS);

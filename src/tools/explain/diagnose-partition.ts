@@ -9,7 +9,7 @@ import { ELECT_LEADERS } from "../cluster/leader-skew.js";
 import { blockerText, catchUpOf, catchUpText, NOTHING_REPORTED, stallOf } from "../cluster/replication.js";
 import { adviserFor, commandOn } from "../common/advice.js";
 import { concerns, replicaTrouble, type Trouble } from "./diagnose-replica.js";
-import { type ClusterFacts, type PartitionFacts, PATIENCE_MS } from "./facts.js";
+import { type ClusterFacts, type PartitionFacts, GRACE_PERIOD_MS } from "./facts.js";
 import { memoryFull } from "./diagnose-memory.js";
 import { gravestFirst, pastEvent, records, remedy } from "./words.js";
 
@@ -264,7 +264,7 @@ function tooFewReplicas(partition: PartitionFacts, troubles: ReadonlyMap<number,
 /** Reports a long-running open transaction. Returns null if the transaction is recent or its age is unknown. */
 export function openTransaction({ nowMs }: ClusterFacts, partition: PartitionFacts): Finding | null {
   const { offsets, transaction, topic, partition: index } = partition;
-  if (offsets === null || transaction === null || nowMs - transaction.sinceMs < PATIENCE_MS) return null;
+  if (offsets === null || transaction === null || nowMs - transaction.sinceMs < GRACE_PERIOD_MS) return null;
   const { transactionalId: id, producerId, sinceMs, timeoutMs, hangs } = transaction;
   const whose = id === null ? `a transaction of producer ${producerId}` : `transaction ${id}`;
   const age = `${id === null ? "at least " : ""}${durationText(nowMs - sinceMs)}`;

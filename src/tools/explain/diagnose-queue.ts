@@ -10,7 +10,7 @@ import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/advice.js";
 import { givenUpText, sumGivenUp } from "../groups/given-up.js";
 import { lagLines, overdueOf, totalLag } from "./diagnose-members.js";
-import { type GroupFacts, PATIENCE_MS, type Reading } from "./facts.js";
+import { type GroupFacts, GRACE_PERIOD_MS, type Reading } from "./facts.js";
 import { ago, records, remedy, someLines, sumOf } from "./words.js";
 
 /** A single failed delivery is normal, and is handled by a retry. */
@@ -123,7 +123,7 @@ function failing({ group }: GroupFacts, ranges: readonly Range[]): Finding | nul
 function held({ group }: GroupFacts, ranges: readonly Range[]): Finding | null {
   const long = ranges
     .flatMap(({ heldMs, lockLeftMs, ...range }) =>
-      heldMs === null || heldMs < PATIENCE_MS ? [] : [{ ...range, heldMs, lockLeftMs: lockLeftMs ?? 0 }],
+      heldMs === null || heldMs < GRACE_PERIOD_MS ? [] : [{ ...range, heldMs, lockLeftMs: lockLeftMs ?? 0 }],
     )
     .sort((a, b) => b.heldMs - a.heldMs);
   const [worst] = long;
@@ -155,7 +155,7 @@ function lagging({ group, membership }: GroupFacts, readings: readonly Reading[]
   return {
     cause: "lagging",
     severity: "warning",
-    summary: `${group} lags by ${records(totalLag(readings))}, of which ${thousands(overdue)} have waited for more than ${PATIENCE_MS / 1_000} s`,
+    summary: `${group} lags by ${records(totalLag(readings))}, of which ${thousands(overdue)} have waited for more than ${GRACE_PERIOD_MS / 1_000} s`,
     brief: "records are waiting for delivery",
     evidence: lagLines(readings),
     remedies: [remedy("start more consumers: in a share group, several consumers can read one partition")],

@@ -6,7 +6,7 @@ import { someNames } from "../../platform/format/lists.js";
 import type { Finding, Remedy } from "../../protocol/reports/explanation.js";
 import type { MemberActivity, Rebalance, RebalanceReason } from "../../protocol/reports/rebalances.js";
 import type { GroupDescription } from "../../client/admin/groups.js";
-import { type GroupFacts, PATIENCE_MS } from "./facts.js";
+import { type GroupFacts, GRACE_PERIOD_MS } from "./facts.js";
 import { AWAITED_TEXTS } from "./rebalances.js";
 import { ago, remedy, someLines } from "./words.js";
 
@@ -41,7 +41,7 @@ export const stopsAll = ({ state }: GroupDescription): boolean =>
 /** Whether the member's last heartbeat is older than any plausible heartbeat interval for its session timeout. */
 export function isSilent({ lastHeartbeatMs, sinceMs, removedInMs }: MemberActivity, nowMs: number): boolean {
   const silentMs = nowMs - (lastHeartbeatMs ?? sinceMs);
-  return removedInMs !== null && silentMs > Math.min(PATIENCE_MS, Math.max(removedInMs, 1_000));
+  return removedInMs !== null && silentMs > Math.min(GRACE_PERIOD_MS, Math.max(removedInMs, 1_000));
 }
 
 export function heartbeatText({ lastHeartbeatMs, sinceMs }: MemberActivity, nowMs: number): string {
@@ -79,7 +79,9 @@ export function rebalanceNow(facts: GroupFacts): Finding | null {
   // With the newer group protocols, other members keep consuming, and each member receives its assignment with its next
   // heartbeat.
   const isUsual =
-    open !== undefined && nowMs - open.startedMs < PATIENCE_MS && awaited.every((one) => one.awaited === "heartbeat");
+    open !== undefined &&
+    nowMs - open.startedMs < GRACE_PERIOD_MS &&
+    awaited.every((one) => one.awaited === "heartbeat");
   if (isUsual && !stopsAll(membership)) return null;
   const first = awaited.find((one) => one.awaited !== "heartbeat") ?? awaited[0];
   const alike = awaited.filter((one) => one.awaited === first?.awaited);
@@ -93,7 +95,7 @@ export function rebalanceNow(facts: GroupFacts): Finding | null {
     const leftMs = Math.min(one.dueInMs ?? Infinity, isSilent(one, nowMs) ? (one.removedInMs ?? Infinity) : Infinity);
     return `${one.member}: ${heartbeatText(one, nowMs)}${leftMs === Infinity ? "" : `; the member will be removed within ${durationText(leftMs)}`}`;
   });
-  const isLong = open === undefined || nowMs - open.startedMs >= PATIENCE_MS;
+  const isLong = open === undefined || nowMs - open.startedMs >= GRACE_PERIOD_MS;
   return {
     cause: "rebalance-waits",
     severity: "warning",

@@ -11,7 +11,7 @@ import type { Replication } from "../cluster/replication.js";
 /**
  * Records and transactions younger than this do not count as delayed. It is twice the clients' default commit interval.
  */
-export const PATIENCE_MS = 10_000;
+export const GRACE_PERIOD_MS = 10_000;
 
 export interface BrokerFacts {
   readonly id: number;
@@ -95,7 +95,7 @@ export interface Reading extends PartitionFacts {
   readonly committed: number | null;
   readonly lag: number | null;
   readonly owner: GroupMember | null;
-  /** The offset of the first record whose timestamp is within `PATIENCE_MS`, or else the end offset. */
+  /** The offset of the first record whose timestamp is within `GRACE_PERIOD_MS`, or else the end offset. */
   readonly recentFrom: number | null;
   /**
    * For a partition without a committed offset: the number of records older than all members, which were skipped if the

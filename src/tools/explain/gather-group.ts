@@ -22,7 +22,7 @@ import { UnknownGroup } from "../groups/coordinator.js";
 import { assumptionNotes, isAssumed, progress } from "../groups/lag.js";
 import { lagWithoutMarkers } from "../groups/marker-lag.js";
 import { describeMetadata } from "../../client/admin/topics.js";
-import { type GroupFacts, type LocatedPartition, PATIENCE_MS, type Reading } from "./facts.js";
+import { type GroupFacts, type LocatedPartition, GRACE_PERIOD_MS, type Reading } from "./facts.js";
 import { inspect, locate } from "./gather-partitions.js";
 import { rebalancesAt } from "./rebalances.js";
 import type { Survey } from "./survey.js";
@@ -198,7 +198,7 @@ async function fromLeader(
   led: readonly LocatedPartition[],
   { nowMs, shared, hasRates, assumed, joinedMs }: LeaderQuestion,
 ) {
-  const recent = await listKnownOffsets(leader, led, nowMs - PATIENCE_MS);
+  const recent = await listKnownOffsets(leader, led, nowMs - GRACE_PERIOD_MS);
   const joined = joinedMs === null || assumed.length === 0 ? null : await listKnownOffsets(leader, assumed, joinedMs);
   const old = led.filter((one) => hasRates && recent.get(partitionKey(one)) === -1);
   const watched = old.length === 0 ? null : await growthOf(leader, old);
@@ -211,7 +211,7 @@ async function fromLeader(
       from === undefined || end === undefined ? null : from < 0 ? end : Math.min(from, end);
     const recentFrom = inLog(recent.get(key));
     const maybeSkipped = (inLog(joined?.get(key)) ?? start) - start;
-    const arriving = watched?.get(key) ?? (((end ?? 0) - (recentFrom ?? end ?? 0)) * 1_000) / PATIENCE_MS;
+    const arriving = watched?.get(key) ?? (((end ?? 0) - (recentFrom ?? end ?? 0)) * 1_000) / GRACE_PERIOD_MS;
     return [key, { recentFrom, maybeSkipped, arriving, inFlight: held.get(key) ?? null }] as const;
   });
 }

@@ -38,8 +38,8 @@ export async function giveUp(
   partitions: readonly TopicPartition[],
   { firstOffset, ask }: GiveUpOptions,
 ): Promise<CommandResult> {
-  const patient = await KafkaClient.connect(client.reach, [client.address], REQUEST_MS);
-  return withConnections(patient, async (connections) => {
+  const longTimeoutClient = await KafkaClient.connect(client.reach, [client.address], REQUEST_MS);
+  return withConnections(longTimeoutClient, async (connections) => {
     const all = await factsOf(client, connections, partitions);
     const plans = all.map((facts) => planGiveUp(facts, firstOffset));
     const shown = plans.map((plan) => [planText(plan), ...hangingLines(plan)].join("\n")).join("\n\n");
@@ -48,7 +48,7 @@ export async function giveUp(
     const lines: string[] = [];
     const done: object[] = [];
     for (const [i, plan] of plans.entries()) {
-      const broker = connections.clients.get(plan.keep ?? -1) ?? patient;
+      const broker = connections.clients.get(plan.keep ?? -1) ?? longTimeoutClient;
       const replan = async () =>
         planGiveUp({ ...(all[i] as Facts), ...(await copiesOf(connections, plan)) }, firstOffset);
       const after = await (i === 0 ? carryOut(broker, plan) : carryOutIfSame(broker, plan, replan)).catch(
@@ -60,7 +60,7 @@ export async function giveUp(
       done.push({ ...plan, after });
     }
     return { text: lines.join("\n"), data: { isGivenUp: true, partitions: done } };
-  }).finally(() => patient.close());
+  }).finally(() => longTimeoutClient.close());
 }
 
 /**

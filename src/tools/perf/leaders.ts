@@ -82,8 +82,8 @@ export class Leaders {
       const found = await Promise.all([...this.byBroker].map(([broker, led]) => this.#rangesAt(broker, led)));
       return new Map(found.flat());
     };
-    const patience = { forMs: READY_MS, everyMs: REFRESH_EVERY_MS };
-    return retryFor(this.reach.clock, patience, attempt, isStopped).catch((error: unknown) => {
+    const retryPolicy = { forMs: READY_MS, everyMs: REFRESH_EVERY_MS };
+    return retryFor(this.reach.clock, retryPolicy, attempt, isStopped).catch((error: unknown) => {
       if (!(error instanceof Retriable)) throw error;
       throw new UserError(`topic ${this.topic} was not ready within ${READY_MS / 1_000} s: ${error.message}`);
     });

@@ -104,7 +104,7 @@ export class GroupConsumer {
       await this.topics.refresh();
       return [assigned, await this.#member.committed()] as const;
     };
-    const patience = { ...LONG, ...(!follow && { forMs: GIVE_UP_MS }) };
+    const retryPolicy = { ...LONG, ...(!follow && { forMs: GIVE_UP_MS }) };
     try {
       for (; ; await this.#clock.sleep(LONG.everyMs)) {
         const noted = () =>
@@ -113,7 +113,7 @@ export class GroupConsumer {
             if (error instanceof Retriable) reason = error.message;
             throw error;
           });
-        const joined = await retryFor(this.#clock, patience, noted, () => this.#isEnding);
+        const joined = await retryFor(this.#clock, retryPolicy, noted, () => this.#isEnding);
         if (joined !== null) return joined;
       }
     } finally {

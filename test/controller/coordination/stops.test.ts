@@ -30,7 +30,7 @@ const views = fc
     settled,
   }));
 const HARM: Impact = { harmed: 2, harm: "t-0 would have 1 of 3 replicas in sync, but requires 2", unsparing: [] };
-const ask = (id: NodeId, impact: Impact = NO_IMPACT) => ({ id, patient: true, together: false, impact });
+const ask = (id: NodeId, impact: Impact = NO_IMPACT) => ({ id, hasWaitedForOthers: true, together: false, impact });
 
 describe("a request to stop", () => {
   test("is granted to one node at a time unless all stop, and never if partitions or the quorum need the node", () => {
@@ -56,7 +56,7 @@ describe("a request to stop", () => {
         ];
         fc.pre(running.length > 1);
         const all = { ...view, settled: false, leavers: running.map((id) => ({ id, leaves: false })) };
-        const told = running.map((id) => judgeStop(all, { ...ask(id, HARM), patient: false }));
+        const told = running.map((id) => judgeStop(all, { ...ask(id, HARM), hasWaitedForOthers: false }));
         expect(told.every((one) => one.together)).toBe(true);
         expect(told.some((one) => one.may)).toBe(true);
       }),

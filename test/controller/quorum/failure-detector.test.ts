@@ -17,7 +17,7 @@ test.each([
     image: () => ({ broker: () => ({ epoch: 1n, fenced: false }) }) as unknown as ClusterImage,
     leaseMs: () => 3_000,
     addresses: () => [{ host: "b", port: 1 }],
-    vote: { silentMs: () => null, patienceMs: () => 500, isGone: () => isGone },
+    vote: { silentMs: () => null, timeoutMs: () => 500, isGone: () => isGone },
     onSuspect: () => undefined,
     onDead: (_id, _epoch, how) => void deaths.push(how),
   });

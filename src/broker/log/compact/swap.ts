@@ -27,7 +27,7 @@ export async function swapIn(
   cleaned: CleanedSegment,
 ): Promise<void> {
   const { disk, reclaimer } = services;
-  const move = ({ file }: Segment, to: string) => lane.patiently(() => file.moveTo(to, disk));
+  const move = ({ file }: Segment, to: string) => lane.retryWhileFull(() => file.moveTo(to, disk));
   const { base } = cleaned;
   const unique = state.beginSwap();
   const path = (kind: string, suffix = "") => files.path(`${segmentName(base, kind)}${suffix}`);
@@ -46,7 +46,7 @@ export async function swapIn(
   if (fresh.aborted !== null) fresh.aborted.renamedFile = txnFile;
   state.trackFile(txnFile);
   const renameIndex = (kind: string, from: string, to: string) =>
-    lane.patiently(() =>
+    lane.retryWhileFull(() =>
       kind === "txnindex" ? txnFile.moveTo(path(kind, to), disk) : disk.rename(path(kind, from), path(kind, to)),
     );
 

@@ -44,17 +44,17 @@ export class Truncation {
    */
   async truncateTo(wanted: number): Promise<void> {
     const state = this.state;
-    await this.lane.patiently(() => this.writer.settle());
+    await this.lane.retryWhileFull(() => this.writer.settle());
     const point = await this.#cutPoint(wanted);
     const { to } = point;
     if (to < wanted && !this.#damagedFrom(state.start)) {
       state.markDamaged(to);
-      return this.lane.patiently(() => writeMarkerFile(this.services.disk, this.files.directory, SUSPECT));
+      return this.lane.retryWhileFull(() => writeMarkerFile(this.services.disk, this.files.directory, SUSPECT));
     }
     const copiesAgain = this.#mustCopyAgain(to);
     if (to < state.end) await (copiesAgain || point.end <= state.start ? this.#empty(state.start) : this.#cut(point));
     state.truncateEpochs(copiesAgain ? state.end : to); // even if no batch was removed (KAFKA-10706)
-    await this.lane.patiently(() => this.files.saveEpochs(state));
+    await this.lane.retryWhileFull(() => this.files.saveEpochs(state));
   }
 
   /**
@@ -76,10 +76,10 @@ export class Truncation {
   }
 
   async resetTo(start: number): Promise<void> {
-    await this.lane.patiently(() => this.writer.settle());
+    await this.lane.retryWhileFull(() => this.writer.settle());
     this.state.clearEpochs();
     await this.#empty(start);
-    await this.lane.patiently(() => this.files.saveEpochs(this.state));
+    await this.lane.retryWhileFull(() => this.files.saveEpochs(this.state));
   }
 
   /**
@@ -107,8 +107,8 @@ export class Truncation {
     const { indexes, disk } = this.services;
     const quarantined = this.#damagedFrom(to);
     // Copy a hard-linked segment even if none of it is truncated, because it receives the next batch.
-    if (segment.file.isLinked) await this.lane.patiently(() => replaceByCopy(this.services, segment.file));
-    await this.lane.patiently(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, segment.base));
+    if (segment.file.isLinked) await this.lane.retryWhileFull(() => replaceByCopy(this.services, segment.file));
+    await this.lane.retryWhileFull(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, segment.base));
     const place = { to, size: point.position, indexIntervalBytes: this.state.indexIntervalBytes };
     const kept = await this.services.searches.later(truncatedSegment(indexes, segment, place));
     // Update the in-memory state without an await, so that no reader sees a partial change.
@@ -121,16 +121,17 @@ export class Truncation {
     segment.file.removePlaceholders(segment.written);
     const rest = { file: segment.file, from: segment.written, to: segment.file.size() };
     if (quarantined && rest.from < rest.to)
-      await this.lane.patiently(() =>
+      await this.lane.retryWhileFull(() =>
         quarantine(this.services, this.files.path(segmentName(this.state.end, "damaged")), rest),
       );
     await this.#removeSegments(gone, quarantined);
     await disk.syncDirectory(this.files.directory);
-    if (segment.file.size() > segment.written) await this.lane.patiently(() => segment.file.truncate(segment.written));
+    if (segment.file.size() > segment.written)
+      await this.lane.retryWhileFull(() => segment.file.truncate(segment.written));
     await segment.file.sync();
-    await this.lane.patiently(() => indexes.write(segment));
+    await this.lane.retryWhileFull(() => indexes.write(segment));
     await indexes.sync(segment); // after a crash, stale entries must not point into new batches
-    await this.lane.patiently(() => this.files.saveAborted(this.state)); // the same applies to transaction indexes
+    await this.lane.retryWhileFull(() => this.files.saveAborted(this.state)); // the same applies to transaction indexes
     const at = {
       directory: this.files.directory,
       snapshots: this.files.snapshots,
@@ -139,16 +140,16 @@ export class Truncation {
       upTo: this.state.end,
       nowMs: this.services.world.clock.wallMs(),
     };
-    const producers = await this.lane.patiently(() => rebuildProducers(this.services, at));
+    const producers = await this.lane.retryWhileFull(() => rebuildProducers(this.services, at));
     this.state.replaceProducers(producers);
   }
 
   /** Removes all batches; the next one begins at `start`. */
   async #empty(start: number): Promise<void> {
     const quarantined = this.#damagedFrom(this.state.start);
-    await this.lane.patiently(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, 0));
+    await this.lane.retryWhileFull(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, 0));
     // Save the log start offset first, so that a crash at any later step recovers to the same empty log.
-    await this.lane.patiently(() => this.services.checkpoints.saveLogStart(this.state.key, start));
+    await this.lane.retryWhileFull(() => this.services.checkpoints.saveLogStart(this.state.key, start));
     this.logStart.dropSegments(); // drops any segment that was still being sealed when the start passed it
     // Delete them now: after a crash, they would appear to be part of the new log, followed by a gap.
     await this.logStart.removeDropped();
@@ -164,8 +165,8 @@ export class Truncation {
     await this.files.compacted.remove(); // only after all compacted segments are gone
     this.state.forgetCompaction();
     if (this.services.checkpoints.cleanedTo(this.state.key) !== null)
-      await this.lane.patiently(() => this.services.checkpoints.saveCleaned(this.state.key, 0));
-    await this.lane.patiently(() => this.services.files.create(segment.file));
+      await this.lane.retryWhileFull(() => this.services.checkpoints.saveCleaned(this.state.key, 0));
+    await this.lane.retryWhileFull(() => this.services.files.create(segment.file));
     await this.services.disk.syncDirectory(this.files.directory);
   }
 
@@ -181,7 +182,7 @@ export class Truncation {
       segment.file.retire();
       const { path } = segment.file;
       if (quarantined && segment.written > 0)
-        await this.lane.patiently(async () => disk.rename(path, await unusedName(disk, `${path}.damaged`)));
+        await this.lane.retryWhileFull(async () => disk.rename(path, await unusedName(disk, `${path}.damaged`)));
       await this.files.removeSegment(segment.base);
       // Without this sync, a power loss could restore this segment but not its predecessor.
       if (segment !== gone[0]) await disk.syncDirectory(this.files.directory);

@@ -43,8 +43,8 @@ export interface DirectoryState {
 export async function startDirectory(world: World, options: DirectoryOwner): Promise<DirectoryState> {
   const { disk } = world;
   const { path } = options;
-  if (!(await disk.exists(path))) await patiently(world, () => makeDirectoryDurably(disk, path));
-  const lock = await patiently(world, () => disk.lock(`${path}/${LOCK}`));
+  if (!(await disk.exists(path))) await retryWhileFull(world, () => makeDirectoryDurably(disk, path));
+  const lock = await retryWhileFull(world, () => disk.lock(`${path}/${LOCK}`));
   if (lock === null) throw new UnusableLogDirectory(`${path} is in use by another process`);
   try {
     const room = new RoomWatch(world, path, options.reserve ?? (() => DEFAULT_RESERVE));
@@ -59,7 +59,7 @@ export async function startDirectory(world: World, options: DirectoryOwner): Pro
 async function readDirectory(world: World, options: DirectoryOwner, room: RoomWatch) {
   const { disk } = world;
   const { path } = options;
-  const meta = await patiently(world, () => settleMeta(world, options));
+  const meta = await retryWhileFull(world, () => settleMeta(world, options));
   await room.measure();
   const { bytes, wantedBytes } = room.ballast;
   if (room.isFull && bytes + (await disk.freeBytes(path)) < wantedBytes / 4)
@@ -68,8 +68,8 @@ async function readDirectory(world: World, options: DirectoryOwner, room: RoomWa
   const bootId = await disk.bootId();
   const before = await disk.readFile(`${path}/${BOOT_ID}`);
   const sameBoot = before !== null && bootId !== "unknown" && Buffer.from(before).toString("utf8") === bootId;
-  await patiently(world, () => redoJournal(world, path));
-  await patiently(world, () => spreadSyncFailure(world, path));
+  await retryWhileFull(world, () => redoJournal(world, path));
+  await retryWhileFull(world, () => spreadSyncFailure(world, path));
   const saveBootId = async () => {
     // If this write fails, the next startup treats a crash of this process as a power failure.
     if (!sameBoot) await ifRoom(() => writeFileAtomically(disk, `${path}/${BOOT_ID}`, Buffer.from(bootId)));
@@ -81,7 +81,7 @@ async function readDirectory(world: World, options: DirectoryOwner, room: RoomWa
   return { meta, clean: isClean, previousBrokerEpoch: clean ?? -1n, sameBoot, unrecovered, checkpoints };
 }
 
-function patiently<T>({ clock, logger }: World, step: () => Promise<T>): Promise<T> {
+function retryWhileFull<T>({ clock, logger }: World, step: () => Promise<T>): Promise<T> {
   return untilRoom(clock, step, ({ message }, first) => {
     if (first) logger.error({ detail: message }, "disk is full: startup resumes when disk space is available");
     return true;

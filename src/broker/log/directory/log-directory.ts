@@ -152,11 +152,11 @@ export class LogDirectory {
         `${this.path} belongs to cluster ${this.#meta.clusterId}, but the configured controllers belong to cluster ${clusterId}: set log.dirs to an empty directory, or correct controller.quorum.voters`,
       );
     this.#meta = { ...this.#meta, clusterId };
-    await ifRoom(() => this.patiently(() => writeMetaProperties(this.disk, this.path, this.#meta)));
+    await ifRoom(() => this.retryWhileFull(() => writeMetaProperties(this.disk, this.path, this.#meta)));
   }
 
   /** Retries a write until disk space is available. @throws DiskFault "full" after `stopWaiting` */
-  patiently<T>(step: () => T | Promise<T>): Promise<T> {
+  retryWhileFull<T>(step: () => T | Promise<T>): Promise<T> {
     return untilRoom(this.#world.clock, step, () => this.#mayWait);
   }
 

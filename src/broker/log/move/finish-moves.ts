@@ -102,7 +102,7 @@ async function settle(copies: readonly LogCopy[], isComplete: boolean): Promise<
     const fate = fates[i];
     if (fate !== "delete" && fate !== "stray") continue;
     // `-delete` directories are removed later, when the log directory lists its logs.
-    const aside = await side.wait(side.directory.patiently(() => side.directory.moveAside(name, fate)));
+    const aside = await side.wait(side.directory.retryWhileFull(() => side.directory.moveAside(name, fate)));
     if (fate === "stray") warnOfStray(side, aside);
   }
   return kept;
@@ -110,7 +110,7 @@ async function settle(copies: readonly LogCopy[], isComplete: boolean): Promise<
 
 async function unmark({ side, name }: LogCopy, marker: Marker, isDoubted: boolean): Promise<void> {
   const { disk } = side.services;
-  if (isDoubted) await side.directory.patiently(() => writeMarkerFile(disk, side.path(name), LOST));
+  if (isDoubted) await side.directory.retryWhileFull(() => writeMarkerFile(disk, side.path(name), LOST));
   await unlinkDurably(disk, `${side.path(name)}/${marker}`);
 }
 
@@ -119,7 +119,7 @@ async function keepOrphan(side: Side, name: string): Promise<void> {
   if ((await disk.list(side.path(name))).length === 0) return disk.removeTree(side.path(name));
   warnOfStray(
     side,
-    await side.directory.patiently(() => strayFuture(disk, side.directory.path, name, world.random.uuid())),
+    await side.directory.retryWhileFull(() => strayFuture(disk, side.directory.path, name, world.random.uuid())),
   );
 }
 

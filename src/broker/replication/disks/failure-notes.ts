@@ -28,7 +28,9 @@ function noteOf({ path }: DirectorySlot): string {
 export function noteFailure(directories: Directories, failed: DirectorySlot): Promise<void> {
   return directories.each((directory) =>
     ifRoom(() =>
-      directory.patiently(() => writeFileAtomically(directory.disk, `${directory.path}/${noteOf(failed)}`, NOTHING)),
+      directory.retryWhileFull(() =>
+        writeFileAtomically(directory.disk, `${directory.path}/${noteOf(failed)}`, NOTHING),
+      ),
     ),
   );
 }

@@ -35,7 +35,7 @@ export interface FailureDetectorParts {
     /** The time since the node's Raft voter last responded, or null if the node has no voter. */
     readonly silentMs: (id: NodeId) => number | null;
     /** How long a voter may take to respond. */
-    readonly patienceMs: () => number;
+    readonly timeoutMs: () => number;
     /** Whether refused connections prove that the voter's process has exited. */
     readonly isGone: (id: NodeId) => boolean;
   };
@@ -229,7 +229,7 @@ export class FailureDetector {
       nowMs: this.world.clock.nowMs(),
       awakeMs: this.#awakeMs,
       leaseMs: leaseMs(),
-      voteMs: vote.patienceMs(),
+      voteMs: vote.timeoutMs(),
       voteSilentMs: () => vote.silentMs(id),
     };
   }

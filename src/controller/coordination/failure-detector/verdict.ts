@@ -49,11 +49,11 @@ const NO_VOTER_FACTOR = 1.6;
 const LATE_SHARE = 0.9;
 
 /** The heartbeat timeout on an overloaded machine. It is shorter than the lease, so suspicion precedes fencing. */
-const crowdedPatienceMs = ({ voteMs, leaseMs }: Facts): number => Math.min(4 * voteMs, (2 / 3) * leaseMs);
+const overloadedTimeoutMs = ({ voteMs, leaseMs }: Facts): number => Math.min(4 * voteMs, (2 / 3) * leaseMs);
 
 /** Whether a gap between heartbeats indicates an overloaded machine. A gap longer than the lease is an outage. */
-export function isLate(gapMs: number, patienceMs: number, leaseMs: number): boolean {
-  return gapMs > LATE_SHARE * patienceMs && gapMs < leaseMs;
+export function isLate(gapMs: number, timeoutMs: number, leaseMs: number): boolean {
+  return gapMs > LATE_SHARE * timeoutMs && gapMs < leaseMs;
 }
 
 /** @returns the broker's liveness, and in `nextMs` the time at which it may worsen if no heartbeat arrives */
@@ -74,24 +74,24 @@ export function judge(
 }
 
 /** The time until which a broker keeps its coordinators, because it may hold a lease from a previous controller. */
-export function coordinatesUntilMs(patienceMs: number, { renewedUntilMs }: Signs): number {
-  return renewedUntilMs + patienceMs;
+export function coordinatesUntilMs(timeoutMs: number, { renewedUntilMs }: Signs): number {
+  return renewedUntilMs + timeoutMs;
 }
 
 /** Returns the time left until the broker becomes suspect, which is 0 or less if it already is. */
-export function silentForMs(patienceMs: number, signs: Signs, facts: Facts): number {
+export function silentForMs(timeoutMs: number, signs: Signs, facts: Facts): number {
   const silentMs = facts.nowMs - Math.max(signs.heardMs, facts.awakeMs);
   const { voteMs } = facts;
   if (signs.isUnheard) {
     // Without heartbeats, the voter is the only evidence. Its unresponsive time before the election counts too.
-    const neededMs = Math.min(2 * voteMs, Math.max(voteMs, patienceMs));
+    const neededMs = Math.min(2 * voteMs, Math.max(voteMs, timeoutMs));
     return Math.max(FIRST_HEARTBEAT_MS - silentMs, neededMs - (facts.voteSilentMs() ?? -Infinity));
   }
-  const crowdedMs = facts.nowMs < signs.crowdedUntilMs ? crowdedPatienceMs(facts) : 0;
-  const leftMs = Math.max(patienceMs, crowdedMs) - silentMs;
+  const crowdedMs = facts.nowMs < signs.crowdedUntilMs ? overloadedTimeoutMs(facts) : 0;
+  const leftMs = Math.max(timeoutMs, crowdedMs) - silentMs;
   if (leftMs > 0) return leftMs;
   const voteSilentMs = facts.voteSilentMs();
-  return voteSilentMs === null ? patienceMs * NO_VOTER_FACTOR - silentMs : voteMs - Math.min(voteSilentMs, silentMs);
+  return voteSilentMs === null ? timeoutMs * NO_VOTER_FACTOR - silentMs : voteMs - Math.min(voteSilentMs, silentMs);
 }
 
 // The heartbeat timeout detects a frozen or isolated broker seconds before its lease expires. The broker applies a
@@ -103,7 +103,7 @@ const OVERDUE = { share: 0.4, leastMs: 200 };
 const SURE = 0.85;
 
 /** Returns the heartbeat timeout that a broker registers with, or null if its lease would expire first. */
-export function patienceMs({
+export function heartbeatTimeoutMs({
   heartbeatMs,
   leaseMs,
 }: {
@@ -115,6 +115,6 @@ export function patienceMs({
 }
 
 /** How long after sending an acknowledged heartbeat a broker can be sure that it has not lost leadership. */
-export function undisputedMs(patience: number | null, leaseMs: number): number {
-  return patience === null ? leaseMs : patience * SURE;
+export function undisputedMs(timeoutMs: number | null, leaseMs: number): number {
+  return timeoutMs === null ? leaseMs : timeoutMs * SURE;
 }

@@ -34,7 +34,7 @@ export interface StopStanding {
   readonly costs: readonly string[];
 }
 
-export interface Patience {
+export interface ShutdownTimeouts {
   /** How long the node waits for approval before it shuts down anyway. */
   readonly waitMs: number;
   /** How long the node then waits for leadership to move. */
@@ -104,7 +104,7 @@ export class ShutdownRequest {
   }
 
   /** Starts the shutdown, and resolves once the process can exit. With several calls, the earliest deadline applies. */
-  leave({ waitMs, moveMs }: Patience): Promise<StopStanding> {
+  leave({ waitMs, moveMs }: ShutdownTimeouts): Promise<StopStanding> {
     this.#untilMs = Math.min(this.#untilMs, this.world.clock.nowMs() + waitMs);
     this.#moveMs = moveMs;
     if (this.#phase === "stays") this.#phase = "asks";

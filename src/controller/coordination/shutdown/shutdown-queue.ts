@@ -121,7 +121,7 @@ export class ShutdownQueue {
     if (known.kind === "leaves") return { ...known.verdict, may: true, waits: [], harms: [] };
     const asking = {
       id,
-      patient: known.kind === "asks" || nowMs - known.sinceMs >= GATHER_MS,
+      hasWaitedForOthers: known.kind === "asks" || nowMs - known.sinceMs >= GATHER_MS,
       together: known.together,
     };
     const view = this.#view(nowMs);

@@ -48,7 +48,7 @@ export interface StopView {
 export interface Asking {
   readonly id: NodeId;
   /** Whether the request is old enough that, in a whole-cluster shutdown, all other requests would have arrived. */
-  readonly patient: boolean;
+  readonly hasWaitedForOthers: boolean;
   /** A previous controller determined that the whole cluster is shutting down. */
   readonly together: boolean;
   readonly impact: Impact;
@@ -77,7 +77,7 @@ export function judgeStop(view: StopView, asking: Asking): StopVerdict {
   if (newcomers.length > 0) waits.push(`${nodes(newcomers)} running again, but not yet reachable from other nodes`);
   if (waits.length === 0 && !view.settled)
     waits.push("the newly elected controller is checking whether another node is stopping");
-  if (waits.length === 0 && !asking.patient)
+  if (waits.length === 0 && !asking.hasWaitedForOthers)
     waits.push("the active controller is checking whether the whole cluster is shutting down");
   const harms = isBroker ? harmsOf(asking.impact) : [];
   const costs = isBroker ? costsOf(asking.impact) : [];

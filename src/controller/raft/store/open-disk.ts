@@ -6,7 +6,7 @@ import type { World } from "../../../platform/world/world.js";
 import type { Restored } from "../core/state.js";
 import { IdentityError, openIdentity, writeIdentity, type Identity } from "./identity.js";
 import { encodeMembership } from "../members.js";
-import { IMPATIENT, type Patience } from "./quorum-room.js";
+import { NO_RETRY, type FullDiskRetry } from "./quorum-room.js";
 import { RaftStore, setDirectoryAside, VoteLost, writeFirstVote } from "./raft-store.js";
 import type { Membership } from "../types.js";
 
@@ -21,7 +21,7 @@ export interface DiskOptions {
   readonly nodeId: NodeId;
   readonly segmentBytes: number;
   /** Retries writes on a full disk. If omitted, a full disk is an error. */
-  readonly room?: Patience;
+  readonly room?: FullDiskRetry;
 }
 
 /** How long to wait for the lock, since the previous process may still be exiting. */
@@ -44,7 +44,7 @@ export async function openDisk(
   world: World,
   place: DiskOptions,
 ): Promise<OpenedDisk | { readonly identity: Identity; readonly store: null }> {
-  return (place.room ?? IMPATIENT).afresh(() => openAsFound(world, place));
+  return (place.room ?? NO_RETRY).afresh(() => openAsFound(world, place));
 }
 
 async function openAsFound(world: World, place: DiskOptions): ReturnType<typeof openDisk> {
@@ -93,8 +93,10 @@ export async function adoptCluster(
   founders: Membership | null,
 ): Promise<OpenedDisk> {
   const logDirectory = `${place.directory}/log`;
-  const { room = IMPATIENT } = place;
-  await room.patiently(() => writeFirstVote(world, logDirectory, { term: founders === null ? 0 : 1, votedFor: null }));
+  const { room = NO_RETRY } = place;
+  await room.retryWhileFull(() =>
+    writeFirstVote(world, logDirectory, { term: founders === null ? 0 : 1, votedFor: null }),
+  );
   if (founders !== null) {
     const { store } = await room.afresh(() => RaftStore.open(world, { ...place, logDirectory }));
     await store.write([
@@ -103,6 +105,6 @@ export async function adoptCluster(
     store.close();
   }
   const adopted = { ...identity, clusterId };
-  await room.patiently(() => writeIdentity(world, place.directory, adopted));
+  await room.retryWhileFull(() => writeIdentity(world, place.directory, adopted));
   return room.afresh(() => openLog(world, place, adopted));
 }

@@ -16,16 +16,16 @@ const WAITS_FOR_DESCRIPTOR = "too many open files: this controller is waiting fo
 const BULK = /\.(snapshot|damaged)\.tmp$/;
 
 /** Both methods retry a step until disk space is available. @throws DiskFault "full" if the node stops first */
-export interface Patience {
-  patiently<T>(step: () => T | Promise<T>): Promise<T>;
+export interface FullDiskRetry {
+  retryWhileFull<T>(step: () => T | Promise<T>): Promise<T>;
   /** Also closes the files that the step opened before retrying it. No other code may open files concurrently. */
   afresh<T>(step: () => Promise<T>): Promise<T>;
 }
 
 /** Never retries. Used by commands that work on the disk of a stopped node. */
-export const IMPATIENT: Patience = { patiently: async (step) => step(), afresh: (step) => step() };
+export const NO_RETRY: FullDiskRetry = { retryWhileFull: async (step) => step(), afresh: (step) => step() };
 
-export class QuorumRoom implements Patience {
+export class QuorumRoom implements FullDiskRetry {
   /** A `World` whose disk can use the ballast. All of the quorum's writes go through it. */
   readonly world: World;
   #ballast: Ballast | null = null;
@@ -58,7 +58,7 @@ export class QuorumRoom implements Patience {
     if (!this.#closed && !ballast.refill(freeBytes)) this.#refillLater();
   }
 
-  async patiently<T>(step: () => T | Promise<T>): Promise<T> {
+  async retryWhileFull<T>(step: () => T | Promise<T>): Promise<T> {
     const { clock, logger } = this.host;
     let hasWaited = false;
     const result = await untilRoom(clock, step, ({ code, message }, first) => {
@@ -71,7 +71,7 @@ export class QuorumRoom implements Patience {
   }
 
   afresh<T>(step: () => Promise<T>): Promise<T> {
-    return this.patiently(async () => {
+    return this.retryWhileFull(async () => {
       const opened: DiskFile[] = (this.#opened = []);
       try {
         return await step();

@@ -20,7 +20,7 @@ import type { Restored } from "../core/state.js";
 import { LogFiles } from "./log-files.js";
 import { recoverLog, type RecoveredLog } from "./log-recovery.js";
 import { DurableIndex } from "./durable-index.js";
-import { IMPATIENT, type Patience } from "./quorum-room.js";
+import { NO_RETRY, type FullDiskRetry } from "./quorum-room.js";
 import { SnapshotFiles } from "./snapshot-files.js";
 import { sealed, unsealed } from "./store-format.js";
 import { NO_MEMBERS, ORIGIN, type HardState, type LogPoint, type Snapshot } from "../types.js";
@@ -36,7 +36,7 @@ export class RaftStore {
   private constructor(
     readonly world: World,
     readonly logDirectory: string,
-    private readonly room: Patience,
+    private readonly room: FullDiskRetry,
     readonly snapshots: SnapshotFiles,
     private readonly log: LogFiles,
     private readonly durable: DurableIndex,
@@ -47,10 +47,10 @@ export class RaftStore {
   /** @throws VoteLost; @returns the recovered state, all of it durable */
   static async open(
     world: World,
-    place: { readonly logDirectory: string; readonly segmentBytes: number; readonly room?: Patience },
+    place: { readonly logDirectory: string; readonly segmentBytes: number; readonly room?: FullDiskRetry },
   ): Promise<{ readonly store: RaftStore; readonly restored: Restored }> {
     const { disk, logger } = world;
-    const { logDirectory, segmentBytes, room = IMPATIENT } = place;
+    const { logDirectory, segmentBytes, room = NO_RETRY } = place;
     await makeDirectoryDurably(disk, logDirectory);
     const hard = await readVote(world, logDirectory);
     let damaged = await disk.exists(`${logDirectory}/repairing`);
@@ -113,7 +113,7 @@ export class RaftStore {
     if (saved !== undefined) await this.#save(saved.state);
     for (const write of writes) await this.#carryOut(write);
     await this.log.sync();
-    await this.room.patiently(() => this.durable.set(this.log.lastIndex));
+    await this.room.retryWhileFull(() => this.durable.set(this.log.lastIndex));
   }
 
   async #carryOut(write: Write): Promise<void> {
@@ -123,10 +123,10 @@ export class RaftStore {
       case "append":
         return this.log.append(write.entries);
       case "truncate":
-        await this.room.patiently(() => this.durable.lower(write.from - 1));
+        await this.room.retryWhileFull(() => this.durable.lower(write.from - 1));
         return this.log.truncate(write.from, write.term);
       case "reset":
-        await this.room.patiently(() => this.durable.lower(0));
+        await this.room.retryWhileFull(() => this.durable.lower(0));
         return this.log.reset(write.to);
       case "compact":
         return this.log.compact(write.to.index);
@@ -140,7 +140,7 @@ export class RaftStore {
     if (state.term === this.hard.term)
       assert(this.hard.votedFor === null || this.hard.votedFor === state.votedFor, "one vote a term");
     this.hard = state;
-    await this.room.patiently(() => writeVote(this.world, this.logDirectory, state));
+    await this.room.retryWhileFull(() => writeVote(this.world, this.logDirectory, state));
   }
 
   /** Resolves once the disk has completed a write that changes nothing. */

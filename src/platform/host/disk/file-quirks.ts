@@ -32,7 +32,7 @@ export function fileQuirks(platform: NodeJS.Platform): FileQuirks {
 const OPEN_SOMEWHERE: ReadonlySet<string> = new Set(["EPERM", "EACCES", "EBUSY", "ENOTEMPTY"]);
 const RETRY_MS = 50;
 /** How long to retry before the error is final. */
-const PATIENCE_MS = 10_000;
+const RETRY_TIMEOUT_MS = 10_000;
 
 /** Moves or removes a file, with retries while it is open elsewhere. */
 export async function retryWhileOpen<T>(
@@ -43,7 +43,7 @@ export async function retryWhileOpen<T>(
     try {
       return await act();
     } catch (error) {
-      if (!locksOpenFiles || !OPEN_SOMEWHERE.has(errorCode(error)) || waitedMs >= PATIENCE_MS) throw error;
+      if (!locksOpenFiles || !OPEN_SOMEWHERE.has(errorCode(error)) || waitedMs >= RETRY_TIMEOUT_MS) throw error;
     }
     await sleep(RETRY_MS);
   }

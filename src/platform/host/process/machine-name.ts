@@ -5,12 +5,12 @@ import { isIP } from "node:net";
 import { clearTimeout, setTimeout } from "../real-timers.js";
 
 /** A dead name server must not delay the start. */
-const PATIENCE_MS = 2_000;
+const LOOKUP_TIMEOUT_MS = 2_000;
 
 export async function machineName(): Promise<string> {
   const own = hostname();
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<string>((resolve) => (timer = setTimeout(() => resolve(own), PATIENCE_MS)));
+  const late = new Promise<string>((resolve) => (timer = setTimeout(() => resolve(own), LOOKUP_TIMEOUT_MS)));
   try {
     return await Promise.race([canonical(own), late]);
   } catch {

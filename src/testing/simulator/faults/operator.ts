@@ -11,7 +11,7 @@ import { partitionsOf } from "../controllers.js";
 import type { DamageTracker } from "./damage-tracker.js";
 
 /** The interval between the operator's attempts. */
-const PATIENCE_MS = 5_000;
+const RETRY_INTERVAL_MS = 5_000;
 
 export class Operator {
   readonly #actedMs = new WeakMap<Incarnation, number>();
@@ -26,7 +26,7 @@ export class Operator {
     const { sim, nodes } = this.cluster;
     for (const node of nodes) {
       const { current, machine, offlineLogDirs } = node;
-      const isDue = current !== null && sim.nowMs >= (this.#actedMs.get(current) ?? -Infinity) + PATIENCE_MS;
+      const isDue = current !== null && sim.nowMs >= (this.#actedMs.get(current) ?? -Infinity) + RETRY_INTERVAL_MS;
       if (!isDue) continue;
       if (offlineLogDirs.length === 0) this.#acceptLoss(node, current);
       const path = offlineLogDirs.find((one) => !machine.disk.volume(one).failed);

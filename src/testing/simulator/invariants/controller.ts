@@ -1,5 +1,5 @@
 /** Invariants of the active controller's responses, leases and broker registrations. */
-import { patienceMs, undisputedMs } from "../../../controller/coordination/failure-detector/verdict.js";
+import { heartbeatTimeoutMs, undisputedMs } from "../../../controller/coordination/failure-detector/verdict.js";
 import type { ProcessConfig } from "../../../node/process-config.js";
 import { nodeId } from "../../../platform/base/ids.js";
 import type { Incarnation, SimNode } from "../cluster/node.js";
@@ -121,7 +121,7 @@ function leaseOf(config: ProcessConfig | undefined): number {
   if (config?.coordinator !== "raft") return 0;
   const leaseMs = config.settings.number("broker.session.timeout.ms");
   return undisputedMs(
-    patienceMs({ heartbeatMs: config.settings.number("broker.heartbeat.interval.ms"), leaseMs }),
+    heartbeatTimeoutMs({ heartbeatMs: config.settings.number("broker.heartbeat.interval.ms"), leaseMs }),
     leaseMs,
   );
 }

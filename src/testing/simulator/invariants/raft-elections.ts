@@ -88,7 +88,7 @@ export const voteOnceDurably: Invariant = {
 };
 
 const TIMEOUT_MS = 1_000; // default election timeout of the simulator
-const PATIENCE_TIMEOUTS = 3;
+const GRACE_TIMEOUTS = 3;
 
 interface Leading {
   readonly term: number;
@@ -108,7 +108,7 @@ export const checkQuorum: Invariant = {
   only: "raft",
   watch(run, { raft }, violate) {
     const timeoutMs = Number(run.plan.settings["controller.quorum.election.timeout.ms"] ?? TIMEOUT_MS);
-    const patienceMs = PATIENCE_TIMEOUTS * timeoutMs + 1_000;
+    const gracePeriodMs = GRACE_TIMEOUTS * timeoutMs + 1_000;
     const leading = new Map<number, Leading>();
     /** Receiver and sender → the arrival time of the last message. */
     const arrived = new Map<string, number>();
@@ -119,14 +119,14 @@ export const checkQuorum: Invariant = {
       if (known === undefined || known.term !== message.term || nowMs - known.spokeMs > timeoutMs)
         return void leading.set(node.id, { term: message.term, sinceMs: nowMs, spokeMs: nowMs });
       known.spokeMs = nowMs;
-      if (nowMs - known.sinceMs < patienceMs) return;
+      if (nowMs - known.sinceMs < gracePeriodMs) return;
       const voters = node.lastWritten?.inForce?.members?.voters ?? [];
       const heard = voters.filter(
-        ({ id }) => id === node.id || nowMs - (arrived.get(`${node.id} ${id}`) ?? 0) < patienceMs,
+        ({ id }) => id === node.id || nowMs - (arrived.get(`${node.id} ${id}`) ?? 0) < gracePeriodMs,
       ).length;
       if (heard * 2 <= voters.length && voters.length > 0)
         violate(
-          `${key} is still leader in term ${message.term}, but has heard from only ${heard} of ${voters.length} voters in ${patienceMs} ms, including itself`,
+          `${key} is still leader in term ${message.term}, but has heard from only ${heard} of ${voters.length} voters in ${gracePeriodMs} ms, including itself`,
         );
     });
   },

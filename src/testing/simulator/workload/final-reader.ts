@@ -234,11 +234,11 @@ export class FinalReader implements Actor {
   }
 
   /**
-   * Polls consumer positions until all have reached the end offsets, or until they make no progress for `patienceMs`.
+   * Polls consumer positions until all have reached the end offsets, or until they make no progress for `stallTimeoutMs`.
    */
   async #catchUp(
     who: string,
-    patienceMs: number,
+    stallTimeoutMs: number,
     ends: ReadonlyMap<Partition, number>,
     ask: () => Promise<readonly FinalPosition[] | null>,
   ): Promise<readonly FinalPosition[]> {
@@ -256,7 +256,7 @@ export class FinalReader implements Actor {
         );
         if (lacking < least) sinceMs = world.clock.nowMs();
         least = lacking;
-        if (lacking === 0 || world.clock.nowMs() - sinceMs > patienceMs) return positions;
+        if (lacking === 0 || world.clock.nowMs() - sinceMs > stallTimeoutMs) return positions;
       }
       await world.clock.sleep(RETRY_MS);
     }

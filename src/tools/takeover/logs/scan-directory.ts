@@ -72,7 +72,7 @@ export async function scanDirectory(
   const found = await sideBySide([...listed], LOGS_AT_ONCE, async ([name, files]) => {
     const which = parsePartitionDirName(name);
     if (which === null || partitionDirName(which.topic, which.partition) !== name) return [];
-    return surveyPatiently(walking, { path, ...which, stoppedCleanly, checkpoints }, files);
+    return scanWithRetries(walking, { path, ...which, stoppedCleanly, checkpoints }, files);
   });
   onProgress({ step, done: all, all });
   const logs = found.flatMap((log) => log ?? []);
@@ -111,7 +111,7 @@ export async function scanDirectory(
  * Retries after an error unless the segments are unchanged. Returns null if they keep changing, or an empty list if the
  * log was deleted.
  */
-async function surveyPatiently(
+async function scanWithRetries(
   walking: Walking,
   place: LogPlace,
   listed: readonly DiskEntry[],

@@ -10,7 +10,7 @@ const BEAT_MS = 500;
 /** Brokers of a build that relies on its whole lease, on nodes without a vote. */
 const LEASES_ALONE = {
   leaseMs: () => LEASE_MS,
-  vote: { silentMs: () => null, patienceMs: () => 500, isGone: () => false },
+  vote: { silentMs: () => null, timeoutMs: () => 500, isGone: () => false },
   onSuspect: () => {
     throw new Error("no broker can be a suspect here");
   },

@@ -27,7 +27,7 @@ function watched({ votes = [1, 2, 3], patienceMs = PATIENCE_MS }: { votes?: numb
     addresses: () => [],
     vote: {
       silentMs: (id) => (votedMs.has(id) ? net.nowMs - (votedMs.get(id) ?? 0) : null),
-      patienceMs: () => VOTE_MS,
+      timeoutMs: () => VOTE_MS,
       isGone: () => false,
     },
     onDead: () => {
