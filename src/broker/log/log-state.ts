@@ -13,7 +13,7 @@ import type { BatchHeader } from "../../protocol/records/batch.js";
 import { DiskFault } from "../../platform/world/disk.js";
 import type { CompactedMark } from "./compact/compacted-mark.js";
 import type { PooledFile } from "./files/file-pool.js";
-import type { DamagedRange } from "./recover/damaged-range.js";
+import type { CorruptRange } from "./recover/corrupt-range.js";
 import type { LeaderEpochCache } from "./leader-epoch-cache.js";
 import { LogError, type LogSettings, type RecoveryReport } from "./types.js";
 import type { QueuedBatch } from "./append/write-queue.js";
@@ -33,7 +33,7 @@ export interface RecoveredLog {
   readonly end: number;
   /** Recovery verified every batch from this offset on. */
   readonly checkedFrom: number;
-  readonly damaged: readonly DamagedRange[];
+  readonly corruptRanges: readonly CorruptRange[];
   /** Compaction may have removed values below this offset. */
   readonly compactedTo: number;
   readonly epochs: LeaderEpochCache;
@@ -74,7 +74,7 @@ class MutableLogState {
   /** Compaction may have removed values below this offset. It only rises, until the log is reset. */
   compactedTo: number;
   /** Corrupt ranges, ordered by offset. */
-  damaged: readonly DamagedRange[];
+  corruptRanges: readonly CorruptRange[];
 
   // These counters only rise. A reader remembers a value, and compares it later to detect a change.
 
@@ -121,7 +121,7 @@ class MutableLogState {
     this.start = this.durableStart = recovered.start;
     this.end = this.writtenEnd = this.durableEnd = recovered.end;
     this.checkedFrom = recovered.checkedFrom;
-    this.damaged = recovered.damaged;
+    this.corruptRanges = recovered.corruptRanges;
     this.compactedTo = recovered.compactedTo;
     this.epochsVersion = recovered.epochsChanged ? 1 : 0;
     this.touched = !recovered.report.clean || recovered.epochsChanged;
@@ -149,20 +149,20 @@ class MutableLogState {
 
   /** The end offset and last epoch of the part of the log that precedes the first corrupt range. */
   get intact(): { readonly end: number; readonly lastEpoch: number } {
-    const place = this.damaged.find((one) => one.next > this.start);
+    const place = this.corruptRanges.find((one) => one.next > this.start);
     if (place === undefined) return { end: this.end, lastEpoch: this.epochs.last };
     return { end: Math.max(place.base, this.start), lastEpoch: this.epochs.epochAt(place.base - 1) };
   }
 
   inspect() {
-    const { start, end, writtenEnd, durableEnd, bytes, damaged } = this;
+    const { start, end, writtenEnd, durableEnd, bytes, corruptRanges } = this;
     return {
       start,
       end,
       writtenEnd,
       durableEnd,
       bytes,
-      damaged,
+      corruptRanges,
       segments: this.segments.length,
       producers: this.producers.size,
       epochs: this.epochs.entries.map((entry) => ({ ...entry })),
@@ -367,7 +367,7 @@ class MutableLogState {
     this.layout++;
     this.checkedFrom = Math.min(this.checkedFrom, end);
     this.active.estimateFirstAppend();
-    this.damaged = this.damaged.filter((place) => place.base < end);
+    this.corruptRanges = this.corruptRanges.filter((place) => place.base < end);
     this.end = this.writtenEnd = this.durableEnd = end;
     this.#tail.clear();
   }
@@ -412,13 +412,13 @@ class MutableLogState {
   }
 
   /** Marks a single offset. The next recovery determines the extent of the corruption. */
-  markDamaged(at: number): void {
-    if (this.damaged.some((place) => place.base <= at && place.next > at)) return;
-    this.damaged = [...this.damaged, { base: at, next: at + 1 }].sort((a, b) => a.base - b.base);
+  markCorrupt(at: number): void {
+    if (this.corruptRanges.some((place) => place.base <= at && place.next > at)) return;
+    this.corruptRanges = [...this.corruptRanges, { base: at, next: at + 1 }].sort((a, b) => a.base - b.base);
   }
 
   markRepaired(segment: Segment): void {
-    this.damaged = this.damaged.filter(({ base }) => base < segment.base || base >= segment.next);
+    this.corruptRanges = this.corruptRanges.filter(({ base }) => base < segment.base || base >= segment.next);
   }
 
   /** Removes the leader epochs from this offset on, but keeps the batches. */

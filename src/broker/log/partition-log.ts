@@ -162,8 +162,8 @@ export class PartitionLog implements CheckpointedLog {
     return { end: offset(end), lastEpoch: epochOf(lastEpoch) };
   }
 
-  get isDamaged(): boolean {
-    return this.#state.damaged.length > 0;
+  get isCorrupt(): boolean {
+    return this.#state.corruptRanges.length > 0;
   }
 
   /** The total size of all segments. */
@@ -262,8 +262,8 @@ export class PartitionLog implements CheckpointedLog {
   /**
    * Durably records that the batch at `at` is corrupt. `intact` ends there, and the next startup checks every batch.
    */
-  markDamaged(at: Offset): Promise<void> {
-    this.#state.markDamaged(at);
+  markCorrupt(at: Offset): Promise<void> {
+    this.#state.markCorrupt(at);
     return this.#saver.markSuspect(this.#lane);
   }
 

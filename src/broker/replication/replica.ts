@@ -168,7 +168,7 @@ export class Replica {
 
   /** Whether the log has a corrupt range with more records after it. */
   get isCorrupt(): boolean {
-    return this.log.isDamaged && this.log.intact.end < this.log.end;
+    return this.log.isCorrupt && this.log.intact.end < this.log.end;
   }
 
   /** The first corrupt offset that is known. Closed segments are not checked before they are read. */
@@ -205,7 +205,7 @@ export class Replica {
   async reportCorruption(at: Offset): Promise<void> {
     if (this.#reportedInEpoch === this.epoch) return;
     this.#reportedInEpoch = this.epoch;
-    if ((await this.parts.onDisk(this.log.markDamaged(at))) !== null) this.parts.onLost();
+    if ((await this.parts.onDisk(this.log.markCorrupt(at))) !== null) this.parts.onLost();
   }
 
   /** True while the log is being truncated or reset. The replica then cannot append, fetch or become leader. */

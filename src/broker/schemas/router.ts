@@ -98,7 +98,7 @@ export class RegistryRouter implements SchemaRegistry {
     if (shard === null) return notRun(`Broker ${nodeId} does not lead the topic ${SCHEMAS_TOPIC}.`);
     if (!(await shard.catchUp(CATCH_UP_MS)))
       return notRun(
-        shard.damage ?? `Broker ${nodeId} is loading the topic ${SCHEMAS_TOPIC}, or waiting for its replicas.`,
+        shard.corruption ?? `Broker ${nodeId} is loading the topic ${SCHEMAS_TOPIC}, or waiting for its replicas.`,
       );
     const response = await access.check(caller, (may) => shard.leader.handle(call, may));
     if (!shard.leading) return { why: `The leader of the topic ${SCHEMAS_TOPIC} has changed.`, mayHaveRun: true };

@@ -37,7 +37,7 @@ export class RegistryShard implements RegistryLog {
   readonly leader: RegistryLeader;
   replayed = 0;
   /** Why the log cannot be read; null while it can. */
-  damage: string | null = null;
+  corruption: string | null = null;
   readonly #others: OtherWriters;
   /** The log end offset when this shard was created. It covers all writes that earlier leaders acknowledged. */
   readonly #inherited: number;
@@ -101,7 +101,7 @@ export class RegistryShard implements RegistryLog {
     await this.#until(UNSETTLED_MS, () => this.#next >= this.log.end);
     // Nothing is awaited from here to the append.
     if (!this.leading) return MOVED;
-    const obstacle = this.damage ?? this.#others.obstacle ?? (this.#next < this.log.end ? this.#unsettled : null);
+    const obstacle = this.corruption ?? this.#others.obstacle ?? (this.#next < this.log.end ? this.#unsettled : null);
     if (obstacle !== null) return registryError(50001, obstacle);
     if (replayed !== this.replayed) return "outdated";
     const timestamp = this.world.clock.wallMs();
@@ -112,7 +112,7 @@ export class RegistryShard implements RegistryLog {
     if (!appended.ok) return registryError(50001, appendErrorMessage(appended.error));
     this.#ownBase = appended.base;
     if (await this.#until(Infinity, () => this.#next > appended.last)) return "committed";
-    return this.damage === null ? MOVED : registryError(50001, this.damage);
+    return this.corruption === null ? MOVED : registryError(50001, this.corruption);
   }
 
   close(): void {
@@ -186,14 +186,14 @@ export class RegistryShard implements RegistryLog {
     if (!(error instanceof LogError)) throw error;
     if (!this.leading) return this.close();
     if (error.code !== "corrupt-batch") throw error;
-    this.damage = `The topic ${SCHEMAS_TOPIC} cannot be read: ${error.message}.`;
+    this.corruption = `The topic ${SCHEMAS_TOPIC} cannot be read: ${error.message}.`;
     this.world.logger.error({ detail: error.message }, "schema registry could not be loaded and is unavailable");
     this.#wake();
   }
 
   /** Waits until `holds` returns true. Resolves to false on timeout, loss of leadership or log corruption. */
   async #until(timeoutMs: number, holds: () => boolean): Promise<boolean> {
-    const isOver = () => !this.leading || this.damage !== null;
+    const isOver = () => !this.leading || this.corruption !== null;
     if (isOver()) return false;
     if (holds()) return true;
     return await new Promise((resolve) => {

@@ -248,7 +248,7 @@ export interface ReplicaCopy {
   /** The first offset of each open transaction. */
   readonly openTransactions: readonly number[];
   /** The corrupt offset ranges. Only a leader reports them. */
-  readonly damaged: readonly { readonly base: number; readonly next: number; readonly isKept: boolean }[];
+  readonly corrupt: readonly { readonly base: number; readonly next: number; readonly isKept: boolean }[];
 }
 
 /**
@@ -260,7 +260,7 @@ export interface AcceptedLoss {
   readonly keep: number | null;
   /** The minimum offset for new records. */
   readonly firstNewOffset: number;
-  readonly damagedOffsets: number;
+  readonly corruptOffsets: number;
 }
 
 /** A Kontiki-specific API that accepts data loss to restore a partition. @param loss if omitted, only describes it */
@@ -275,17 +275,17 @@ export async function giveUpPartition(
     partitionEpoch: loss?.partitionEpoch ?? -1,
     keep: loss?.keep ?? -1,
     firstNewOffset: BigInt(loss?.firstNewOffset ?? 0),
-    damagedOffsets: BigInt(loss?.damagedOffsets ?? 0),
+    corruptOffsets: BigInt(loss?.corruptOffsets ?? 0),
   });
   if (response === null) return null;
   const { partitionEpoch, leader, firstNewOffset, replicas } = response;
-  const [copy = null] = response.copies.map(({ lastEpoch, start, end, intactEnd, openTransactions, damaged }) => ({
+  const [copy = null] = response.copies.map(({ lastEpoch, start, end, intactEnd, openTransactions, corrupt }) => ({
     lastEpoch,
     start: Number(start),
     end: Number(end),
     intactEnd: Number(intactEnd),
     openTransactions: openTransactions.map(Number),
-    damaged: damaged.map(({ base, next, isKept }) => ({ base: Number(base), next: Number(next), isKept })),
+    corrupt: corrupt.map(({ base, next, isKept }) => ({ base: Number(base), next: Number(next), isKept })),
   }));
   return { ...resultOf(response), partitionEpoch, leader, firstNewOffset: Number(firstNewOffset), replicas, copy };
 }

@@ -40,7 +40,7 @@ export function deliveriesOf(bytes: Uint8Array, acquired: readonly Acquired[]): 
   const gap = (last: number) => take(last, (span) => ({ ...span, kind: "gap" }));
   const unreadable = (last: number, why: string) => take(last, (span) => ({ ...span, kind: "unreadable", why }));
 
-  let isAfterDamage = false;
+  let isAfterCorruption = false;
   for (const span of splitBatches(bytes).spans) {
     const batch = bytes.subarray(span.position, span.position + span.bytes);
     const { baseOffset, lastOffset, control } = readBatchHeader(batch);
@@ -48,12 +48,12 @@ export function deliveriesOf(bytes: Uint8Array, acquired: readonly Acquired[]): 
     const records = !isIntact(batch, 0, span.bytes) ? "wrong checksum" : control ? [] : recordsOf(batch);
     if (typeof records === "string") {
       unreadable(lastOffset, records);
-      isAfterDamage = true;
+      isAfterCorruption = true;
       continue;
     }
     // The corrupt batch's header may have understated its last offset.
-    if (isAfterDamage) unreadable(baseOffset - 1, "wrong checksum");
-    isAfterDamage = false;
+    if (isAfterCorruption) unreadable(baseOffset - 1, "wrong checksum");
+    isAfterCorruption = false;
     for (const record of records) {
       gap(record.offset - 1);
       take(record.offset, (one, deliveryCount) => ({ ...one, kind: "record", record, deliveryCount }));

@@ -43,7 +43,7 @@ export async function readSurvivor(world: World, directory: string): Promise<Sur
   const snapshot = await new SnapshotFiles(world, logDirectory).newest();
   let last: LogPoint = snapshot ?? ORIGIN;
   let members = snapshot?.members ?? NO_MEMBERS;
-  let damage: string | null = (await world.disk.exists(`${logDirectory}/repairing`))
+  let corruption: string | null = (await world.disk.exists(`${logDirectory}/repairing`))
     ? "earlier corruption of the metadata log has not been repaired yet"
     : null;
   let chain: number | null = null;
@@ -51,7 +51,7 @@ export async function readSurvivor(world: World, directory: string): Promise<Sur
     const bytes = Buffer.from((await world.disk.readFile(`${logDirectory}/${name}`)) ?? []);
     const head = decodeSegmentHead(bytes);
     if (head === null || (chain !== null && head.chain !== chain) || head.first > last.index + 1) {
-      damage = `${logDirectory}/${name} is not contiguous with the preceding entry ${last.index}`;
+      corruption = `${logDirectory}/${name} is not contiguous with the preceding entry ${last.index}`;
       break;
     }
     let end = SEGMENT_HEAD_BYTES;
@@ -63,7 +63,7 @@ export async function readSurvivor(world: World, directory: string): Promise<Sur
       last = { index, term };
       if (kind === "members") members = decodeMembership(payload);
     }
-    if (end < bytes.length) damage = `${logDirectory}/${name} cannot be read after entry ${last.index}`;
+    if (end < bytes.length) corruption = `${logDirectory}/${name} cannot be read after entry ${last.index}`;
   }
   const vote = await readVote(world, logDirectory).catch(() => null);
   return {
@@ -73,7 +73,7 @@ export async function readSurvivor(world: World, directory: string): Promise<Sur
     committed: snapshot?.index ?? 0,
     members,
     term: vote?.term ?? null,
-    damage,
+    damage: corruption,
   };
 }
 

@@ -17,7 +17,7 @@ const COPY_FROM_BYTES = 48;
  * @throws CodecError "corrupt"
  */
 export function decodeBlock(input: Buffer, limit: number, over: () => CodecError, into?: Buffer): Uint8Array {
-  const damaged = () => new CodecError("corrupt", "corrupt lz4 block");
+  const corrupt = () => new CodecError("corrupt", "corrupt lz4 block");
   const end = input.length;
   let out = into ?? Buffer.allocUnsafe(Math.min(limit, end * 4));
   let to = 0;
@@ -33,11 +33,11 @@ export function decodeBlock(input: Buffer, limit: number, over: () => CodecError
     let bytes = token >> 4;
     if (bytes === 15) {
       for (let more = 255; more === 255; bytes += more) {
-        if (at >= end) throw damaged();
+        if (at >= end) throw corrupt();
         more = input[at++] as number;
       }
     }
-    if (bytes > end - at) throw damaged();
+    if (bytes > end - at) throw corrupt();
     if (to + bytes > out.length) grow(to + bytes);
     if (bytes > COPY_FROM_BYTES) {
       input.copy(out, to, at, at + bytes);
@@ -45,14 +45,14 @@ export function decodeBlock(input: Buffer, limit: number, over: () => CodecError
       at += bytes;
     } else for (const stop = at + bytes; at < stop;) out[to++] = input[at++] as number;
     if (at === end) return out.subarray(0, to); // the last sequence has no match
-    if (end - at < 2) throw damaged();
+    if (end - at < 2) throw corrupt();
     const back = (input[at] as number) | ((input[at + 1] as number) << 8);
     at += 2;
-    if (back === 0 || back > to) throw damaged();
+    if (back === 0 || back > to) throw corrupt();
     bytes = (token & 15) + 4;
     if (bytes === 19) {
       for (let more = 255; more === 255; bytes += more) {
-        if (at >= end) throw damaged();
+        if (at >= end) throw corrupt();
         more = input[at++] as number;
       }
     }
@@ -62,7 +62,7 @@ export function decodeBlock(input: Buffer, limit: number, over: () => CodecError
       to += bytes;
     } else for (let from = to - back, stop = to + bytes; to < stop;) out[to++] = out[from++] as number;
   }
-  throw damaged(); // a block ends with literals
+  throw corrupt(); // a block ends with literals
 }
 
 /**

@@ -99,7 +99,7 @@ function readLength(input: Buffer): { readonly claimed: number; readonly at: num
 
 /** Decodes literals and copies with bounds checks. The caller has validated the block's declared length. */
 function decodeBlock(input: Buffer, into?: Buffer): Uint8Array {
-  const damaged = () => new CodecError("corrupt", "corrupt snappy block");
+  const corrupt = () => new CodecError("corrupt", "corrupt snappy block");
   const { claimed, at: start } = readLength(input);
   const out = into ?? Buffer.allocUnsafe(claimed);
   let at = start;
@@ -111,11 +111,11 @@ function decodeBlock(input: Buffer, into?: Buffer): Uint8Array {
     if (kind === 0) {
       if (bytes > 60) {
         const width = bytes - 60;
-        if (width > input.length - at) throw damaged();
+        if (width > input.length - at) throw corrupt();
         bytes = input.readUIntLE(at, width) + 1;
         at += width;
       }
-      if (bytes > input.length - at || bytes > claimed - to) throw damaged();
+      if (bytes > input.length - at || bytes > claimed - to) throw corrupt();
       if (bytes > 32) out.set(input.subarray(at, at + bytes), to);
       else for (let i = 0; i < bytes; i++) out[to + i] = input[at + i] as number;
       at += bytes;
@@ -123,7 +123,7 @@ function decodeBlock(input: Buffer, into?: Buffer): Uint8Array {
       continue;
     }
     const width = kind === 3 ? 4 : kind;
-    if (width > input.length - at) throw damaged();
+    if (width > input.length - at) throw corrupt();
     let back = width === 4 ? input.readUInt32LE(at) : (input[at] as number);
     if (width === 2) back |= (input[at + 1] as number) << 8;
     at += width;
@@ -131,11 +131,11 @@ function decodeBlock(input: Buffer, into?: Buffer): Uint8Array {
       bytes = ((tag >> 2) & 7) + 4;
       back += (tag >> 5) << 8;
     }
-    if (back === 0 || back > to || bytes > claimed - to) throw damaged();
+    if (back === 0 || back > to || bytes > claimed - to) throw corrupt();
     for (let i = 0; i < bytes; i++) out[to + i] = out[to - back + i] as number;
     to += bytes;
   }
-  if (to !== claimed) throw damaged();
+  if (to !== claimed) throw corrupt();
   return out;
 }
 

@@ -12,7 +12,7 @@
 import { initCodecs } from "../../protocol/records/codecs.js";
 import { SimCluster } from "./cluster/cluster.js";
 import { memberName, MEMBERS } from "./cluster/ensemble-member.js";
-import { DamageTracker } from "./faults/damage-tracker.js";
+import { CorruptionTracker } from "./faults/corruption-tracker.js";
 import { type FaultListener, FaultSchedule } from "./faults/fault-schedule.js";
 import { ActiveFaults } from "./faults/active-faults.js";
 import { NAMES_SILENT } from "./faults/fault-injectors.js";
@@ -75,7 +75,7 @@ export async function runPlan(plan: Plan, parts: Parts, options: RunOptions = {}
 class Running {
   readonly #sim: Simulation;
   readonly #cluster: SimCluster;
-  readonly #damage: DamageTracker;
+  readonly #corruption: CorruptionTracker;
   readonly #operator: Operator;
   readonly #activeFaults: ActiveFaults;
   readonly #faults: FaultSchedule;
@@ -110,22 +110,22 @@ class Running {
     if (plan.coordination === "zookeeper")
       for (const name of MEMBERS.map(memberName)) sim.machine(name, machineOptions(plan, name));
     this.#cluster = new SimCluster(sim, plan);
-    this.#damage = new DamageTracker(sim, this.#cluster);
-    this.#operator = new Operator(this.#cluster, this.#damage);
+    this.#corruption = new CorruptionTracker(sim, this.#cluster);
+    this.#operator = new Operator(this.#cluster, this.#corruption);
     this.#activeFaults = new ActiveFaults(sim, this.#cluster);
     this.#run = {
       sim,
       cluster: this.#cluster,
       plan,
-      isDamaged: (node) => this.#damage.isDamaged(node),
+      isCorrupt: (node) => this.#corruption.isCorrupt(node),
       excuse: this.#excuses.grant,
-      removals: this.#damage.removals,
+      removals: this.#corruption.removals,
       uncleanlyLed: new Set(),
       highestStarts: new Map(),
       violate: (rule, text) => this.#violate(rule, text),
       cover: (point) => void count(this.#sometimes, point),
     };
-    this.#faults = new FaultSchedule(this.#run, this.#activeFaults, this.#damage, this.#onFault);
+    this.#faults = new FaultSchedule(this.#run, this.#activeFaults, this.#corruption, this.#onFault);
     this.#endMs = plan.phases.faultsMs + plan.phases.coreMs + plan.phases.healedMs;
   }
 
@@ -172,8 +172,8 @@ class Running {
     this.#faults.close();
     this.#faults.endAt(inCore);
     this.#setClocks(inCore);
-    const removed = () => this.#damage.removedNodes.find(inCore);
-    if (this.#damage.damagedNodes.some(inCore) || removed() !== undefined) {
+    const removed = () => this.#corruption.removedNodes.find(inCore);
+    if (this.#corruption.corruptNodes.some(inCore) || removed() !== undefined) {
       this.#faults.end(() => true); // to repair a disk or become a voter, a node needs the others
       await this.#until(
         "repair",
@@ -261,9 +261,9 @@ class Running {
   /** Flipped bits that were never read may remain; everything else must be repaired. */
   #unrepaired(which: (id: number) => boolean): string | null {
     return (
-      this.#damage.damagedNodes
+      this.#corruption.corruptNodes
         .filter((id) => which(id))
-        .flatMap((id) => this.#damage.lacks(id, { flips: false }) ?? [])
+        .flatMap((id) => this.#corruption.lacks(id, { flips: false }) ?? [])
         .join("; ") || null
     );
   }
@@ -312,8 +312,8 @@ class Running {
     if (scheduler.count > (this.options.maxEvents ?? MAX_EVENTS)) this.#violate("cap", `${scheduler.count} events`);
     if (nowMs >= this.#lookAtMs) {
       this.#lookAtMs = nowMs + ATLAS_EVERY_MS;
-      for (const id of this.#damage.damagedNodes) this.#excuses.grant("corrupt-disk", id);
-      this.#damage.checkRepairs();
+      for (const id of this.#corruption.corruptNodes) this.#excuses.grant("corrupt-disk", id);
+      this.#corruption.checkRepairs();
       this.#operator.look();
     }
     if (nowMs >= this.#scanAtMs) {
@@ -326,7 +326,7 @@ class Running {
   #checkFailures(): void {
     for (const { machine, role, reason, cause } of this.#cluster.failures.slice(this.#failures)) {
       const node = this.#cluster.nodes.find((one) => one.machine.name === machine);
-      if (node !== undefined && this.#damage.explainsFailure(node.id, cause))
+      if (node !== undefined && this.#corruption.explainsFailure(node.id, cause))
         this.#excuses.grant("process-failure", node.id);
       else this.#violate("unexplained-fall", `${machine} ${role}: ${reason}: ${textOf(cause)}`);
     }

@@ -23,8 +23,8 @@ export interface Run {
   violate(rule: string, text: string): void;
   /** Records that a coverage point was reached. */
   cover(point: CoveragePoint): void;
-  /** Whether durable data of this node was wiped or corrupted and is not repaired yet. See faults/damage-tracker.ts. */
-  isDamaged(node: number): boolean;
+  /** Whether durable data of this node was wiped or corrupted and is not repaired yet. See faults/corruption-tracker.ts. */
+  isCorrupt(node: number): boolean;
   /** Records that a checker has exempted a node or a partition from a rule. */
   readonly excuse?: (excuse: Excuse, subject: number | string) => void;
   readonly removals: Removals;
@@ -39,7 +39,7 @@ export interface Run {
 
 /**
  * Tracks the voters that clients remove from the quorum. Removed and corrupt nodes together must remain a minority. See
- * faults/damage-tracker.ts.
+ * faults/corruption-tracker.ts.
  */
 export interface Removals {
   /** Called before a removal is requested. @returns whether the quorum can currently do without this node */

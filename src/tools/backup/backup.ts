@@ -27,7 +27,7 @@ import { SCHEMAS_LEFT_OUT } from "../schemas/other-ids.js";
 import { type Job, LogBackup } from "./log-backup.js";
 import {
   bytesOf,
-  Damaged,
+  CorruptBackupError,
   DATA,
   encodeManifest,
   FORMAT,
@@ -284,7 +284,7 @@ class Backup {
     const latest = new Set(seriesIn(headers).map((series) => series.at(-1)));
     for (const { id, pointMs } of headers.filter((one) => latest.has(one))) {
       const manifest = await readManifest(store, id).catch((error: unknown) => {
-        if (!(error instanceof Damaged)) throw error;
+        if (!(error instanceof CorruptBackupError)) throw error;
         pace.line.warn(`${error.message}: the records of that backup are read from the cluster again`);
       });
       const byName = new Map(manifest?.topics.map((one) => [one.name, one]));

@@ -5,7 +5,7 @@ import { quoted } from "../../platform/format/shell.js";
 import { eachAtOnce } from "./at-once.js";
 import {
   chunkKey,
-  Damaged,
+  CorruptBackupError,
   DATA,
   decodeHeader,
   decodeManifest,
@@ -47,7 +47,7 @@ export async function readCatalog(store: Store): Promise<Catalog> {
     try {
       found.set(id, decodeHeader(id, Buffer.concat(parts)));
     } catch (error) {
-      if (!(error instanceof Damaged)) throw error;
+      if (!(error instanceof CorruptBackupError)) throw error;
     }
   });
   rememberForeign([...found.values()]);
@@ -70,7 +70,7 @@ export async function requireCatalog(store: Store): Promise<Catalog> {
   return catalog;
 }
 
-/** @throws Damaged */
+/** @throws CorruptBackupError */
 export async function readManifest(store: Store, id: string): Promise<Manifest> {
   const bytes = idOf(manifestKey(id)) === null ? null : await store.get(manifestKey(id));
   if (bytes === null)
@@ -108,7 +108,7 @@ export async function withRecordBytes(store: Store, headers: readonly Header[]):
     try {
       return recordBytes ?? recordBytesOf((await readManifest(store, id)).logs);
     } catch (error) {
-      if (!(error instanceof Damaged)) throw error;
+      if (!(error instanceof CorruptBackupError)) throw error;
       return bytes;
     }
   };

@@ -3,7 +3,7 @@ import { isIntact, readBatchHeader, splitBatches, type BatchHeader } from "../..
 import { readControlRecord } from "../../protocol/records/control.js";
 import { readRecords } from "../../protocol/records/record.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
-import { type Chunk, chunkKey, Damaged, sha256 } from "./manifest.js";
+import { type Chunk, chunkKey, CorruptBackupError, sha256 } from "./manifest.js";
 import type { Store } from "./store/store.js";
 
 export interface Batch {
@@ -65,21 +65,22 @@ export function describeChunk(bytes: Uint8Array, batches: readonly Batch[], gaps
   };
 }
 
-/** Verifies the checksum of the file and of each batch, and the order of the offsets. @throws Damaged */
+/** Verifies the checksum of the file and of each batch, and the order of the offsets. @throws CorruptBackupError */
 export async function loadChunk(store: Store, of: TopicPartition, chunk: Chunk): Promise<readonly Batch[]> {
   const key = chunkKey(of, chunk);
-  const damaged = (what: string) => new Damaged(`${key} (offsets ${chunk.base} to ${chunk.end - 1}) ${what}`);
+  const corruptionError = (what: string) =>
+    new CorruptBackupError(`${key} (offsets ${chunk.base} to ${chunk.end - 1}) ${what}`);
   const bytes = await store.get(key);
-  if (bytes === null) throw damaged("is missing");
-  if (bytes.length !== chunk.bytes) throw damaged(`has ${bytes.length} bytes, not ${chunk.bytes}`);
-  if (sha256(bytes) !== chunk.sha256) throw damaged("has a wrong checksum");
+  if (bytes === null) throw corruptionError("is missing");
+  if (bytes.length !== chunk.bytes) throw corruptionError(`has ${bytes.length} bytes, not ${chunk.bytes}`);
+  if (sha256(bytes) !== chunk.sha256) throw corruptionError("has a wrong checksum");
   const batches = batchesIn(bytes);
   let next = chunk.base;
   for (const batch of batches) {
     if (!isSound(batch) || batch.header.baseOffset < next)
-      throw damaged(`has a corrupt batch after offset ${next - 1}`);
+      throw corruptionError(`has a corrupt batch after offset ${next - 1}`);
     next = batch.header.lastOffset + 1;
   }
-  if (next !== chunk.end) throw damaged(`ends at offset ${next - 1}`);
+  if (next !== chunk.end) throw corruptionError(`ends at offset ${next - 1}`);
   return batches;
 }

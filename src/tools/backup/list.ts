@@ -10,7 +10,7 @@ import { byCluster, clusterOf, unwantedIn } from "./series.js";
 import type { Store } from "./store/store.js";
 
 export async function listBackups(store: Store) {
-  const { headers, damaged, archived } = await readCatalog(store);
+  const { headers, damaged: corrupt, archived } = await readCatalog(store);
   const clusters = [...byCluster(headers).keys()];
   const ofCluster = (cell: string) => (clusters.length > 1 ? [cell] : []);
   const unread = (id: string, why: string) => [id, ...ofCluster("-"), "-", "-", "-", `its manifest is ${why}`];
@@ -23,7 +23,7 @@ export async function listBackups(store: Store) {
       { figure: sizeText(one.bytes) },
       notesOn(one).join("; "),
     ]),
-    ...damaged.map((id) => unread(id, "corrupt")),
+    ...corrupt.map((id) => unread(id, "corrupt")),
     ...archived.map((id) => unread(id, "archived")),
   ];
   const archivedFiles = (await store.list(DATA)).filter(({ archivedIn }) => archivedIn !== undefined).length;
@@ -40,7 +40,7 @@ export async function listBackups(store: Store) {
           `\n${counted(archivedFiles, "data file")} archived: ${commandFor(store, "verify", "--all")} lists the backups that cannot be restored without those files`,
         ]),
   ];
-  return { text: lines.join("\n"), data: { backups: headers, damaged, archived, archivedFiles, clusters } };
+  return { text: lines.join("\n"), data: { backups: headers, damaged: corrupt, archived, archivedFiles, clusters } };
 }
 
 function notesOn(header: Header): readonly string[] {

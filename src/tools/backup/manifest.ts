@@ -138,7 +138,7 @@ type Line = Partial<{
 }>;
 
 /** Part of a backup is missing or corrupt. */
-export class Damaged extends UserError {}
+export class CorruptBackupError extends UserError {}
 
 export const sha256 = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
 export const manifestKey = (id: string): string => `${MANIFESTS}${id}.jsonl`;
@@ -189,7 +189,7 @@ export function encodeManifest(
   return Buffer.concat([body, last]);
 }
 
-/** Unlike `decodeManifest`, does not verify the checksum. @throws Damaged, or UserError for a newer format */
+/** Unlike `decodeManifest`, does not verify the checksum. @throws CorruptBackupError, or UserError for a newer format */
 export function decodeHeader(id: string, bytes: Uint8Array): Header {
   let header: Partial<Header> | null;
   try {
@@ -203,22 +203,23 @@ export function decodeHeader(id: string, bytes: Uint8Array): Header {
     );
   const hasLists = [header?.topics, header?.without, header?.warnings, header?.refused ?? []].every(Array.isArray);
   if (header?.format !== FORMAT || header.id !== id || !hasLists || header.scope === undefined)
-    throw new Damaged(`${manifestKey(id)} does not begin with its header`);
+    throw new CorruptBackupError(`${manifestKey(id)} does not begin with its header`);
   return header as Header;
 }
 
-/** @throws Damaged */
+/** @throws CorruptBackupError */
 export function decodeManifest(id: string, bytes: Uint8Array): Manifest {
   const header = decodeHeader(id, bytes);
   const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const body = all.subarray(0, all.lastIndexOf(NEWLINE, -2) + 1);
   if (!all.subarray(body.length).equals(lineOf({ sha256: sha256(body) })))
-    throw new Damaged(`${manifestKey(id)} has a wrong checksum`);
+    throw new CorruptBackupError(`${manifestKey(id)} has a wrong checksum`);
   const lines: Line[] = [];
   for (let at = body.indexOf(NEWLINE) + 1; at < body.length; at = body.indexOf(NEWLINE, at) + 1)
     lines.push(JSON.parse(body.toString("utf8", at, body.indexOf(NEWLINE, at))) as Line);
   const cluster = lines[0]?.cluster;
-  if (cluster === undefined) throw new Damaged(`${manifestKey(id)} lacks the line that describes the cluster`);
+  if (cluster === undefined)
+    throw new CorruptBackupError(`${manifestKey(id)} lacks the line that describes the cluster`);
   return {
     header,
     cluster,

@@ -8,7 +8,17 @@ import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { eachAtOnce } from "./at-once.js";
 import { readManifest, requireCatalog, withRecordBytes } from "./catalog.js";
-import { chunkKey, Damaged, DATA, type Header, idOf, isDataFile, manifestKey, type Measured, sum } from "./manifest.js";
+import {
+  chunkKey,
+  CorruptBackupError,
+  DATA,
+  type Header,
+  idOf,
+  isDataFile,
+  manifestKey,
+  type Measured,
+  sum,
+} from "./manifest.js";
 import { whileRunning } from "./running.js";
 import { byCluster, clusterOf, expired, hasRecords, type Keep, lostTopics, ofCluster, seriesIn } from "./series.js";
 import type { Store } from "./store/store.js";
@@ -38,7 +48,7 @@ export async function prune(store: Store, world: Pick<World, "clock" | "random">
       if (options.removeCluster !== undefined) throw new UserError(text);
       return { text, data: { skipped: true, backups: [], files: 0, bytes: 0, versioned, lostTopics: [] } };
     }
-    const { damaged, archived, ...catalog } = await requireCatalog(store);
+    const { damaged: corrupt, archived, ...catalog } = await requireCatalog(store);
     if (archived.length > 0)
       throw new UserError(
         `nothing was removed: archived manifests cannot be read, and may refer to any data file; retrieve or delete ${someNames(archived.map(manifestKey))} in ${store.location}`,
@@ -46,7 +56,7 @@ export async function prune(store: Store, world: Pick<World, "clock" | "random">
     const headers = await withRecordBytes(store, catalog.headers);
     const old = removable(headers, options, world.clock.wallMs());
     const left = headers.filter((one) => !old.includes(one));
-    const files = await unusedFiles(store, [...damaged, ...left.map(({ id }) => id)], successors(headers, old));
+    const files = await unusedFiles(store, [...corrupt, ...left.map(({ id }) => id)], successors(headers, old));
     const remove = async (key: string) => {
       running.check();
       if (!dryRun) await store.remove(key);
@@ -154,7 +164,7 @@ async function unusedFiles(store: Store, ids: readonly string[], required: reado
   const unused = new Map(stored);
   for (const id of ids) {
     const { logs } = await readManifest(store, id).catch((error: unknown) => {
-      if (!(error instanceof Damaged)) throw error;
+      if (!(error instanceof CorruptBackupError)) throw error;
       throw new UserError(
         `nothing was removed: ${error.message}, so the data files that it refers to are unknown; delete that manifest`,
       );

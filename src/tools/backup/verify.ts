@@ -5,14 +5,14 @@ import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { eachAtOnce, type Pace } from "./at-once.js";
 import { commandFor, readManifest, requireCatalog } from "./catalog.js";
 import { loadChunk } from "./chunk.js";
-import { type Chunk, chunkKey, Damaged, type StoredLog, sum } from "./manifest.js";
+import { type Chunk, chunkKey, CorruptBackupError, type StoredLog, sum } from "./manifest.js";
 import { byCluster } from "./series.js";
 import { isArchived, type Store } from "./store/store.js";
 
 const SHOWN_MAX = 20;
 
 /** Reads each data file once. @returns an error message for each unreadable file, by key */
-export async function damageIn(store: Store, logs: readonly StoredLog[], pace: Pace) {
+export async function findCorruption(store: Store, logs: readonly StoredLog[], pace: Pace) {
   const files = new Map<string, { readonly of: TopicPartition; readonly chunk: Chunk }>();
   for (const log of logs) for (const chunk of log.chunks) files.set(chunkKey(log, chunk), { of: log, chunk });
   const bytes = sum([...files.values()], ({ chunk }) => chunk.bytes);
@@ -20,7 +20,7 @@ export async function damageIn(store: Store, logs: readonly StoredLog[], pace: P
   const before = pace.bytes;
   const reading = eachAtOnce([...files], async ([key, { of, chunk }]) => {
     await loadChunk(store, of, chunk).catch((error: unknown) => {
-      if (!(error instanceof Damaged) && !isArchived(error)) throw error;
+      if (!(error instanceof CorruptBackupError) && !isArchived(error)) throw error;
       faults.set(key, error.message);
     });
     await pace.add(chunk.bytes);
@@ -31,9 +31,9 @@ export async function damageIn(store: Store, logs: readonly StoredLog[], pace: P
 
 /** Defaults to each cluster's newest backup, because a new cluster's backup proves nothing about a lost cluster's. */
 export async function backupsToVerify(store: Store, wanted: { readonly backup?: string; readonly all?: boolean }) {
-  const { headers, damaged, archived } = await requireCatalog(store);
+  const { headers, damaged: corrupt, archived } = await requireCatalog(store);
   if (wanted.backup !== undefined) return [wanted.backup];
-  const ids = [...headers.map(({ id }) => id), ...damaged, ...archived].sort();
+  const ids = [...headers.map(({ id }) => id), ...corrupt, ...archived].sort();
   const newest = new Set([ids.at(-1), ...[...byCluster(headers).values()].map((some) => some.at(-1)?.id)]);
   return wanted.all === true ? ids : ids.filter((id) => newest.has(id));
 }
@@ -41,7 +41,7 @@ export async function backupsToVerify(store: Store, wanted: { readonly backup?: 
 export async function verify(store: Store, ids: readonly string[], pace: Pace) {
   const known = new Map<string, string | null>();
   const problems = new Set<string>();
-  const damaged: string[] = [];
+  const corrupt: string[] = [];
   let bytes = 0;
   for (const id of ids) {
     try {
@@ -50,16 +50,16 @@ export async function verify(store: Store, ids: readonly string[], pace: Pace) {
         ...log,
         chunks: log.chunks.filter((one) => !known.has(chunkKey(log, one))),
       }));
-      const found = await damageIn(store, unread, pace);
+      const found = await findCorruption(store, unread, pace);
       bytes += found.bytes;
       const keys = logs.flatMap((log) => log.chunks.map((chunk) => chunkKey(log, chunk)));
       for (const key of keys) if (!known.has(key)) known.set(key, found.faults.get(key) ?? null);
       for (const fault of found.faults.values()) problems.add(fault);
-      if (keys.some((key) => known.get(key) !== null)) damaged.push(id);
+      if (keys.some((key) => known.get(key) !== null)) corrupt.push(id);
     } catch (error) {
-      if (!(error instanceof Damaged) && !isArchived(error)) throw error;
+      if (!(error instanceof CorruptBackupError) && !isArchived(error)) throw error;
       problems.add(error.message);
-      damaged.push(id);
+      corrupt.push(id);
     }
   }
   const read = `${counted(known.size, "data file")}, ${sizeText(bytes)}`;
@@ -67,12 +67,19 @@ export async function verify(store: Store, ids: readonly string[], pace: Pace) {
   const lines = [
     ...[...problems].sort().slice(0, SHOWN_MAX),
     ...(problems.size > SHOWN_MAX ? [`and ${problems.size - SHOWN_MAX} more`] : []),
-    `cannot be restored: ${named(damaged)}; run ${commandFor(store, "create", "--full")} to make a backup that does not depend on existing files`,
+    `cannot be restored: ${named(corrupt)}; run ${commandFor(store, "create", "--full")} to make a backup that does not depend on existing files`,
   ];
   const which = ids.length === 1 ? `${named(ids)} is` : `all ${ids.length} backups are`;
   return {
-    text: damaged.length === 0 ? `${which} intact: ${read}, every checksum matches` : lines.join("\n"),
-    data: { intact: damaged.length === 0, backups: ids, damaged, problems: [...problems], files: known.size, bytes },
-    exitCode: damaged.length === 0 ? 0 : 1,
+    text: corrupt.length === 0 ? `${which} intact: ${read}, every checksum matches` : lines.join("\n"),
+    data: {
+      intact: corrupt.length === 0,
+      backups: ids,
+      damaged: corrupt,
+      problems: [...problems],
+      files: known.size,
+      bytes,
+    },
+    exitCode: corrupt.length === 0 ? 0 : 1,
   };
 }

@@ -17,7 +17,7 @@ import { type BrokerInfo, brokerInfos } from "./brokers.js";
 import { certificateCaveats, certificateFindings, certificateLines } from "./certificates.js";
 import { deletedEarlyNotes, lossesByTopic } from "./deleted-early.js";
 import {
-  damagedReplicas,
+  corruptReplicas,
   diskAdvice,
   diskNotes,
   diskProblems,
@@ -28,7 +28,7 @@ import {
 import type { ClusterDisks } from "./disk-usage.js";
 import {
   clientImpact,
-  damageReason,
+  corruptionReason,
   firstStranded,
   joinReasons,
   NO_ROOM,
@@ -66,13 +66,13 @@ export type DiskFindings = ReturnType<typeof diskFindings>;
 
 /** @param directories may omit brokers whose disks are healthy */
 export function diskFindings(directories: ClusterDisks) {
-  const [statuses, damaged] = [diskStatuses(directories), damagedReplicas(directories)];
-  const concernsReplicas = damaged.size > 0 || diskProblems(statuses).length > 0;
+  const [statuses, corrupt] = [diskStatuses(directories), corruptReplicas(directories)];
+  const concernsReplicas = corrupt.size > 0 || diskProblems(statuses).length > 0;
   return {
     statuses,
     deletedEarly: statuses.flatMap(({ deletedEarly }) => deletedEarly),
     notes: diskNotes(directories),
-    replicas: concernsReplicas ? { damaged, troubleOf: replicaTroubles(directories) } : null,
+    replicas: concernsReplicas ? { damaged: corrupt, troubleOf: replicaTroubles(directories) } : null,
   };
 }
 
@@ -130,12 +130,12 @@ function unhealthyPartitions(
   const judge = (topic: TopicLayout, one: Placement, partition: number) => {
     // A replica that a reassignment is still adding does not count as missing.
     const replicas = one.replicaNodes.filter((id) => !one.adding.includes(id));
-    const damagedFrom = onDisks?.damaged.get(replicaKey(one.leaderId, topic.name, partition));
+    const corruptFrom = onDisks?.damaged.get(replicaKey(one.leaderId, topic.name, partition));
     const troubleOn = (broker: number) => onDisks?.troubleOf(broker, topic, partition) ?? null;
     const lacksProgress = (broker: number) => catchUpOf(replication, one.leaderId, broker)?.state === "no-progress";
     const stall = stallOf(replication, { topic: topic.name, partition }, one.leaderId);
     const reasons = [
-      damagedFrom === undefined ? null : damageReason(damagedFrom, one),
+      corruptFrom === undefined ? null : corruptionReason(corruptFrom, one),
       whyUnhealthy({ ...one, replicaNodes: replicas }, { ...states, troubleOn, lacksProgress }, topic.minIsr),
       one.isrNodes.some((id) => troubleOn(id) === "no-room") ? NO_ROOM : null,
       stall === null ? null : stallReason(stall),

@@ -173,12 +173,12 @@ export const replicaKey = (broker: number, topic: string, partition: number): st
   `${broker} ${topic}-${partition}`;
 
 /** The first offset with a corrupt record, by `replicaKey`. */
-export function damagedReplicas(disks: ClusterDisks): ReadonlyMap<string, number> {
-  const damaged = new Map<string, number>();
+export function corruptReplicas(disks: ClusterDisks): ReadonlyMap<string, number> {
+  const corrupt = new Map<string, number>();
   for (const [broker, dirs] of disks)
-    for (const { topic, partition, damagedFrom } of dirs.flatMap(({ replicas }) => replicas))
-      if (damagedFrom !== null) damaged.set(replicaKey(broker, topic, partition), damagedFrom);
-  return damaged;
+    for (const { topic, partition, damagedFrom: corruptFrom } of dirs.flatMap(({ replicas }) => replicas))
+      if (corruptFrom !== null) corrupt.set(replicaKey(broker, topic, partition), corruptFrom);
+  return corrupt;
 }
 
 /** Returns notes that may need an administrator's attention: stray partition directories and failed compactions. */

@@ -34,7 +34,7 @@ export const NO_ROOM = clause("isr-disk-full", "an in-sync replica is out of dis
 const CORRUPT: readonly ReasonCode[] = ["corrupt", "corrupt-only-copy"];
 
 /** @param from the first offset with a corrupt record on the leader */
-export function damageReason(from: number, { isrNodes }: Pick<Placement, "isrNodes">): Reason {
+export function corruptionReason(from: number, { isrNodes }: Pick<Placement, "isrNodes">): Reason {
   const records = `corrupt records starting at offset ${from}`;
   return isrNodes.length > 1
     ? clause("corrupt", `${records}: they are being fetched from another replica`)
@@ -164,19 +164,19 @@ export function clientImpact(reasons: readonly Reason[], partitions: number): st
     ...(leaderless === 0 ? [] : [`${leaderless} of them cannot be read or written`]),
     ...(rejecting === 0 ? [] : [`${rejecting} of them cannot be written with acks=all`]),
   ];
-  const damaged = count((one) => hasCode(one, ...CORRUPT));
+  const corrupt = count((one) => hasCode(one, ...CORRUPT));
   const stalled = count((one) => hasCode(one, "stalled"));
   const lacking = count(({ codes }) => !IMPAIRMENTS.some((code) => code === codes[0]));
   const full = count((one) => hasCode(one, "isr-disk-full"));
   const able =
     full + stalled > 0 || count(mayStopWriters) > 0
       ? []
-      : [damaged > 0 ? "all can be written" : "all can be read and written"];
+      : [corrupt > 0 ? "all can be written" : "all can be read and written"];
   const of = `of ${counted(partitions, "partition")}`;
   const lack = `${lacking} ${of} ${lacking === 1 ? "is" : "are"} under-replicated`;
   return [
     ...(stalled === 0 ? [] : [`${stalled} ${of} ${stalled === 1 ? "is" : "are"} stalled: writes are not committed`]),
-    ...(damaged === 0 ? [] : [`${damaged} ${of} ${damaged === 1 ? "has" : "have"} records that cannot be read`]),
+    ...(corrupt === 0 ? [] : [`${corrupt} ${of} ${corrupt === 1 ? "has" : "have"} records that cannot be read`]),
     ...(full === 0 ? [] : [`${full} ${of} cannot be written until disk space is freed`]),
     ...(lacking === 0 ? [] : [[lack, ...(felt.length > 0 ? felt : able)].join(", ")]),
   ].join("; ");

@@ -9,7 +9,7 @@ import type { Finding } from "../../protocol/reports/explanation.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/advice.js";
 import { diagnoseMembers, lagLines, lagOf, maybeSkippedIn, totalLag } from "./diagnose-members.js";
-import { damage, diagnosePartition, noQuorum, openTransaction, stalled, unreadable } from "./diagnose-partition.js";
+import { corruption, diagnosePartition, noQuorum, openTransaction, stalled, unreadable } from "./diagnose-partition.js";
 import { diagnoseQueue, givenUp } from "./diagnose-queue.js";
 import { frequentRebalances, lastRebalance, rebalanceNow, stopsAll } from "./diagnose-rebalances.js";
 import { concerns } from "./diagnose-replica.js";
@@ -75,7 +75,7 @@ function withoutCoordinator({ group, cluster, noCoordinator }: GroupFacts): read
 
 /** Returns the problem that blocks the group in this partition even if its members are healthy. */
 function obstacleOf({ cluster }: GroupFacts, reading: Reading): Finding | null {
-  const { offsets, committed, damagedFrom } = reading;
+  const { offsets, committed, damagedFrom: corruptFrom } = reading;
   if (offsets === null) return unreadable(cluster, reading);
   const position = Math.max(committed ?? 0, offsets.start);
   const where =
@@ -85,7 +85,7 @@ function obstacleOf({ cluster }: GroupFacts, reading: Reading): Finding | null {
   // Some clients do not commit past the previous transaction's marker.
   const isAtStable = position === offsets.stable || (position === offsets.stable - 1 && committed !== null);
   const found =
-    (damagedFrom !== null && position <= damagedFrom ? damage(cluster, reading) : null) ??
+    (corruptFrom !== null && position <= corruptFrom ? corruption(cluster, reading) : null) ??
     (isAtStable ? openTransaction(cluster, reading) : null) ??
     (position >= offsets.end - 1 ? stalled(cluster, reading) : null);
   return found && { ...found, evidence: [where, ...found.evidence] };

@@ -4,7 +4,7 @@ import { durationText } from "../../platform/format/durations.js";
 import { named } from "../../platform/format/lists.js";
 import type { Cause, Finding, Remedy, Severity } from "../../protocol/reports/explanation.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import { damageReason } from "../cluster/health.js";
+import { corruptionReason } from "../cluster/health.js";
 import { ELECT_LEADERS } from "../cluster/leader-skew.js";
 import { blockerText, catchUpOf, catchUpText, NOTHING_REPORTED, stallOf } from "../cluster/replication.js";
 import { adviserFor, commandOn } from "../common/advice.js";
@@ -31,7 +31,7 @@ export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFac
   });
   const findings = gravestFirst([
     unread,
-    damage(cluster, partition),
+    corruption(cluster, partition),
     unread?.cause === "too-few-replicas" ? null : tooFewReplicas(partition, troubles),
     ...others,
     unread?.cause === "partition-stalled" ? null : stalled(cluster, partition),
@@ -182,17 +182,17 @@ function giveUp({ brokers, bootstrap }: ClusterFacts, { topic, partition, replic
   );
 }
 
-export function damage(cluster: ClusterFacts, partition: PartitionFacts): Finding | null {
-  const { damagedFrom, isr, leader } = partition;
-  if (damagedFrom === null) return null;
+export function corruption(cluster: ClusterFacts, partition: PartitionFacts): Finding | null {
+  const { damagedFrom: corruptFrom, isr, leader } = partition;
+  if (corruptFrom === null) return null;
   const found = cluster.events.findLast((one) => concerns(one, partition) && one.kind === "damage-found");
   return {
     cause: "damaged-record",
     severity: "error",
-    summary: `${partitionKey(partition)} cannot be read at offset ${thousands(damagedFrom)}, because a record is corrupt on the disk of broker ${leader}`,
+    summary: `${partitionKey(partition)} cannot be read at offset ${thousands(corruptFrom)}, because a record is corrupt on the disk of broker ${leader}`,
     brief: `a corrupt record in ${partitionKey(partition)}`,
     evidence: [
-      damageReason(damagedFrom, { isrNodes: isr }).reason,
+      corruptionReason(corruptFrom, { isrNodes: isr }).reason,
       ...(found ? [pastEvent(found, cluster.nowMs)] : []),
     ],
     remedies:

@@ -14,7 +14,7 @@ import { eligibleLeaderReplicas, type Metadata } from "../../client/admin/topics
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { gather } from "../../client/cluster/gather.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { damagedReplicas, diskStatuses, replicaKey, replicaTroubles } from "../cluster/disk-status.js";
+import { corruptReplicas, diskStatuses, replicaKey, replicaTroubles } from "../cluster/disk-status.js";
 import type { ClusterDisks } from "../cluster/disk-usage.js";
 import { readReplication } from "../cluster/replication.js";
 import { missingTexts } from "../events/event-text.js";
@@ -88,8 +88,8 @@ export async function inspect(
   ]);
   for (const id of replication.unanswered)
     survey.unknown.add(`broker ${id} did not report whether its partitions are stalled`);
-  const [damaged, troubleOf, disks] = [
-    damagedReplicas(directories),
+  const [corrupt, troubleOf, disks] = [
+    corruptReplicas(directories),
     replicaTroubles(directories),
     diskStatuses(directories),
   ];
@@ -117,7 +117,7 @@ export async function inspect(
       elr: elr.get(partitionKey(one)) ?? [],
       adding: adding.get(partitionKey(one)) ?? [],
       minIsr: Number(settings?.get(one.topic)?.get(MIN_ISR)) || null,
-      damagedFrom: damaged.get(replicaKey(one.leader, one.topic, one.partition)) ?? null,
+      damagedFrom: corrupt.get(replicaKey(one.leader, one.topic, one.partition)) ?? null,
       diskTroubles: new Map(
         one.replicas.flatMap((id) => {
           const trouble = troubleOf(id, { name: one.topic, isInternal: one.isInternal }, one.partition);

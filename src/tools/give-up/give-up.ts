@@ -68,7 +68,8 @@ export async function giveUp(
  * make its broker re-register, which changes the state of the broker's other partitions.
  */
 function carryOutIfSame(broker: KafkaClient, confirmed: Plan, replan: () => Promise<Plan>) {
-  const lossOf = ({ keep, lostFrom, damaged, replicas }: Plan) => JSON.stringify([keep, lostFrom, damaged, replicas]);
+  const lossOf = ({ keep, lostFrom, damaged: corrupt, replicas }: Plan) =>
+    JSON.stringify([keep, lostFrom, corrupt, replicas]);
   return retryFor(broker.reach.clock, SETTLING, async () => {
     try {
       const now = await replan();
@@ -87,7 +88,7 @@ async function carryOut(broker: KafkaClient, plan: Plan) {
     partitionEpoch: plan.partitionEpoch,
     keep: plan.keep,
     firstNewOffset: plan.firstNewOffset ?? 0,
-    damagedOffsets: plan.damaged.reduce((sum, { base, next }) => sum + next - base, 0),
+    corruptOffsets: plan.damaged.reduce((sum, { base, next }) => sum + next - base, 0),
   });
   return { leader, replicas: replicas.map((replica) => replica.broker) };
 }

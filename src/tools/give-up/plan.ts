@@ -67,7 +67,7 @@ export function planGiveUp(facts: Facts, firstOffset: number | null): Plan {
       return { ...replica, start: copy?.start ?? null, end: copy?.end ?? null };
     }),
     lostFrom: null,
-    damaged: kept?.damaged ?? [],
+    damaged: kept?.corrupt ?? [],
     firstNewOffset: null,
     openAt: kept?.openTransactions ?? [],
   };

@@ -34,9 +34,9 @@ export function planText(plan: Plan): string {
   ].join("\n");
 }
 
-function lossLines({ keep, lostFrom, damaged, firstNewOffset, groups }: Plan): readonly string[] {
+function lossLines({ keep, lostFrom, damaged: corrupt, firstNewOffset, groups }: Plan): readonly string[] {
   if (lostFrom === null)
-    return damaged.map(({ base, next, isKept }) =>
+    return corrupt.map(({ base, next, isKept }) =>
       isKept
         ? `Restored: offsets ${base} to ${next - 1}, whose records are intact.`
         : `Lost: the corrupt records at offsets ${base} to ${next - 1}. Consumers skip them.`,
@@ -54,9 +54,9 @@ function lossLines({ keep, lostFrom, damaged, firstNewOffset, groups }: Plan): r
   ];
 }
 
-function effectOn(committed: number, { lostFrom, damaged, firstNewOffset }: Plan): string {
+function effectOn(committed: number, { lostFrom, damaged: corrupt, firstNewOffset }: Plan): string {
   if (lostFrom === null) {
-    const missed = damaged.reduce(
+    const missed = corrupt.reduce(
       (sum, one) => sum + (one.isKept ? 0 : Math.max(0, one.next - Math.max(one.base, committed))),
       0,
     );

@@ -40,13 +40,20 @@ export async function recover(world: World, options: RecoverOptions, ask: Ask): 
   return { text: next.join("\n"), data: { ...data, changed: true, copy } };
 }
 
-function diskText({ directory, identity, last, committed, members, damage }: QuorumRecovery["survivor"]): string {
+function diskText({
+  directory,
+  identity,
+  last,
+  committed,
+  members,
+  damage: corruption,
+}: QuorumRecovery["survivor"]): string {
   return [
     `node ${identity.nodeId} of cluster ${identity.clusterId}, in ${directory}`,
     `  voters      ${members.voters.map((one) => one.id).join(", ") || "unknown"}`,
     `  last entry  term ${last.term}, entry ${thousands(last.index)}`,
     `  committed   at least ${thousands(committed)}`,
-    ...(damage === null ? [] : [`  corrupt     ${damage}`]),
+    ...(corruption === null ? [] : [`  corrupt     ${corruption}`]),
     "",
     "Compare the last entry of every remaining disk with --dry-run: the newest has the highest term, and among equal terms the highest entry. Recover from that disk only.",
   ].join("\n");

@@ -173,7 +173,7 @@ describe("a corrupt log is not truncated", () => {
       }
       const { log, life } = await reopened(disk);
       await log.truncateTo(log.intact.end);
-      expect([log.intact.end, log.inspect().damaged]).toEqual([log.end, []]);
+      expect([log.intact.end, log.inspect().corruptRanges]).toEqual([log.end, []]);
       log.appendAsFollower(Buffer.concat(all.filter((one) => one.base >= log.end).map((one) => one.bytes)), {
         fetchEpoch: epoch(9),
         nowMs: NOW,
@@ -206,9 +206,9 @@ describe("a corrupt log is not truncated", () => {
       const found = readUntilDamage(log);
       if (found === null) return; // its epoch, or its offset
       expect(found).toBeLessThanOrEqual(hurt.last);
-      void log.markDamaged(offset(found));
+      void log.markCorrupt(offset(found));
       await log.truncateTo(log.intact.end);
-      expect(log.inspect().damaged).toEqual([]);
+      expect(log.inspect().corruptRanges).toEqual([]);
       log.appendAsFollower(Buffer.concat(all.filter((one) => one.base >= log.end).map((one) => one.bytes)), {
         fetchEpoch: epoch(9),
         nowMs: NOW,

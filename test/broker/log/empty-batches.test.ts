@@ -59,6 +59,6 @@ test("a read reports corruption if only empty batches precede it", async () => {
   log.appendAsLeader(emptyBatch(), { epoch: epoch(1), nowMs: NOW, origin: "coordinator" });
   for (let i = 0; i < 3; i++) append(log);
   await written(log);
-  await log.markDamaged(offset(1));
+  await log.markCorrupt(offset(1));
   expect(() => read(log, 0, log.end, 1000)).toThrow("corrupt from offset 1");
 });

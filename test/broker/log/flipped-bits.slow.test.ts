@@ -48,7 +48,7 @@ async function flipInBatch(model: Model, stop: Stop, i: number, bit: number): Pr
   const hurt = batches[i] as Batch;
   const { log, life, disk } = await logs.flipped(model, stop, hurt.path, hurt.position * 8 + bit);
   const impossible = log.repair.dropEpochsAbove(NEWEST_EPOCH); // as a leader does
-  if (impossible !== null) await log.markDamaged(impossible);
+  if (impossible !== null) await log.markCorrupt(impossible);
   if (model.kind === "compacted" && log.recovery.cutBytes > 0) {
     // Behind a gap the end of the last batches is not known: they are set aside, and reported.
     assert.ok(i >= batches.length - 2 && log.recovery.lostBelowDurable);

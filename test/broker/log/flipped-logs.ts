@@ -189,7 +189,7 @@ export async function repair(log: PartitionLog, { batches, facts }: Model): Prom
     await synced(log);
     const at = readEverywhere(log, batches);
     if (at === null) break;
-    await log.markDamaged(offset(at));
+    await log.markCorrupt(offset(at));
   }
   assert.deepEqual(factsOf(log), facts);
 }

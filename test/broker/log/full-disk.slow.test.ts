@@ -82,7 +82,7 @@ class Life {
     yield await other.resetTo(offset(50));
     append(other);
     yield await other.closeSegment();
-    yield await other.markDamaged(offset(50));
+    yield await other.markCorrupt(offset(50));
     this.logs.delete(other);
     yield await directory.deleteLog(other);
     const next = await this.#open(directory, "u");

@@ -753,7 +753,7 @@ test.each(Array.from({ length: 180 }, (_, seed) => seed))(
         const known = expected[i] as Expected;
         expect(values.length).toBeGreaterThanOrEqual(known.durable);
         expect(values).toEqual(known.values.slice(0, values.length));
-        expect(log.inspect().damaged).toEqual([]);
+        expect(log.inspect().corruptRanges).toEqual([]);
         const { lostBelowDurable } = log.recovery;
         if (!known.mayReportLoss) expect(lostBelowDurable).toBe(torn.some((path) => path.includes(`/${log.key}/`)));
         expected[i] = { values, durable: values.length, mayReportLoss: lostBelowDurable };

@@ -58,7 +58,7 @@ function scanned({ cut, damage, start }: Case): ScannedLog {
     start: Number(start),
     end: 10,
     cut: cut === "none" ? null : { doubtful: cut === "doubtful" },
-    damaged: damage === "none" || cut === "doubtful" ? [] : [{ base: 4, next: 6 }],
+    corruptRanges: damage === "none" || cut === "doubtful" ? [] : [{ base: 4, next: 6 }],
     damagedAt: damage === "counts" ? 4 : null,
   };
 }

@@ -139,7 +139,7 @@ describe("a torn tail and corruption", () => {
       for (let starts = 0; starts < 2; starts++) {
         const { log, life: next } = await reopened(disk, { segmentBytes: 500 });
         const from = lost === "all of it" ? Number.parseInt(second, 10) : (headersOf(whole).at(-1)?.base ?? -1);
-        expect([log.end, log.recovery.damagedAt, log.inspect().damaged]).toEqual([
+        expect([log.end, log.recovery.damagedAt, log.inspect().corruptRanges]).toEqual([
           40,
           from,
           [{ base: from, next: Number.parseInt(third, 10) }],
@@ -193,7 +193,7 @@ describe("a torn tail and corruption", () => {
       [20, 8 << 20],
     ] as const)
       next.readNow(plan(from, maxBytes)).release();
-    await next.markDamaged(offset(10));
+    await next.markCorrupt(offset(10));
     second.kill();
     const { log: repaired, life: third } = await reopened(disk, { segmentBytes: 8 << 20 });
     expect([repaired.end, repaired.intact.end, repaired.recovery]).toMatchObject([

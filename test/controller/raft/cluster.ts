@@ -178,7 +178,7 @@ export class Cluster {
     node.applied = snapshot === null ? [] : stateOf(snapshot.data);
     node.raft = makeRaft(
       node.member,
-      { hard: disk.hard, log, snapshot, previousSnapshot, damaged: node.damaged },
+      { hard: disk.hard, log, snapshot, previousSnapshot, corrupt: node.damaged },
       this.timing,
       this.draw,
       this.now,

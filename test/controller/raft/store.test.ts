@@ -44,7 +44,7 @@ async function held(disk: MemoryDisk): Promise<{ readonly text: string; readonly
   const texts = restored.log
     .slice(base.index + 1, last.index + 1)
     .map((one) => Buffer.from(one.payload).toString().trim().split(" ")[0]);
-  return { text: texts.join(" "), damaged: restored.damaged };
+  return { text: texts.join(" "), damaged: restored.corrupt };
 }
 
 const texts = (from: number, to: number) =>
@@ -180,7 +180,7 @@ describe("the log on disk", () => {
         const next = disk.afterPowerLoss(keep);
         const { restored } = await open(next);
         const at = `${keep}, step ${failAt}, ${done} groups done`;
-        expect(restored.damaged, at).toBe(false);
+        expect(restored.corrupt, at).toBe(false);
         expect(restored.hard.term, at).toBeGreaterThanOrEqual([0, 1, 1, 1, 2, 2, 3][done] ?? 0);
         const { last } = restored.log;
         const least = [0, 0, 5, 3, 5, 1, 2][done] ?? 0; // while a group that cuts is under way, what it cuts may be gone
@@ -271,7 +271,7 @@ describe("snapshots", () => {
     bad[40] = (bad[40] ?? 0) ^ 1;
     disk.put(name, bad);
     const { restored } = await open(disk);
-    expect(restored).toMatchObject({ damaged: true, snapshot: null });
+    expect(restored).toMatchObject({ corrupt: true, snapshot: null });
     expect(restored.log.last.index).toBe(0);
     expect(filesOf(disk, ".damaged").length, "log and snapshot are kept for people").toBe(2);
   });
@@ -295,7 +295,7 @@ describe("snapshots", () => {
         }
         const { restored } = await open(disk.afterPowerLoss(keep));
         const { base, last } = restored.log;
-        expect(restored.damaged, `${keep}, step ${failAt}`).toBe(false);
+        expect(restored.corrupt, `${keep}, step ${failAt}`).toBe(false);
         if (restored.snapshot === null) expect([base.index, last.index], `${keep}, step ${failAt}`).toEqual([0, 12]);
         else
           expect(base.index === 30 && last.index >= 30, `${keep}, step ${failAt}: ${base.index} to ${last.index}`).toBe(

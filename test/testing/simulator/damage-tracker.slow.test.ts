@@ -3,7 +3,7 @@ import { dirname } from "node:path";
 import { expect, test } from "vitest";
 import { InvariantError } from "../../../src/platform/base/assert.js";
 import type { SimCluster } from "../../../src/testing/simulator/cluster/cluster.js";
-import { DamageTracker } from "../../../src/testing/simulator/faults/damage-tracker.js";
+import { CorruptionTracker } from "../../../src/testing/simulator/faults/corruption-tracker.js";
 import type { Observer } from "../../../src/testing/sim-host/observer.js";
 import { lineage } from "../../../src/testing/simulator/invariants/partition-log.js";
 import { DiskFault } from "../../../src/platform/world/disk.js";
@@ -13,11 +13,11 @@ test("a node counts as damaged when whoever watches its disk is told of the firs
   const stage = new Stage(lineage);
   const path = stage.append(2, [{ offset: 0 }]);
   const { sim, cluster } = stage.run;
-  const damage = new DamageTracker(sim, cluster);
+  const damage = new CorruptionTracker(sim, cluster);
   const told: boolean[] = [];
-  sim.scheduler.observer = { invalidated: () => void told.push(damage.isDamaged(2)) } as unknown as Observer; // nothing else happens to the disk
+  sim.scheduler.observer = { invalidated: () => void told.push(damage.isCorrupt(2)) } as unknown as Observer; // nothing else happens to the disk
   expect(damage.flip(2, path, 1_000_000, 3)).toBe(false);
-  expect(damage.isDamaged(2)).toBe(false);
+  expect(damage.isCorrupt(2)).toBe(false);
   expect(damage.flip(2, path, 20, 3)).toBe(true);
   expect(told).toEqual([true]);
 });
@@ -26,7 +26,7 @@ test("a flipped bit is still there after its file was renamed", () => {
   const stage = new Stage(lineage);
   const path = stage.append(2, [{ offset: 0 }]);
   const { sim, cluster } = stage.run;
-  const damage = new DamageTracker(sim, cluster);
+  const damage = new CorruptionTracker(sim, cluster);
   damage.flip(2, path, 20, 3);
   expect(damage.lacks(2)).toBe(`byte 20 of ${path} of node 2 is still flipped`);
   const { tree } = cluster.node(2).machine.disk;
@@ -61,7 +61,7 @@ test.each([
     file.completeSync(file.beginSync());
     tree.makeDurable();
   };
-  const damage = new DamageTracker(sim, cluster);
+  const damage = new CorruptionTracker(sim, cluster);
   put(`/disk1/${from}`, "0123");
   expect(damage.flip(2, `/disk1/${from}`, 1, 1)).toBe(true);
   tree.unlink(`/disk1/${from}`);
@@ -71,7 +71,7 @@ test.each([
 
 test("a failing disk explains why a process ended, and never a slip of the code", () => {
   const { sim, cluster } = new Stage(lineage).run;
-  const damage = new DamageTracker(sim, cluster);
+  const damage = new CorruptionTracker(sim, cluster);
   const fault = new DiskFault("failed", "/data/x", "input/output error");
   expect(damage.explainsFailure(2, fault)).toBe(false);
   damage.beginFailing(2);
@@ -96,11 +96,11 @@ test("a voter that is removed on request counts with the damaged: both together 
     isUp: true,
     current: { controller: { inspect: () => ({ quorum: quorum(id), image: { topics: () => [] } }) } },
   }));
-  const damage = new DamageTracker(sim, { nodes, voters: [1, 2, 3], ensemble: [] } as unknown as SimCluster);
-  expect([1, 2, 3].map((id) => damage.mayDamage(id))).toEqual([true, true, true]);
+  const damage = new CorruptionTracker(sim, { nodes, voters: [1, 2, 3], ensemble: [] } as unknown as SimCluster);
+  expect([1, 2, 3].map((id) => damage.mayCorrupt(id))).toEqual([true, true, true]);
   expect(damage.removals.begin(3)).toBe(true);
-  expect([1, 2, 3].map((id) => damage.mayDamage(id))).toEqual([false, false, true]);
+  expect([1, 2, 3].map((id) => damage.mayCorrupt(id))).toEqual([false, false, true]);
   expect(damage.removals.begin(2)).toBe(false);
   damage.removals.end(3);
-  expect(damage.mayDamage(1)).toBe(true);
+  expect(damage.mayCorrupt(1)).toBe(true);
 });

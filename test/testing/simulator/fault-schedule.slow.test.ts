@@ -1,6 +1,6 @@
 /** How the faults of a plan begin, end and are counted, on machines whose nodes never start. */
 import { expect, test } from "vitest";
-import { DamageTracker } from "../../../src/testing/simulator/faults/damage-tracker.js";
+import { CorruptionTracker } from "../../../src/testing/simulator/faults/corruption-tracker.js";
 import { FaultSchedule } from "../../../src/testing/simulator/faults/fault-schedule.js";
 import { ActiveFaults } from "../../../src/testing/simulator/faults/active-faults.js";
 import { lineage } from "../../../src/testing/simulator/invariants/partition-log.js";
@@ -13,7 +13,7 @@ function dealt(...faults: readonly FaultPlan[]) {
   const dealing = new FaultSchedule(
     { ...run, plan: { ...run.plan, faults } },
     activeFaults,
-    new DamageTracker(run.sim, run.cluster),
+    new CorruptionTracker(run.sim, run.cluster),
   );
   dealing.begin(0);
   return { sim: run.sim, activeFaults, dealing };

@@ -16,7 +16,7 @@ import { ChunkBuffers, ChunkReader, type Chunk } from "./chunk-reader.js";
 import { checkRoom, CleanedSegment } from "./cleaned-segment.js";
 import { COMPACT_JOB, writeFacts } from "./compact-job.js";
 import { segmentLimitBytes } from "./compaction-room.js";
-import type { Damage, Indexed, Rewritten } from "./compactor.js";
+import type { Corruption, Indexed, Rewritten } from "./compactor.js";
 import {
   type CompactionLimits,
   type CompactionParts,
@@ -120,7 +120,7 @@ export class CompactionPass {
       if (segment.next <= dirtyFrom) continue;
       const isWhole = await this.#each(segment, { step: "index", dirtyFrom }, (result) => {
         const { facts } = unpackOutput<Indexed>(result);
-        this.#check(facts.damage);
+        this.#check(facts.corruption);
         this.#report.indexedTo = Math.max(this.#report.indexedTo, facts.indexedTo);
         this.#report.keys = facts.keys;
         this.#report.keysFilled = Math.min(1, facts.keysBytes / this.#keysMaxBytes);
@@ -169,7 +169,7 @@ export class CompactionPass {
       for (const segment of old) {
         await this.#each(segment, { step: "rewrite", closesSegment: segment === last }, async (result, ended) => {
           const { facts, bytes: batches } = unpackOutput<Rewritten>(result);
-          this.#check(facts.damage);
+          this.#check(facts.corruption);
           changed ||= facts.changed;
           this.#report.keyless += facts.keyless;
           this.#report.awaited += facts.awaited;
@@ -285,7 +285,7 @@ export class CompactionPass {
     return true;
   }
 
-  #check(damage: Damage | null): void {
-    if (damage !== null) throw new PassEnded("damage", damage.detail, damage.at);
+  #check(corruption: Corruption | null): void {
+    if (corruption !== null) throw new PassEnded("damage", corruption.detail, corruption.at);
   }
 }

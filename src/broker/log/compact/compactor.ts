@@ -29,7 +29,7 @@ export interface ChunkPlace {
   readonly end: number;
 }
 
-export interface Damage {
+export interface Corruption {
   readonly at: number;
   readonly detail: string;
 }
@@ -41,11 +41,11 @@ export interface Indexed {
   readonly full: boolean;
   readonly keys: number;
   readonly keysBytes: number;
-  readonly damage: Damage | null;
+  readonly corruption: Corruption | null;
 }
 
 export interface Rewritten {
-  readonly damage: Damage | null;
+  readonly corruption: Corruption | null;
   readonly keyless: number;
   readonly awaited: number;
   /** The earliest expiration time of the tombstones and markers seen so far, or null if there are none. */
@@ -80,8 +80,8 @@ export class Compactor {
       return !this.#full;
     };
     // Stop once the map is full: existing keys must not be updated with offsets beyond `indexedTo`.
-    const damage = this.#full ? null : eachBatch(chunk, place, visit);
-    return { indexedTo, full: this.#full, keys: this.#keys.count, keysBytes: this.#keys.bytes, damage };
+    const corruption = this.#full ? null : eachBatch(chunk, place, visit);
+    return { indexedTo, full: this.#full, keys: this.#keys.count, keysBytes: this.#keys.bytes, corruption };
   }
 
   /** @returns the offset of the first record whose key did not fit, or null */
@@ -113,7 +113,7 @@ export class Compactor {
     const before = { keyless: fates.keyless, awaited: fates.awaited };
     let changed = false;
     let seen = 0;
-    const damage = eachBatch(chunk, place, (batch, header) => {
+    const corruption = eachBatch(chunk, place, (batch, header) => {
       seen += batch.length;
       const left = fates.of(batch, header, closes && seen === chunk.length);
       if (left !== batch) changed = true;
@@ -121,7 +121,7 @@ export class Compactor {
       return true;
     });
     return {
-      damage,
+      corruption,
       changed,
       keyless: fates.keyless - before.keyless,
       awaited: fates.awaited - before.awaited,
@@ -136,7 +136,7 @@ function eachBatch(
   chunk: Uint8Array,
   place: ChunkPlace,
   visit: (batch: Uint8Array, header: BatchHeader) => boolean,
-): Damage | null {
+): Corruption | null {
   let next = place.from;
   for (let at = 0; at < chunk.length;) {
     const left = chunk.length - at;

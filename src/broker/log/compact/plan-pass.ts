@@ -24,7 +24,7 @@ export interface PassBounds {
   /** First offset that no pass has indexed. */
   readonly dirtyFrom: number;
   /** The first corrupt offset, or Infinity. */
-  readonly damagedFrom: number;
+  readonly corruptFrom: number;
   readonly nowMs: number;
   readonly minCompactionLagMs: number;
 }
@@ -50,7 +50,7 @@ export function compactable<Segment extends SegmentView>(
 }
 
 function holdsBack(segment: SegmentView, bounds: PassBounds): HeldBy | null {
-  if (segment.next > bounds.damagedFrom) return "damage";
+  if (segment.next > bounds.corruptFrom) return "damage";
   if (!segment.closed) return "active";
   if (segment.next > bounds.upTo) return "transaction or replica";
   const isYoung = bounds.minCompactionLagMs > 0 && segment.maxTimestampMs > bounds.nowMs - bounds.minCompactionLagMs;

@@ -47,8 +47,8 @@ export class Truncation {
     await this.lane.retryWhileFull(() => this.writer.settle());
     const point = await this.#cutPoint(wanted);
     const { to } = point;
-    if (to < wanted && !this.#damagedFrom(state.start)) {
-      state.markDamaged(to);
+    if (to < wanted && !this.#hasCorruptionFrom(state.start)) {
+      state.markCorrupt(to);
       return this.lane.retryWhileFull(() => writeMarkerFile(this.services.disk, this.files.directory, SUSPECT));
     }
     const copiesAgain = this.#mustCopyAgain(to);
@@ -70,7 +70,7 @@ export class Truncation {
       const segment = segments[i] as Segment;
       const begin = await this.services.searches.later(scanStart(this.state, segment, from));
       const stop = await scanIntact(this.state, segment, begin, ({ lastOffset }) => lastOffset < to);
-      if (stop.isDamaged && stop.base < to) return this.#cutPoint(Math.max(stop.base, start));
+      if (stop.isCorrupt && stop.base < to) return this.#cutPoint(Math.max(stop.base, start));
       if (i === segmentOf(segments, to)) return { to, segment, position: stop.position, end: stop.base };
     }
   }
@@ -91,11 +91,11 @@ export class Truncation {
   #mustCopyAgain(to: number): boolean {
     const { compactedTo, end, key, settings } = this.state;
     if (to >= end) return false;
-    const isDamaged = settings.cleanupCompact && this.#damagedFrom(to);
-    if (to >= compactedTo && !isDamaged) return false;
+    const isCorrupt = settings.cleanupCompact && this.#hasCorruptionFrom(to);
+    if (to >= compactedTo && !isCorrupt) return false;
     this.services.world.logger.warn(
       { log: key, to, compactedTo },
-      isDamaged
+      isCorrupt
         ? "compacted log is corrupt: fetching the whole log from the leader again"
         : "log truncated into its compacted range: fetching the whole log from the leader again",
     );
@@ -105,7 +105,7 @@ export class Truncation {
   async #cut(point: CutPoint): Promise<void> {
     const { to, segment } = point;
     const { indexes, disk } = this.services;
-    const quarantined = this.#damagedFrom(to);
+    const quarantined = this.#hasCorruptionFrom(to);
     // Copy a hard-linked segment even if none of it is truncated, because it receives the next batch.
     if (segment.file.isLinked) await this.lane.retryWhileFull(() => replaceByCopy(this.services, segment.file));
     await this.lane.retryWhileFull(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, segment.base));
@@ -146,7 +146,7 @@ export class Truncation {
 
   /** Removes all batches; the next one begins at `start`. */
   async #empty(start: number): Promise<void> {
-    const quarantined = this.#damagedFrom(this.state.start);
+    const quarantined = this.#hasCorruptionFrom(this.state.start);
     await this.lane.retryWhileFull(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, 0));
     // Save the log start offset first, so that a crash at any later step recovers to the same empty log.
     await this.lane.retryWhileFull(() => this.services.checkpoints.saveLogStart(this.state.key, start));
@@ -170,8 +170,8 @@ export class Truncation {
     await this.services.disk.syncDirectory(this.files.directory);
   }
 
-  #damagedFrom(from: number): boolean {
-    return this.state.damaged.some((place) => place.next > from);
+  #hasCorruptionFrom(from: number): boolean {
+    return this.state.corruptRanges.some((place) => place.next > from);
   }
 
   /** Deletes or quarantines the segments, newest first. */

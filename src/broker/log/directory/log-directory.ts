@@ -217,12 +217,12 @@ export class LogDirectory {
       const log = new PartitionLog(this.services, { ...which, directory }, recovered);
       this.#logs.set(key, log);
       if (!recovered.report.clean || recovered.report.cutBytes > 0) this.#checkpoints.changed(log);
-      const { damaged, report, end } = recovered;
-      for (const { base: offset } of damaged.slice(0, 1))
+      const { corruptRanges, report, end } = recovered;
+      for (const { base: offset } of corruptRanges.slice(0, 1))
         this.#world.events.notePartition(which, { kind: "damage-found", offset, hasOtherCopy: null });
-      if (damaged.length > 0)
+      if (corruptRanges.length > 0)
         this.#world.logger.error(
-          { log: key, end, damaged },
+          { log: key, end, damaged: corruptRanges },
           "log contains corrupt batches: keeping them until another replica becomes leader and they can be fetched again",
         );
       else if (report.cutBytes > 0 || (report.lostBelowDurable && !isNew))

@@ -5,7 +5,7 @@
 import { assert } from "../../../platform/base/assert.js";
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { DiskFault, withDescriptor, type Disk, type DiskFile, type FileRegion } from "../../../platform/world/disk.js";
-import { overlayPlaceholders, type Placeholder } from "../recover/damaged-range.js";
+import { overlayPlaceholders, type Placeholder } from "../recover/corrupt-range.js";
 import { HeldBytes } from "./held-bytes.js";
 
 /** Descriptor exhaustion never lowers the pool's limit below this. */

@@ -3,7 +3,7 @@
  * cache's file has no checksum either, so two consecutive batches that agree with each other override the cache.
  */
 import type { LogState } from "../log-state.js";
-import { unlessDamaged } from "../recover/damaged-range.js";
+import { nullIfCorrupt } from "../recover/corrupt-range.js";
 import type { Segment } from "../segment.js";
 import { placeIn, segmentOf } from "./place.js";
 
@@ -39,7 +39,7 @@ export class EpochCheck {
     const { log } = this;
     if (offset < log.start || offset >= log.writtenEnd) return false;
     const segment = log.segments[segmentOf(log.segments, offset)] as Segment;
-    const other = unlessDamaged(() => log.services.searches.now(placeIn(log, segment, offset)));
+    const other = nullIfCorrupt(() => log.services.searches.now(placeIn(log, segment, offset)));
     return other?.epoch === epoch && other.last < below && this.#contradicts(other.base, epoch);
   }
 }

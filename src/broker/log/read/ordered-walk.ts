@@ -40,7 +40,8 @@ export class OrderedWalk {
     const { base, written } = this.segment;
     this.#from = base;
     if (written === 0) return false;
-    if ((yield* unlessCorrupt(this.batch.begin(0, written))) === null || !this.#isInOrder()) throw this.#damaged(base);
+    if ((yield* unlessCorrupt(this.batch.begin(0, written))) === null || !this.#isInOrder())
+      throw this.#corruptionError(base);
     return true;
   }
 
@@ -76,18 +77,18 @@ export class OrderedWalk {
       if (!(error instanceof LogError)) throw error;
     }
     // The corrupt batch may be the previous one, whose offset or length led to this position.
-    throw this.#damaged(base === from && (yield* this.#isIntact(position, bytes)) ? last + 1 : from);
+    throw this.#corruptionError(base === from && (yield* this.#isIntact(position, bytes)) ? last + 1 : from);
   }
 
   /** Verifies the current batch's offsets against its successor. Needed to trust a batch without calling `next`. */
   *confirm(): Search<void> {
     if (this.batch.base > this.#from && this.batch.last >= (yield* this.batch.nextBase()))
-      throw this.#damaged(this.#from);
+      throw this.#corruptionError(this.#from);
   }
 
   /** Verifies the checksum of the current batch. */
   *verify(): Search<void> {
-    if (!(yield* this.#isIntact(this.batch.position, this.batch.bytes))) throw this.#damaged(this.#from);
+    if (!(yield* this.#isIntact(this.batch.position, this.batch.bytes))) throw this.#corruptionError(this.#from);
   }
 
   /**
@@ -102,7 +103,7 @@ export class OrderedWalk {
       const from = this.#from;
       const more = yield* this.next();
       if ((more ? batch.base : segment.next) > offset && !(yield* this.#isIntact(position, bytes)))
-        throw this.#damaged(from);
+        throw this.#corruptionError(from);
       if (!more) return false;
     }
     return true;
@@ -142,7 +143,7 @@ export class OrderedWalk {
     return sum === first.readUInt32BE(FIELD_AT.crc);
   }
 
-  #damaged(at: number): LogError {
+  #corruptionError(at: number): LogError {
     return new LogError("corrupt-batch", `${this.segment.file.path} has a corrupt batch header at offset ${at}`, at);
   }
 }

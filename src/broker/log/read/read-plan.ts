@@ -3,7 +3,7 @@
  * scan.
  */
 import { offset } from "../../../platform/base/ids.js";
-import { damagedError } from "../recover/damaged-range.js";
+import { corruptRangeError } from "../recover/corrupt-range.js";
 import type { LogState } from "../log-state.js";
 import { LogError, type FileRange, type ReadPlan } from "../types.js";
 import type { Segment } from "../segment.js";
@@ -37,7 +37,7 @@ const SEGMENTS_MAX = 64;
 /** The plan for one of the newest batches, which needs no I/O; null for other reads. */
 export function planNewest(log: LogState, from: number, options: PlanOptions): ReadPlan | null {
   const upTo = Math.min(options.upTo, log.writtenEnd);
-  const inTail = from < upTo && log.damaged.length === 0 ? log.tail.find(from) : -1;
+  const inTail = from < upTo && log.corruptRanges.length === 0 ? log.tail.find(from) : -1;
   return inTail < 0 ? null : planTail(log, inTail, from, upTo, options);
 }
 
@@ -46,12 +46,12 @@ export function planNewest(log: LogState, from: number, options: PlanOptions): R
  * @throws LogError "corrupt-batch" for a corrupt range or an invalid header
  */
 export function* planRead(log: LogState, from: number, options: PlanOptions): Search<ReadPlan> {
-  const place = log.damaged.find((one) => one.next > from);
+  const place = log.corruptRanges.find((one) => one.next > from);
   const upTo = Math.min(options.upTo, log.writtenEnd, place?.base ?? Infinity);
-  if (place !== undefined && place.base <= from && from < options.upTo) throw damagedError("the log", place);
+  if (place !== undefined && place.base <= from && from < options.upTo) throw corruptRangeError("the log", place);
   const plan = from >= upTo ? null : yield* planBatches(log, from, upTo, options);
   if (plan !== null) return plan;
-  if (place !== undefined && Math.max(from, place.base) < options.upTo) throw damagedError("the log", place);
+  if (place !== undefined && Math.max(from, place.base) < options.upTo) throw corruptRangeError("the log", place);
   const empty =
     from < upTo && options.skipsEmpty === true
       ? yield* planBatches(log, from, upTo, { ...options, skipsEmpty: false })

@@ -5,7 +5,7 @@ import { findTimestamp as findRecord } from "../../../protocol/records/find-time
 import type { Slice } from "../../../platform/world/slices.js";
 import type { LogState, RunSearch } from "../log-state.js";
 import type { FoundBatch } from "../recover/batch-scan.js";
-import { damagedError, isPlaceholder } from "../recover/damaged-range.js";
+import { corruptRangeError, isPlaceholder } from "../recover/corrupt-range.js";
 import { scanIntact, type ScanPoint } from "../recover/intact-scan.js";
 import type { Segment } from "../segment.js";
 import { LogError, type TimestampHit } from "../types.js";
@@ -115,8 +115,8 @@ function* lastTimeEntry(log: LogState, segment: Segment, matches: (entry: TimeEn
 /** @throws LogError "corrupt-batch" on a corrupt batch, because it might contain the requested record */
 async function scan(log: LogState, segment: Segment, from: ScanPoint, visit: Parameters<typeof scanIntact>[3]) {
   const { cuts } = log;
-  const { base, isDamaged } = await scanIntact(log, segment, { ...from, passesKnown: true }, visit);
-  if (isDamaged && log.cuts === cuts)
+  const { base, isCorrupt } = await scanIntact(log, segment, { ...from, passesKnown: true }, visit);
+  if (isCorrupt && log.cuts === cuts)
     throw new LogError("corrupt-batch", `${segment.file.path} has a corrupt batch at ${base}`, base);
 }
 
@@ -128,7 +128,7 @@ async function findInBatch(
   upTo: number,
 ): Promise<TimestampHit | null> {
   if (isPlaceholder(header))
-    throw damagedError(segment.file.path, { base: header.baseOffset, next: header.lastOffset + 1 });
+    throw corruptRangeError(segment.file.path, { base: header.baseOffset, next: header.lastOffset + 1 });
   const leader = epoch(header.leaderEpoch);
   if (header.logAppendTime) {
     const first = Math.max(header.baseOffset, log.start);

@@ -13,7 +13,7 @@
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { HEADER_BYTES, baseOffsetAt, lastOffsetAt, sizeAt } from "../../../protocol/records/batch.js";
 import type { DiskFile } from "../../../platform/world/disk.js";
-import { PLACEHOLDER_BYTES } from "./damaged-range.js";
+import { PLACEHOLDER_BYTES } from "./corrupt-range.js";
 import { findIntactBatch, wholeBatchAt, type NextSegment, type FoundBatch } from "./batch-scan.js";
 
 export interface BadBatch {

@@ -4,7 +4,7 @@ import type { LogState } from "../log-state.js";
 import { EpochCheck } from "../read/epoch-check.js";
 import type { Segment } from "../segment.js";
 import { scanBatches } from "./batch-scan.js";
-import { isPlaceholder } from "./damaged-range.js";
+import { isPlaceholder } from "./corrupt-range.js";
 
 export interface ScanPoint {
   readonly position: number;
@@ -22,11 +22,11 @@ export async function scanIntact(
   segment: Segment,
   { position: from, base, passesKnown = false }: ScanPoint & { readonly passesKnown?: boolean },
   visit: (header: BatchHeader, position: number) => boolean,
-): Promise<ScanPoint & { readonly isDamaged: boolean }> {
+): Promise<ScanPoint & { readonly isCorrupt: boolean }> {
   const epochs = new EpochCheck(log);
   const isKnown = (header: BatchHeader) =>
-    passesKnown && isPlaceholder(header) && log.damaged.some((place) => place.base === header.baseOffset);
-  const at = { base, isDamaged: false };
+    passesKnown && isPlaceholder(header) && log.corruptRanges.some((place) => place.base === header.baseOffset);
+  const at = { base, isCorrupt: false };
   const options = {
     from,
     to: segment.written,
@@ -38,10 +38,10 @@ export async function scanIntact(
   };
   const { position, reason } = await scanBatches(segment.file, log.services.buffers, options, (header, where) => {
     const { baseOffset, lastOffset, leaderEpoch } = header;
-    at.isDamaged = !isKnown(header) && (isPlaceholder(header) || !epochs.accepts(baseOffset, lastOffset, leaderEpoch));
-    if (at.isDamaged || !visit(header, where)) return false;
+    at.isCorrupt = !isKnown(header) && (isPlaceholder(header) || !epochs.accepts(baseOffset, lastOffset, leaderEpoch));
+    if (at.isCorrupt || !visit(header, where)) return false;
     at.base = lastOffset + 1;
     return true;
   });
-  return { position, base: at.base, isDamaged: at.isDamaged || (reason !== "end" && reason !== "stopped") };
+  return { position, base: at.base, isCorrupt: at.isCorrupt || (reason !== "end" && reason !== "stopped") };
 }

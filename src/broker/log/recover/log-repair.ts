@@ -5,10 +5,10 @@ import type { LogCompaction } from "../compact/log-compaction.js";
 import type { CompactionParts } from "../compact/types.js";
 import { placeIn, segmentOf } from "../read/place.js";
 import type { Segment } from "../segment.js";
-import { unlessDamaged, type DamagedRange } from "./damaged-range.js";
-import { findDamage, salvage, type FoundDamage } from "./salvage.js";
+import { nullIfCorrupt, type CorruptRange } from "./corrupt-range.js";
+import { findCorruption, salvage, type FoundCorruption } from "./salvage.js";
 
-export interface LostRange extends DamagedRange {
+export interface LostRange extends CorruptRange {
   /** Whether the records are salvageable, because only header fields outside the checksum are corrupt. */
   readonly isKept: boolean;
 }
@@ -44,7 +44,7 @@ export class LogRepair {
     state.discardCorruptEpochs(wrong.start);
     if (wrong.start >= state.writtenEnd) return null;
     const search = placeIn(state, this.#segmentAt(wrong.start), wrong.start);
-    const place = unlessDamaged(() => state.services.searches.now(search));
+    const place = nullIfCorrupt(() => state.services.searches.now(search));
     if (place === null || place.epoch > newest || place.epoch < Math.max(0, state.epochs.last))
       return offset(wrong.start);
     state.beginEpoch(place.epoch, wrong.start);
@@ -57,9 +57,9 @@ export class LogRepair {
    */
   async find(noticed: Offset | null): Promise<readonly LostRange[]> {
     const { state, alone } = this.parts;
-    const found: FoundDamage[] = [];
+    const found: FoundCorruption[] = [];
     await alone(async () => {
-      for (const segment of this.#suspects(noticed)) found.push(...(await findDamage(state, segment)));
+      for (const segment of this.#suspects(noticed)) found.push(...(await findCorruption(state, segment)));
     });
     return found
       .filter(({ next }) => next > state.start)
@@ -70,20 +70,20 @@ export class LogRepair {
   async giveUp(noticed: Offset | null): Promise<void> {
     const { parts } = this;
     const { state, writer, alone } = parts;
-    if (noticed !== null) state.markDamaged(noticed); // excludes the segment from further compaction
+    if (noticed !== null) state.markCorrupt(noticed); // excludes the segment from further compaction
     await this.compaction.idle; // compaction uses the same temporary file names
     await alone(async () => {
       const segments = this.#suspects(noticed);
       if (segments.includes(state.active)) parts.appender.roll();
       await writer.settle();
-      for (const segment of segments) await salvage(parts, segment, await findDamage(state, segment));
+      for (const segment of segments) await salvage(parts, segment, await findCorruption(state, segment));
     });
   }
 
   #suspects(noticed: Offset | null): readonly Segment[] {
     const { state } = this.parts;
     state.checkOpen();
-    const offsets = state.damaged.filter(({ next }) => next > state.start).map(({ base }) => base);
+    const offsets = state.corruptRanges.filter(({ next }) => next > state.start).map(({ base }) => base);
     return [...new Set([...offsets, ...(noticed === null ? [] : [noticed])].map((at) => this.#segmentAt(at)))]
       .filter(({ written }) => written > 0)
       .sort((a, b) => a.base - b.base);

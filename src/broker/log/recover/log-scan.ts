@@ -5,7 +5,7 @@
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import { classifyBadBatch } from "./bad-batch.js";
-import { placeholderFor, type DamagedRange } from "./damaged-range.js";
+import { placeholderFor, type CorruptRange } from "./corrupt-range.js";
 import type { LeaderEpochCache } from "../leader-epoch-cache.js";
 import type { Producers } from "../producers/producer-state.js";
 import { abortedBelow, indexedPrefix } from "./resume.js";
@@ -44,7 +44,7 @@ export interface Scanned {
   /** What to truncate after the end: the rest of the last segment that stays, and all later segments. */
   readonly cut: Cut | null;
   readonly cutBytes: number;
-  readonly damaged: readonly DamagedRange[];
+  readonly corruptRanges: readonly CorruptRange[];
   /** The first bad batch, at or above the log start, that may have been acknowledged. */
   readonly damagedAt: number | null;
 }
@@ -58,8 +58,8 @@ export interface Cut {
 }
 
 export class LogScan {
-  readonly #damaged: DamagedRange[] = [];
-  #damagedAt: number | null = null;
+  readonly #corruptRanges: CorruptRange[] = [];
+  #corruptAt: number | null = null;
   /** The last intact batch. */
   #before: NextSegment | null = null;
 
@@ -101,8 +101,8 @@ export class LogScan {
       end: segments.at(-1)?.next ?? 0,
       cut,
       cutBytes: cut === null ? 0 : cut.size - cut.segment.bytes + cut.gone.reduce((sum, one) => sum + one.bytes, 0),
-      damaged: this.#damaged,
-      damagedAt: this.#damagedAt,
+      corruptRanges: this.#corruptRanges,
+      damagedAt: this.#corruptAt,
     };
   }
 
@@ -158,7 +158,7 @@ export class LogScan {
       );
       if (verdict.is === "tail" && !verdict.doubtful) return "tail";
       const next = verdict.is === "tail" ? Infinity : Math.min(verdict.next, limit);
-      if (next > (this.options.start ?? 0)) this.#damagedAt ??= base;
+      if (next > (this.options.start ?? 0)) this.#corruptAt ??= base;
       if (verdict.is === "tail") return "doubtful";
       const timestampMs = verdict.timestampMs ?? segment.lastAppendMs;
       this.#keep(segment, { base, next }, { bytes: verdict.position - position, timestampMs });
@@ -182,9 +182,9 @@ export class LogScan {
   };
 
   /** Covers a corrupt range with a placeholder. Leader epochs that began inside it come from the epoch checkpoint. */
-  #keep(segment: Segment, place: DamagedRange, of: { readonly bytes: number; readonly timestampMs: number }): void {
+  #keep(segment: Segment, place: CorruptRange, of: { readonly bytes: number; readonly timestampMs: number }): void {
     const { epochs } = this.log;
-    this.#damaged.push(place);
+    this.#corruptRanges.push(place);
     for (const { epoch, start } of this.range.noted.entries)
       if (start >= place.base && start < place.next && epoch > epochs.last) epochs.assign(epoch, start);
     const shown = placeholderFor(place, { ...of, position: segment.bytes, epoch: epochs.last });

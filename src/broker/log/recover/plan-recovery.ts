@@ -69,7 +69,7 @@ export interface ScannedLog {
   /** Set if data after `end` must be truncated. `doubtful` means that it may have been acknowledged. */
   readonly cut: { readonly doubtful: boolean } | null;
   /** The corrupt ranges, which stay in the log but cannot be read. */
-  readonly damaged: readonly unknown[];
+  readonly corruptRanges: readonly unknown[];
   /** The first corrupt offset that may have been acknowledged. */
   readonly damagedAt: number | null;
 }
@@ -112,8 +112,8 @@ export function planRecovery(found: FoundLog, scanned: ScannedLog): RecoveryPlan
     if (markers.has(marker)) steps.push({ do: "unmark", marker });
   };
 
-  const isDamaged = scanned.damaged.length > 0;
-  if (isDamaged) mark(SUSPECT);
+  const isCorrupt = scanned.corruptRanges.length > 0;
+  if (isCorrupt) mark(SUSPECT);
   // The first sync of a new batch removes this marker. By then, the controller has made this replica a follower.
   if (lost) mark(LOST);
   if (scanned.cut?.doubtful === true) steps.push({ do: "quarantine" });
@@ -123,12 +123,12 @@ export function planRecovery(found: FoundLog, scanned: ScannedLog): RecoveryPlan
   steps.push({ do: "sync", rewrite: markers.has(UNSYNCED) || keepsUnsynced(found) });
   unmark(SYNC_FAILED);
   unmark(UNSYNCED);
-  if (!isDamaged) unmark(SUSPECT);
+  if (!isCorrupt) unmark(SUSPECT);
   return { lost, steps };
 }
 
-function isLost(found: FoundLog, { end, cut, damagedAt }: ScannedLog): boolean {
-  if (found.markers.has(LOST) || damagedAt !== null) return true;
+function isLost(found: FoundLog, { end, cut, damagedAt: corruptAt }: ScannedLog): boolean {
+  if (found.markers.has(LOST) || corruptAt !== null) return true;
   if (end < (found.syncedEnd ?? found.recoveryPoint ?? 0)) return true;
   if (cut !== null && keepsUnsynced(found)) return true;
   return !found.durable && !found.clean && !found.sameBoot; // the reboot may have lost unsynced, acknowledged records

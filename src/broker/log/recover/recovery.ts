@@ -85,7 +85,7 @@ class Recovery {
     const { from, scanned } = await this.#scan(planScan(found), { noted, compactedTo });
     this.#end = scanned.end;
 
-    const { cutBytes, damaged, damagedAt } = scanned;
+    const { cutBytes, corruptRanges, damagedAt: corruptAt } = scanned;
     const start = Math.max(this.options.start ?? 0, this.#segments[0]?.base ?? 0);
     const { lost, steps } = planRecovery(found, { ...scanned, start });
     for (const step of steps) await this.#perform(step, scanned);
@@ -95,7 +95,7 @@ class Recovery {
       start,
       end: this.#end,
       checkedFrom: from,
-      damaged,
+      corruptRanges,
       compactedTo,
       epochs: this.#epochs,
       // Forces a rewrite of the checkpoint, so that an epoch that exists only in that file cannot reappear.
@@ -107,7 +107,7 @@ class Recovery {
         clean: clean && cutBytes === 0 && !lost,
         cutBytes,
         lostBelowDurable: lost,
-        damagedAt: damagedAt === null ? null : offset(damagedAt),
+        damagedAt: corruptAt === null ? null : offset(corruptAt),
       },
     };
   }

@@ -24,12 +24,12 @@ import { READ_MAX_BYTES } from "../read/log-reads.js";
 import type { Segment } from "../segment.js";
 import { classifyBadBatch } from "./bad-batch.js";
 import { wholeBatchAt } from "./batch-scan.js";
-import type { DamagedRange } from "./damaged-range.js";
+import type { CorruptRange } from "./corrupt-range.js";
 import { scanIntact } from "./intact-scan.js";
 import { quarantine } from "./quarantine.js";
 import { findAborted } from "../read/find-aborted.js";
 
-export interface FoundDamage extends DamagedRange {
+export interface FoundCorruption extends CorruptRange {
   /** The byte range [from, to) in the segment file. */
   readonly from: number;
   readonly to: number;
@@ -38,7 +38,7 @@ export interface FoundDamage extends DamagedRange {
 }
 
 /** Scans the whole segment for corrupt ranges. */
-export async function findDamage(state: LogState, segment: Segment): Promise<readonly FoundDamage[]> {
+export async function findCorruption(state: LogState, segment: Segment): Promise<readonly FoundCorruption[]> {
   const { buffers } = state.services;
   const { file, written: size, next: end } = segment;
   const known = {
@@ -47,10 +47,10 @@ export async function findDamage(state: LogState, segment: Segment): Promise<rea
     cacheIsWhole: true,
     compactedTo: state.compactedTo,
   };
-  const found: FoundDamage[] = [];
+  const found: FoundCorruption[] = [];
   for (let at = { position: 0, base: segment.base }; at.position < size;) {
-    const { position, base, isDamaged } = await scanIntact(state, segment, at, ({ lastOffset }) => lastOffset < end);
-    if (!isDamaged) break;
+    const { position, base, isCorrupt } = await scanIntact(state, segment, at, ({ lastOffset }) => lastOffset < end);
+    if (!isCorrupt) break;
     const verdict = await classifyBadBatch(buffers, { file, position, base, size }, known);
     const { next, position: to } = verdict.is === "damage" ? verdict : { next: end, position: size };
     const whole = await withoutPlaceholders(state, segment, (raw) => wholeBatchAt(raw, position, to));
@@ -69,13 +69,17 @@ export async function findDamage(state: LogState, segment: Segment): Promise<rea
  * Replaces a segment with a repaired copy, and quarantines the corrupt bytes. Must run in the log's serial queue.
  * @param segment must be sealed and synced
  */
-export async function salvage(parts: CompactionParts, segment: Segment, damage: readonly FoundDamage[]): Promise<void> {
+export async function salvage(
+  parts: CompactionParts,
+  segment: Segment,
+  corruptRanges: readonly FoundCorruption[],
+): Promise<void> {
   const { services, state, files } = parts;
   const cleaned = new CleanedSegment(services, files, segment.base, state.indexIntervalBytes);
   try {
     await withoutPlaceholders(state, segment, async (file) => {
       let position = 0;
-      for (const range of damage) {
+      for (const range of corruptRanges) {
         await copyBatches(file, { from: position, to: range.from }, cleaned);
         await quarantine(services, files.path(segmentName(range.base, "damaged")), {
           file,
@@ -99,7 +103,11 @@ export async function salvage(parts: CompactionParts, segment: Segment, damage: 
   state.markRepaired(segment);
 }
 
-async function replacementOf({ epochs, start }: LogState, file: DiskFile, range: FoundDamage): Promise<Uint8Array[]> {
+async function replacementOf(
+  { epochs, start }: LogState,
+  file: DiskFile,
+  range: FoundCorruption,
+): Promise<Uint8Array[]> {
   const epochAt = (offset: number) => epochs.epochAt(Math.max(offset, start));
   if (range.keptAt !== null) {
     const batch = await read(file, range.from, range.to - range.from);

@@ -29,16 +29,17 @@ export function readIntact(world: World, replica: Replica, plan: ReadPlan, optio
   return attempt(
     () => readRecords(log, plan, options),
     (error) => {
-      const damage = onCorruption(world, replica, error, from);
+      const corruptionError = onCorruption(world, replica, error, from);
       const { at } = error;
-      if (at === undefined || at <= from || log.isClosed || from < log.start) return damage;
+      if (at === undefined || at <= from || log.isClosed || from < log.start) return corruptionError;
       const before = { maxBytes: plan.bytes, upTo: at as Offset, wholeFirstBatch: true, defersCold: true };
-      const orDamage = (read: Read) => (typeof read === "string" || read.parts.length > 0 ? read : damage);
+      const orCorruptionError = (read: Read) =>
+        typeof read === "string" || read.parts.length > 0 ? read : corruptionError;
       const read = attempt(
         () => readRecords(log, log.plan(from, before), options),
-        () => damage, // the next read reports the offset
+        () => corruptionError, // the next read reports the offset
       );
-      return isPromise(read) ? read.then(orDamage) : orDamage(read);
+      return isPromise(read) ? read.then(orCorruptionError) : orCorruptionError(read);
     },
   );
 }
@@ -107,7 +108,7 @@ export function mayLead(world: World, replica: Replica, epoch: number): boolean 
 }
 
 /** Returns the offset ranges that discarding a leader's corrupt records would lose. Empty if it is not the leader. */
-export async function damageOf(replica: Replica): Promise<readonly LostRange[]> {
+export async function findCorruptRanges(replica: Replica): Promise<readonly LostRange[]> {
   if (replica.role.name !== "leader" || replica.corruptFrom === null) return [];
   return replica.log.repair.find(replica.corruptFrom).catch((error: unknown) => {
     if (error instanceof LogError || error instanceof DiskFault) return []; // the log was closed meanwhile
@@ -116,7 +117,7 @@ export async function damageOf(replica: Replica): Promise<readonly LostRange[]> 
 }
 
 /** Discards the corrupt records. @returns an error message, or null on success */
-export async function giveUpDamage(
+export async function discardCorruptRecords(
   world: World,
   replica: Replica,
   ranges: readonly LostRange[],

@@ -12,7 +12,7 @@ import { firstNewOffset } from "../../../controller/metadata/given-up.js";
 import type { PartitionImage } from "../../../controller/metadata/image.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import type { GiveUpPartitionRequest } from "../../../protocol/wire/internal/give-up-partition.js";
-import { damageOf, giveUpDamage } from "../../replication/leader/corruption.js";
+import { findCorruptRanges, discardCorruptRecords } from "../../replication/leader/corruption.js";
 import { CLUSTER_DENIED } from "../access.js";
 import { DONE, resultAt, type Outcome } from "../admin.js";
 import { handler } from "../handler.js";
@@ -59,7 +59,7 @@ async function copiesOf({ replicas }: BrokerServices, { topicId, index }: Partit
   const replica = replicas.replica(topicId, index);
   if (replica === undefined) return [];
   const { log } = replica;
-  const damaged = await damageOf(replica);
+  const corruptRanges = await findCorruptRanges(replica);
   return [
     {
       lastEpoch: log.lastEpoch,
@@ -69,7 +69,7 @@ async function copiesOf({ replicas }: BrokerServices, { topicId, index }: Partit
       openTransactions: [...log.producers(0)].flatMap(({ openSince }) =>
         openSince === null ? [] : [BigInt(openSince)],
       ),
-      damaged: damaged.map(({ base, next, isKept }) => ({ base: BigInt(base), next: BigInt(next), isKept })),
+      corrupt: corruptRanges.map(({ base, next, isKept }) => ({ base: BigInt(base), next: BigInt(next), isKept })),
     },
   ];
 }
@@ -80,13 +80,13 @@ async function giveUp(services: BrokerServices, p: PartitionImage, request: Give
   if (p.leader !== null) {
     const replica = services.replicas.replica(topicId, partition);
     if (replica?.role.name !== "leader") return { error: "NOT_LEADER_OR_FOLLOWER", message: null };
-    const damaged = await damageOf(replica);
-    if (damaged.length === 0)
+    const corruptRanges = await findCorruptRanges(replica);
+    if (corruptRanges.length === 0)
       return { error: "POLICY_VIOLATION", message: "the partition leader has not detected any corruption" };
-    const count = damaged.reduce((sum, { base, next }) => sum + next - base, 0);
+    const count = corruptRanges.reduce((sum, { base, next }) => sum + next - base, 0);
     const now = services.coordination.image.topicById(topicId)?.partition(partition);
-    if (count !== Number(request.damagedOffsets) || now?.partitionEpoch !== partitionEpoch) return CHANGED;
-    const failure = await giveUpDamage(services.world, replica, damaged);
+    if (count !== Number(request.corruptOffsets) || now?.partitionEpoch !== partitionEpoch) return CHANGED;
+    const failure = await discardCorruptRecords(services.world, replica, corruptRanges);
     if (failure !== null) return { error: "KAFKA_STORAGE_ERROR", message: failure };
   }
   const keep = p.leader ?? (request.keep < 0 ? null : (request.keep as NodeId)); // the controller checks it

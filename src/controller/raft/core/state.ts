@@ -189,7 +189,7 @@ export interface Restored {
   readonly snapshot: Snapshot | null;
   readonly previousSnapshot: Snapshot | null;
   /** The log may lack acknowledged entries. */
-  readonly damaged: boolean;
+  readonly corrupt: boolean;
 }
 
 export function makeRaft(self: Member, restored: Restored, timing: Timing, draw: () => number, nowMs: number): Raft {
@@ -225,7 +225,7 @@ export function makeRaft(self: Member, restored: Restored, timing: Timing, draw:
     earlyPreVote: null,
     writing: { count: 0, synced: 0, savedAt: 0, savedMs: nowMs, marks: [], durable: log.last.index, held: [] },
     stalled: false,
-    repair: restored.damaged ? { upTo: null } : null,
+    repair: restored.corrupt ? { upTo: null } : null,
     incoming: null,
   };
 }

@@ -16,7 +16,7 @@ export interface RecoveredLog {
   readonly segments: SegmentFile[];
   readonly chain: number;
   /** A description of the corruption, or null if the log is intact. */
-  readonly damage: string | null;
+  readonly corruption: string | null;
 }
 
 interface Reading {
@@ -32,13 +32,13 @@ export async function recoverLog(
   world: World,
   directory: string,
   marked: Index,
-  note: (damage: string) => Promise<void>,
+  note: (corruption: string) => Promise<void>,
 ): Promise<RecoveredLog> {
   const names = (await world.disk.list(directory))
     .filter((entry) => entry.kind === "file" && /^\d{20}\.log$/.test(entry.name))
     .map((entry) => entry.name);
   const log: Reading = { base: ORIGIN, last: ORIGIN, chain: 0, entries: [], segments: [] };
-  let damage: string | null = null;
+  let corruption: string | null = null;
   for (const [i, name] of names.entries()) {
     const path = `${directory}/${name}`;
     const read = await world.disk.readFile(path);
@@ -52,8 +52,8 @@ export async function recoverLog(
       break;
     }
     if (head === null || !follows(log, head, Number(name.slice(0, 20)))) {
-      damage = `${path} is not contiguous with the preceding entry ${log.last.index}`;
-      await note(damage);
+      corruption = `${path} is not contiguous with the preceding entry ${log.last.index}`;
+      await note(corruption);
       await setAside(world, directory, names.slice(i));
       break;
     }
@@ -67,8 +67,8 @@ export async function recoverLog(
           "truncated an incomplete write at the end of the metadata log",
         );
       else {
-        damage = `${path} is corrupt at byte ${end}, after entry ${log.last.index}`;
-        await note(damage);
+        corruption = `${path} is corrupt at byte ${end}, after entry ${log.last.index}`;
+        await note(corruption);
         await setAside(world, directory, names.slice(i + 1));
         await writeFileAtomically(world.disk, `${path}.damaged`, bytes);
       }
@@ -80,7 +80,7 @@ export async function recoverLog(
   // This member must not vote or lead before the recovered log is durable.
   for (const segment of log.segments) await segment.file.sync();
   await world.disk.syncDirectory(directory);
-  return { base: log.base, entries: log.entries, segments: log.segments, chain: log.chain, damage };
+  return { base: log.base, entries: log.entries, segments: log.segments, chain: log.chain, corruption };
 }
 
 function follows(log: Reading, head: SegmentHead, named: Index): boolean {

@@ -53,15 +53,15 @@ export class RaftStore {
     const { logDirectory, segmentBytes, room = NO_RETRY } = place;
     await makeDirectoryDurably(disk, logDirectory);
     const hard = await readVote(world, logDirectory);
-    let damaged = await disk.exists(`${logDirectory}/repairing`);
-    const note = async (damage: string): Promise<void> => {
+    let corrupt = await disk.exists(`${logDirectory}/repairing`);
+    const note = async (corruption: string): Promise<void> => {
       logger.error(
-        { folder: logDirectory, damage },
+        { folder: logDirectory, damage: corruption },
         "metadata log is corrupt: this node does not vote until it has fetched the missing entries",
       );
-      damaged = true;
+      corrupt = true;
       if (!(await disk.exists(`${logDirectory}/repairing`)))
-        await writeFileAtomically(disk, `${logDirectory}/repairing`, Buffer.from(damage, "utf8"));
+        await writeFileAtomically(disk, `${logDirectory}/repairing`, Buffer.from(corruption, "utf8"));
     };
 
     const snapshots = new SnapshotFiles(world, logDirectory);
@@ -93,7 +93,7 @@ export class RaftStore {
     if (!fit.kept) await log.reset(fit.base);
     const entries = new Entries(fit.base, { index: snapshot?.index ?? 0, members: snapshot?.members ?? NO_MEMBERS });
     for (const entry of fit.entries) entries.append(entry);
-    const store = new RaftStore(world, logDirectory, room, snapshots, log, marker, hard, damaged);
+    const store = new RaftStore(world, logDirectory, room, snapshots, log, marker, hard, corrupt);
     return {
       store,
       restored: {
@@ -101,7 +101,7 @@ export class RaftStore {
         log: entries,
         snapshot,
         previousSnapshot: (previousSnapshot?.index ?? 0) < (snapshot?.index ?? 0) ? previousSnapshot : null,
-        damaged,
+        corrupt,
       },
     };
   }

@@ -15,7 +15,7 @@ export const GiveUpPartitionRequest = request(GIVE_UP_PARTITION, {
   partitionEpoch: defaults(-1, int32()), // from an earlier response; -1 only describes the partition
   keep: defaults(-1, int32()), // the broker whose replica becomes the leader; -1 for a new, empty replica
   firstNewOffset: defaults(0n, int64()), // the minimum offset for new records
-  damagedOffsets: defaults(0n, int64()), // the number of corrupt offsets that the earlier response listed
+  corruptOffsets: defaults(0n, int64()), // the number of corrupt offsets that the earlier response listed
 });
 export type GiveUpPartitionRequest = Infer<typeof GiveUpPartitionRequest>;
 
@@ -37,7 +37,7 @@ export const GiveUpPartitionResponse = response(GIVE_UP_PARTITION, {
     end: int64(),
     intactEnd: int64(),
     openTransactions: array(int64()), // the first offset of each open transaction
-    damaged: array(struct({ base: int64(), next: int64(), isKept: bool() })), // corrupt ranges; leaders only
+    corrupt: array(struct({ base: int64(), next: int64(), isKept: bool() })), // corrupt ranges; leaders only
   })),
 });
 export type GiveUpPartitionResponse = Infer<typeof GiveUpPartitionResponse>;

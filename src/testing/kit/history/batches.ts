@@ -41,7 +41,7 @@ export interface BatchRecord {
 export interface Batches {
   readonly batches: readonly Batch[];
   /** Describes the first corrupt batch, if any. A truncated final batch does not count as corrupt. */
-  readonly damage: string | null;
+  readonly corruption: string | null;
 }
 
 /** The FNV prime. A digest collision only causes two batches to be treated as equal. */
@@ -49,23 +49,23 @@ const MIXING_PRIME = 16_777_619;
 
 export function readBatches(parts: readonly Uint8Array[], options: { readonly withKeys: boolean }): Batches {
   const batches: Batch[] = [];
-  let damage: string | null = null;
+  let corruption: string | null = null;
   for (const bytes of parts) {
     const { spans, end } = splitBatches(bytes);
     for (const span of spans) {
       const header = readBatchHeader(bytes, span.position);
       const what = `the batch at offset ${header.baseOffset}`;
       try {
-        if (!isIntact(bytes, span.position, span.bytes)) damage ??= `${what} has an invalid checksum`;
+        if (!isIntact(bytes, span.position, span.bytes)) corruption ??= `${what} has an invalid checksum`;
         else batches.push(readBatch(bytes.subarray(span.position, span.position + span.bytes), header, options));
       } catch (error) {
-        damage ??= `${what} cannot be read: ${String(error)}`;
+        corruption ??= `${what} cannot be read: ${String(error)}`;
       }
     }
     if (end.reason === "bad-length" || end.reason === "bad-magic")
-      damage ??= `no batch at byte ${end.at} of ${bytes.length}: ${end.reason}`;
+      corruption ??= `no batch at byte ${end.at} of ${bytes.length}: ${end.reason}`;
   }
-  return { batches, damage };
+  return { batches, corruption };
 }
 
 function readBatch(bytes: Uint8Array, header: BatchHeader, { withKeys }: { readonly withKeys: boolean }): Batch {

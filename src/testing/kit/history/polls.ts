@@ -13,7 +13,7 @@ const LAST_READER = "(verify)";
 export function addPolls({ timeline }: Source, fetched: readonly Fetched[], writeOf: WriteOf, epochOf: EpochOf): void {
   const lastShown = new Map<string, string>();
   for (const one of fetched) {
-    const { call, partition, position, partitionResponse, batches, damage } = one;
+    const { call, partition, position, partitionResponse, batches, corruption } = one;
     const epoch = one.epoch >= 0 ? one.epoch : epochOf(partition, call);
     const shown = { reader: call.client, partition, epoch, invokedMs: call.sentMs, position };
     const logStart = Number(partitionResponse.logStartOffset);
@@ -25,7 +25,7 @@ export function addPolls({ timeline }: Source, fetched: readonly Fetched[], writ
     // Skip the identical empty responses that an idle consumer receives.
     const key = `${partition.number} ${call.client}`;
     const state = `${position} ${epoch} ${partitionResponse.highWatermark} ${partitionResponse.lastStableOffset} ${logStart}`;
-    if (batches.length === 0 && damage === null && lastShown.get(key) === state) continue;
+    if (batches.length === 0 && corruption === null && lastShown.get(key) === state) continue;
     lastShown.set(key, state);
 
     const { hidden, ...read } = recordsOf(
@@ -42,7 +42,7 @@ export function addPolls({ timeline }: Source, fetched: readonly Fetched[], writ
       ...read,
       highWatermark: Number(partitionResponse.highWatermark),
       logStart,
-      damage,
+      damage: corruption,
       ...committed,
     };
     timeline.add({ f: "poll", atMs: call.endedMs, poll });
@@ -84,7 +84,7 @@ function addLastPolls(
   writeOf: WriteOf,
   aborted?: ReadonlySet<Batch>,
 ): void {
-  const { start, end, lastStable, leaderEpoch: epoch, damage } = log;
+  const { start, end, lastStable, leaderEpoch: epoch, corruption } = log;
   const shown = {
     reader: LAST_READER,
     partition,
@@ -97,9 +97,13 @@ function addLastPolls(
     const batches = log.batches.filter(({ header }) => header.lastOffset >= position && header.baseOffset < until);
     const { hidden, ...read } = recordsOf(batches, position, writeOf, aborted);
     const committed = isReadCommitted ? { committed: { hidden, lastStable } } : {};
-    source.timeline.add({ f: "poll", atMs: source.endMs, poll: { ...shown, position, ...read, damage, ...committed } });
+    source.timeline.add({
+      f: "poll",
+      atMs: source.endMs,
+      poll: { ...shown, position, ...read, damage: corruption, ...committed },
+    });
   };
-  if (start < lastStable || damage !== null) add(start, lastStable, true);
+  if (start < lastStable || corruption !== null) add(start, lastStable, true);
   if (Math.max(start, lastStable) < end) add(Math.max(start, lastStable), end, false);
 }
 

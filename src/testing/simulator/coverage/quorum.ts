@@ -42,7 +42,7 @@ export function watchQuorum(run: Run, { raft, onTailCut }: Probes): void {
       asked === undefined ||
       own === null ||
       message.term >= asked.term ||
-      run.isDamaged(node.id)
+      run.isCorrupt(node.id)
     )
       return;
     const { two: lastIndex, three: lastTerm } = asked;

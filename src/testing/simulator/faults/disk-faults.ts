@@ -1,6 +1,6 @@
 /**
  * Disk faults: slow, stalled, failing, corrupt and wiped disks. Faults that destroy durable data need the permission of
- * `DamageTracker`.
+ * `CorruptionTracker`.
  */
 import type { DiskFaults } from "../../sim-host/disk-faults.js";
 import { controllerAmong } from "../controllers.js";
@@ -31,10 +31,10 @@ function failing(effect: string, change: Partial<DiskFaults>, mostMs: number): F
   return {
     effects: [effect],
     draw: drawn(100, mostMs, oneNode),
-    inject: ({ fault, activeFaults, damage, onEnd }) => {
+    inject: ({ fault, activeFaults, corruption, onEnd }) => {
       for (const id of fault.nodes) {
         onEnd(activeFaults.disk(id, { ...change }));
-        onEnd(damage.beginFailing(id));
+        onEnd(corruption.beginFailing(id));
       }
     },
   };
@@ -73,7 +73,7 @@ export const lyingDisk = passive(
  * Defines a fault that destroys data. It waits until the cluster can tolerate the loss, kills the node, corrupts its
  * disk and restarts it. Sometimes it also kills the controller, to cause an election at that moment.
  */
-function damaging(
+function corrupting(
   effect: string,
   drawWith: (seeded: SeededRandom) => FaultPlan["with"],
   inflict: (stage: FaultContext, id: number) => void,
@@ -86,9 +86,9 @@ function damaging(
       leaderFalls: seeded.chance(0.4),
     })),
     inject: (stage) => {
-      const { cluster, damage, later } = stage;
+      const { cluster, corruption, later } = stage;
       const tryNow = (id: number) => {
-        if (!damage.mayDamage(id)) return later(ASK_AGAIN_MS, () => tryNow(id));
+        if (!corruption.mayCorrupt(id)) return later(ASK_AGAIN_MS, () => tryNow(id));
         const node = cluster.node(id);
         const up = stage.activeFaults.holdDown(node);
         stage.onEnd(up);
@@ -110,17 +110,17 @@ function killLeader({ cluster }: FaultContext): void {
   if (leader !== null) cluster.node(leader.id).machine.crash();
 }
 
-export const diskWiped = damaging(
+export const diskWiped = corrupting(
   "disk-wiped",
   () => ({}),
-  ({ damage }, id) => damage.wipe(id),
+  ({ corruption }, id) => corruption.wipe(id),
 );
 
-export const bitFlip = damaging(
+export const bitFlip = corrupting(
   "bit-flipped",
   (seeded) => ({ flips: 1 + seeded.below(3) }),
   (stage, id) => {
-    const { sim, cluster, damage, seeded } = stage;
+    const { sim, cluster, corruption, seeded } = stage;
     const { disk, name } = cluster.node(id).machine;
     const pathsByKind = new Map<string, string[]>();
     for (const path of disk.durablePaths()) {
@@ -132,7 +132,7 @@ export const bitFlip = damaging(
       const path = seeded.pick(pathsByKind.get(seeded.pick([...pathsByKind.keys()].sort())) ?? []);
       const size = disk.tree.durableFile(path)?.durableSize ?? 1;
       const position = seeded.below(size);
-      if (damage.flip(id, path, position, seeded.below(8)))
+      if (corruption.flip(id, path, position, seeded.below(8)))
         sim.say(name, () => `a bit of ${path} at ${position} of ${size} was flipped`);
     }
   },

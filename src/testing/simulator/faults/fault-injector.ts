@@ -3,7 +3,7 @@ import type { Host } from "../cluster/host.js";
 import type { FaultPlan } from "../plan/plan.js";
 import type { Run } from "../run.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
-import type { DamageTracker } from "./damage-tracker.js";
+import type { CorruptionTracker } from "./corruption-tracker.js";
 import type { ActiveFaults } from "./active-faults.js";
 
 type DrawnFault = Pick<FaultPlan, "forMs" | "nodes" | "with">;
@@ -34,7 +34,7 @@ export class FaultContext {
     readonly fault: FaultPlan,
     readonly run: Run,
     readonly activeFaults: ActiveFaults,
-    readonly damage: DamageTracker,
+    readonly corruption: CorruptionTracker,
     injector: FaultInjector,
   ) {
     this.cluster = run.cluster;

@@ -4,7 +4,7 @@ import { controllerAmong } from "../controllers.js";
 import { count } from "../maps.js";
 import type { FaultPlan } from "../plan/plan.js";
 import type { Run } from "../run.js";
-import type { DamageTracker } from "./damage-tracker.js";
+import type { CorruptionTracker } from "./corruption-tracker.js";
 import { FaultContext } from "./fault-injector.js";
 import { FAULT_INJECTORS } from "./fault-injectors.js";
 import type { ActiveFaults } from "./active-faults.js";
@@ -30,7 +30,7 @@ export class FaultSchedule {
   constructor(
     readonly run: Run,
     readonly activeFaults: ActiveFaults,
-    readonly damage: DamageTracker,
+    readonly corruption: CorruptionTracker,
     readonly listener: FaultListener = () => () => undefined,
   ) {}
 
@@ -70,7 +70,7 @@ export class FaultSchedule {
     const controller =
       planned.with.controller === true && injector.of !== "ensemble" ? controllerAmong(run.cluster) : null;
     const fault = controller === null ? planned : { ...planned, nodes: [controller.id] };
-    const stage = new FaultContext(fault, run, this.activeFaults, this.damage, injector);
+    const stage = new FaultContext(fault, run, this.activeFaults, this.corruption, injector);
     this.#say(stage, `for ${fault.forMs} ms of nodes ${fault.nodes.join(", ")} ${JSON.stringify(fault.with)}`);
     const before = this.#effectsOf(stage);
     stage.onEnd(this.listener(fault.kind, stage.here));

@@ -44,10 +44,10 @@ export const logDirLost: FaultInjector = {
       const volume = node.machine.disk.volume(path);
       const replace = () => {
         if (node.machine.disk.volume(path) !== volume) return; // the whole disk has been wiped
-        if (!stage.damage.mayDamage(node.id)) return stage.later(ASK_AGAIN_MS, replace);
+        if (!stage.corruption.mayCorrupt(node.id)) return stage.later(ASK_AGAIN_MS, replace);
         if (stage.word("restart", ["none", "kill"]) === "kill" || !node.offlineLogDirs.includes(path))
           node.machine.crash();
-        stage.damage.replaceVolume(node.id, path);
+        stage.corruption.replaceVolume(node.id, path);
       };
       volume.failed = true;
       stage.later(stage.number("afterMs", 1_000), replace);

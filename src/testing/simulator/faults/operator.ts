@@ -8,7 +8,7 @@ import { lacksAwaitedDirectory } from "../../../controller/metadata/replica-cond
 import type { SimCluster } from "../cluster/cluster.js";
 import type { Incarnation, SimNode } from "../cluster/node.js";
 import { partitionsOf } from "../controllers.js";
-import type { DamageTracker } from "./damage-tracker.js";
+import type { CorruptionTracker } from "./corruption-tracker.js";
 
 /** The interval between the operator's attempts. */
 const RETRY_INTERVAL_MS = 5_000;
@@ -18,7 +18,7 @@ export class Operator {
 
   constructor(
     readonly cluster: SimCluster,
-    readonly damage: DamageTracker,
+    readonly corruption: CorruptionTracker,
   ) {}
 
   /** Called periodically. */
@@ -45,7 +45,7 @@ export class Operator {
   #acceptLoss(node: SimNode, current: Incarnation): void {
     const { sim } = this.cluster;
     const services = current.broker?.services;
-    if (services === undefined || !node.isReady || !this.damage.isDamaged(node.id)) return;
+    if (services === undefined || !node.isReady || !this.corruption.isCorrupt(node.id)) return;
     const { coordination, replicas, nodeId } = services;
     const isMissing = (p: PartitionImage) =>
       replicas.replica(p.topicId, p.index) === undefined

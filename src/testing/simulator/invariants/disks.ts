@@ -86,7 +86,7 @@ export const writesReturn: Invariant = {
       const { node, error, call, partition } = rejected;
       if (error !== "KAFKA_STORAGE_ERROR") return;
       const nodes = [node, ...(metadata.topic(rejected)?.partition(partition)?.replicas ?? [])];
-      if (nodes.some((id) => run.isDamaged(id) || room.of(id).some(({ hasRoom }) => !hasRoom))) return;
+      if (nodes.some((id) => run.isCorrupt(id) || room.of(id).some(({ hasRoom }) => !hasRoom))) return;
       const afterMs = (askedMs.get(call) ?? 0) - Math.max(room.changedMs(nodes), room.steadySinceMs());
       if (afterMs > RETURN_MS)
         violate(
@@ -123,7 +123,7 @@ export const servedElsewhere: Invariant = {
     const ableOf = (facts: PartitionFacts, { replicas }: PartitionImage) =>
       replicas.filter((id) => {
         const replica = logs.replicaOf(id, facts);
-        if (replica === null || run.isDamaged(id) || room.at(id, replica.directory)?.hasRoom !== true) return false;
+        if (replica === null || run.isCorrupt(id) || room.at(id, replica.directory)?.hasRoom !== true) return false;
         return (facts.nonDurable ? replica.end : replica.durableEnd) >= facts.committedEnd;
       });
     /** As in Kafka, a transactional batch gets NOT_ENOUGH_REPLICAS while its coordinator cannot write. */
@@ -233,7 +233,7 @@ export const pressureSpares: Invariant = {
     const wrong = ({ node, facts, directory }: LogReplica, start: number, isNew: boolean): string | null => {
       if (facts.topic === SHARE_STATE_TOPIC) return null;
       const configs = facts.topic.startsWith("__") ? {} : planned.get(facts.topic);
-      if (configs === undefined || RETENTION.some((name) => name in configs) || run.isDamaged(node)) return null;
+      if (configs === undefined || RETENTION.some((name) => name in configs) || run.isCorrupt(node)) return null;
       if (facts.compacted) return "it is compacted";
       if (!deletes(configs)) return "its topic says keep";
       if (start > facts.committedEnd && !facts.nonDurable && !facts.unclean)

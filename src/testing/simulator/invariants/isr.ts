@@ -53,7 +53,7 @@ export const isrByCompareAndSet: Invariant = {
         const process = broker === null ? undefined : processes.get(broker.incarnation);
         if (process !== undefined && process !== run.cluster.node(id).current) continue;
         const facts = logs.partition(before.topicId, topic, before.index);
-        if (facts.unclean || facts.nonDurable || run.isDamaged(id)) continue;
+        if (facts.unclean || facts.nonDurable || run.isCorrupt(id)) continue;
         const end = logs.replicaOf(id, facts)?.durableEnd ?? 0;
         if (end < facts.committedEnd)
           report(
@@ -135,7 +135,7 @@ export const laggardsLeave: Invariant = {
             const led = role === "leader" ? logs.replica(node.id, topic, partition) : null;
             if (led === null || !canAsk(led, epoch, partitionEpoch)) continue;
             for (const id of isr) {
-              if (id === node.id || run.isDamaged(id) || failedSyncs.mayLack(id)) continue;
+              if (id === node.id || run.isCorrupt(id) || failedSyncs.mayLack(id)) continue;
               // The follower may have left the ISR and rejoined since the last scan.
               const key = `${led.facts.topicId}/${partition}/${partitionEpoch}/${id}`;
               const end = logs.replicaOf(id, led.facts)?.durableEnd ?? 0;

@@ -55,10 +55,10 @@ export const oneLeaderPerEpoch: Invariant = {
     );
     logs.onFirstWritten.on(({ replica, fact }) => {
       const { facts, node } = replica;
-      if (run.isDamaged(node)) return;
+      if (run.isCorrupt(node)) return;
       const leader = metadata.leaderOf(facts.topicId, facts.partition, fact.epoch);
       // A corrupt leader's log is readable only up to the corruption, so followers appear to write later batches first.
-      if (typeof leader === "number" && run.isDamaged(leader)) return;
+      if (typeof leader === "number" && run.isCorrupt(leader)) return;
       if (leader !== node)
         return violate(
           `node ${node} appends offset ${fact.base} of ${facts.name} in epoch ${fact.epoch}, whose leader is ${leader ?? "unknown"}`,

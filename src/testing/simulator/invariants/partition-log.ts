@@ -19,7 +19,7 @@ export const ackedDurable: Invariant = {
   says: "Records below the high watermark, and records acknowledged with acks=all, are on the disk of every in-sync replica. Records acknowledged with acks=1 are written by the leader.",
   watch(run, { logs, brokers, clients, metadata, uncommitted, invalidations, failedSyncs }, violate) {
     const lacks = (facts: PartitionFacts, id: number, end: number, batch: BatchFact | null): string | null => {
-      if (run.isDamaged(id) || failedSyncs.mayLack(id) || (facts.nonDurable && (invalidations.get(id) ?? 0) > 0))
+      if (run.isCorrupt(id) || failedSyncs.mayLack(id) || (facts.nonDurable && (invalidations.get(id) ?? 0) > 0))
         return null;
       const replica = logs.replicaOf(id, facts);
       const view = facts.nonDurable ? "written" : "durable";
@@ -71,7 +71,7 @@ export const ackedDurable: Invariant = {
       marked(replica, row.isr, row.highWatermark);
     });
     logs.onMissing.on(({ replica, highWatermark }) => {
-      if (!replica.facts.unclean && !replica.facts.nonDurable && !run.isDamaged(replica.node))
+      if (!replica.facts.unclean && !replica.facts.nonDurable && !run.isCorrupt(replica.node))
         violate(
           `node ${replica.node} has high watermark ${highWatermark} for ${replica.name}, but its log ends at ${replica.end}`,
         );
@@ -86,7 +86,7 @@ export const ackedDurable: Invariant = {
       // A deposed leader may have truncated the batch since.
       if (
         base >= replica.keptEnd &&
-        !run.isDamaged(node) &&
+        !run.isCorrupt(node) &&
         brokers.leads(run.cluster.node(node), named.name, partition)
       )
         violate(`node ${node} acknowledges offset ${base} of ${replica.name}, but its log ends at ${replica.keptEnd}`);
@@ -109,13 +109,13 @@ export const lineage: Invariant = {
   says: "Batches with the same offset and leader epoch are identical on every disk. A log has no gaps except after compaction, and its epochs never decrease.",
   watch(run, { logs }, violate) {
     logs.onConflict.on(({ replica, known, text }) => {
-      if (!run.isDamaged(replica.node))
+      if (!run.isCorrupt(replica.node))
         violate(
           `offset ${known.base} of epoch ${known.epoch} of ${replica.name} is different on node ${replica.node}: ${text}`,
         );
     });
     logs.onAdded.on(({ replica, fact, before }) => {
-      if (before === null || run.isDamaged(replica.node)) return;
+      if (before === null || run.isCorrupt(replica.node)) return;
       if (fact.base !== before.last + 1 && (!replica.facts.compacted || fact.base <= before.last))
         violate(`node ${replica.node} writes offset ${fact.base} of ${replica.name} after ${before.last}`);
       if (fact.epoch < before.epoch)
@@ -152,7 +152,7 @@ export const noTruncationBelowHw: Invariant = {
     };
     logs.onCut.on(({ replica, facts: gone }) => {
       const { facts, node } = replica;
-      if (facts.unclean || facts.nonDurable || run.isDamaged(node) || failedSyncs.mayLack(node)) return;
+      if (facts.unclean || facts.nonDurable || run.isCorrupt(node) || failedSyncs.mayLack(node)) return;
       const lost = gone.find(
         (fact) =>
           fact.base >= facts.start &&
@@ -180,7 +180,7 @@ export const committedKept: Invariant = {
   source: "Kafka's replication: any in-sync replica can lead without loss",
   says: "Every new leader and every in-sync replica has all committed batches.",
   watch(run, { logs, brokers, metadata, uncommitted, failedSyncs }, violate) {
-    const isExcused = (node: number) => run.isDamaged(node) || failedSyncs.mayLack(node);
+    const isExcused = (node: number) => run.isCorrupt(node) || failedSyncs.mayLack(node);
     const check = (replica: LogReplica, who: string, newest: number, view: "written" | "durable") => {
       const { facts } = replica;
       if (facts.unclean || facts.nonDurable || isExcused(replica.node)) return;
@@ -238,7 +238,7 @@ export const deletedStaysDeleted: Invariant = {
       const start = facts === undefined ? undefined : deleted.get(facts);
       if (facts === undefined || start === undefined || facts.unclean) return;
       const returned = change.isr.find(
-        (id) => !before.isr.includes(id) && !run.isDamaged(id) && keptBy(id, facts) < start,
+        (id) => !before.isr.includes(id) && !run.isCorrupt(id) && keptBy(id, facts) < start,
       );
       if (returned !== undefined)
         violate(
@@ -254,7 +254,7 @@ export const deletedStaysDeleted: Invariant = {
       if (facts.unclean) return;
       deleted.set(facts, Math.max(start, deleted.get(facts) ?? 0));
       for (const id of [...state.isr, ...state.elr]) {
-        if (run.isDamaged(id)) continue;
+        if (run.isCorrupt(id)) continue;
         const kept = keptBy(id, facts);
         if (kept < start)
           return violate(
@@ -283,7 +283,7 @@ export const followerBehindHw: Invariant = {
       const { node, partition, highWatermark } = shown;
       const topic = metadata.topic(shown);
       const facts = topic === null ? undefined : logs.replica(node, topic.name, partition)?.facts;
-      if (facts === undefined || facts.topicId !== topic?.id || facts.unclean || run.isDamaged(node)) return;
+      if (facts === undefined || facts.topicId !== topic?.id || facts.unclean || run.isCorrupt(node)) return;
       if (highWatermark > Math.max(facts.committedEnd, facts.unreadEnd) && run.cluster.node(node).isUp)
         violate(
           `node ${node} returns high watermark ${highWatermark} for ${facts.name}, but only offsets below ${facts.committedEnd} are committed`,
@@ -304,7 +304,7 @@ export const visibleBelowHw: Invariant = {
       if (replica === null || replica.facts.topicId !== topic?.id || replica.facts.unclean) return;
       const { facts } = replica;
       const what = `node ${served.node} returns offsets ${served.base} to ${served.last} of ${facts.name}, epoch ${served.epoch}`;
-      if (run.isDamaged(served.node)) return; // the node's log is readable only up to the corruption
+      if (run.isCorrupt(served.node)) return; // the node's log is readable only up to the corruption
       const { current, isUp } = run.cluster.node(served.node);
       // The high watermark of a broker that was killed during this event can no longer be read.
       if (served.last >= facts.committedEnd && current !== null && !isUp) return;

@@ -124,7 +124,7 @@ export const producerState: Invariant = {
     let scans = 0;
     const look = () => {
       for (const node of run.cluster.nodes) {
-        if (run.isDamaged(node.id)) continue;
+        if (run.isCorrupt(node.id)) continue;
         for (const replica of logs.replicasOf(node.id)) {
           const directory = node.machine.disk.tree.find(replica.directory);
           if (directory?.kind !== "directory") continue;

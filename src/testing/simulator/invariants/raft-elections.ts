@@ -145,7 +145,7 @@ export const leaderCompleteness: Invariant = {
       for (let i = announcedIn.length; i <= index; i++) announcedIn[i] = term === 0 ? raft.newestTerm : term;
     });
     raft.onLeads.on(({ node, key, message }) => {
-      if (run.isDamaged(node.id)) return;
+      if (run.isCorrupt(node.id)) return;
       let last = raft.committedEnd;
       while (last > 0 && (announcedIn[last] ?? Infinity) >= message.term) last--;
       const fact = raft.committed[last];

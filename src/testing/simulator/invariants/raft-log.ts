@@ -14,7 +14,7 @@ export const logMatching: Invariant = {
   only: "raft",
   watch(run, { raft }, violate) {
     raft.onConflict.on(({ node, known, text }) => {
-      if (run.isDamaged(node.id)) return;
+      if (run.isCorrupt(node.id)) return;
       violate(`entry ${known.index} of term ${known.term} is different on node ${node.id}: ${text}`);
     });
   },
@@ -44,7 +44,7 @@ export const stateMachineSafety: Invariant = {
     /** Snapshots of entries that are not announced as committed yet. */
     let early: { readonly node: RaftNode; readonly point: SnapshotPoint }[] = [];
     const judge = ({ node, point }: (typeof early)[number]) => {
-      if (run.isDamaged(node.id)) return;
+      if (run.isCorrupt(node.id)) return;
       if (point.index > raft.committedEnd) return void early.push({ node, point });
       let position = point.index;
       while (position > 0 && raft.committed[position]?.kind !== 1) position--;
@@ -124,7 +124,7 @@ export const commitRule: Invariant = {
       const match = message.four;
       const reported = getOrInsert(agreed, message.term, () => new Map());
       reported.set(key, Math.max(reported.get(key) ?? 0, match));
-      if (match === 0 || run.isDamaged(node.id) || match <= node.durableEnd) return;
+      if (match === 0 || run.isCorrupt(node.id) || match <= node.durableEnd) return;
       violate(`${key} reports its durable log up to ${match}, but it ends at ${node.durableEnd}`);
     });
   },
@@ -143,7 +143,7 @@ export const committedDurable: Invariant = {
       const known = [...written.map((entry) => entry?.members), ...raft.countedBy(fact, raft.newestTerm)];
       const keeps = (key: string, id: number) => {
         const node = raft.nodes.get(id);
-        if (node === undefined || run.isDamaged(id)) return node !== undefined;
+        if (node === undefined || run.isCorrupt(id)) return node !== undefined;
         // Without earlier entries the log is useless.
         const fromTheStart = (node.firstDurable ?? 1) <= node.snapshotIndex + 1;
         return node.key === key && node.keeps(fact) && fromTheStart;
@@ -175,7 +175,7 @@ export const noTruncationBelowCommit: Invariant = {
   only: "raft",
   watch(run, { raft, failedSyncs }, violate) {
     raft.onCut.on(({ node, facts }) => {
-      if (run.isDamaged(node.id)) return;
+      if (run.isCorrupt(node.id)) return;
       const lost = facts.find((fact) => raft.committed[fact.index] === fact && node.snapshotIndex < fact.index);
       if (lost !== undefined)
         return violate(`node ${node.id} removes committed entry ${lost.index} of term ${lost.term} from its log`);
@@ -200,7 +200,7 @@ export const snapshots: Invariant = {
   watch(run, { raft }, violate) {
     const newest = new Map<string, number>();
     raft.onSnapshot.on(({ node, point }) => {
-      if (run.isDamaged(node.id) || node.key === null) return;
+      if (run.isCorrupt(node.id) || node.key === null) return;
       const { size, durableSize, dirtyPages } = point.content;
       if (size !== durableSize || dirtyPages > 0)
         return violate(
@@ -228,7 +228,7 @@ export const snapshots: Invariant = {
     return {
       scan() {
         for (const node of raft.nodes.values()) {
-          if (run.isDamaged(node.id)) continue;
+          if (run.isCorrupt(node.id)) continue;
           const first = node.firstDurable;
           if (first !== null && first > node.snapshotIndex + 1)
             violate(

@@ -12,8 +12,8 @@ export const badBytes: Rule = {
   watch({ observed }, violate) {
     return (entry) => {
       if (entry.f !== "poll") return;
-      const { partition, reader, damage } = entry.poll;
-      if (damage !== null) return violate(`${partition.text}: ${reader}: ${damage}`);
+      const { partition, reader, damage: corruption } = entry.poll;
+      if (corruption !== null) return violate(`${partition.text}: ${reader}: ${corruption}`);
       for (const { offset, value, write } of observed.polled) {
         if (value === MARKER) continue;
         if (write === null)

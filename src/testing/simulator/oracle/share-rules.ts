@@ -11,8 +11,8 @@ export const shareRecords: Rule = {
   says: "Share group members receive exactly the records stored at the offsets that they acquire. With read_committed, members never receive records from open or aborted transactions.",
   watch({ allowances, observed, shares }, violate) {
     function delivered(delivery: Delivery): void {
-      const { group, partition, member, records, damage } = delivery;
-      if (damage !== null) return violate(`${shareText(delivery)}: ${member}: ${damage}`);
+      const { group, partition, member, records, damage: corruption } = delivery;
+      if (corruption !== null) return violate(`${shareText(delivery)}: ${member}: ${corruption}`);
       for (const { offset, value } of records) {
         if (value === null || value === MARKER) continue;
         const write = observed.write(value);

@@ -52,7 +52,7 @@ export class InjectedFaults {
 
   explainsLoss(node: number, topic: string, { topicId, index }: Pick<PartitionImage, "topicId" | "index">): boolean {
     const facts = this.logs.partitions.get(`${topicId}/${index}`);
-    if (this.run.isDamaged(node) || this.#had(node, DESTRUCTIVE)) return this.#grant("lost-records", node, true);
+    if (this.run.isCorrupt(node) || this.#had(node, DESTRUCTIVE)) return this.#grant("lost-records", node, true);
     // The topic was created while the node was down or starting, or just before a crash.
     if (facts === undefined || facts.committedEnd === 0 || this.#holders.get(facts)?.has(node) !== true)
       return this.#grant(
@@ -70,7 +70,7 @@ export class InjectedFaults {
   }
 
   explainsOfflineDirectory(node: number): boolean {
-    return this.#grant("offline-directory", node, this.run.isDamaged(node) || this.#had(node, IO_ERRORS));
+    return this.#grant("offline-directory", node, this.run.isCorrupt(node) || this.#had(node, IO_ERRORS));
   }
 
   explainsHangingDisk(node: number): boolean {

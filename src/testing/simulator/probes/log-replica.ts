@@ -251,7 +251,7 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
     const epoch = stated >>> 0 < EPOCHS_MAX ? stated : (this.facts.at(base).at(-1)?.epoch ?? stated);
     const known = this.facts.of(base, epoch);
     if (known !== null && known.crc === crc && known.bytes === size) return { record: known, at, end };
-    // A batch with a corrupt offset is recognized by its position and checksum. `DamageTracker` already tracks the
+    // A batch with a corrupt offset is recognized by its position and checksum. `CorruptionTracker` already tracks the
     // corruption.
     const meant = before === null || base === before.last + 1 ? null : this.facts.of(before.last + 1, epoch);
     if (meant !== null && meant.crc === crc && meant.bytes === size) return { record: meant, at, end };

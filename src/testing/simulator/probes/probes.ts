@@ -133,12 +133,12 @@ export class ProbeObserver implements Observer {
           (lastEligible.get(key) ?? before.replicas).every(hasLost));
       // A reassignment may remove the only intact replicas, if the other replicas were corrupted after their last
       // fetch. The controller cannot know that.
-      const isLeft = (id: number) => run.isDamaged(id);
-      const leftToDamage =
+      const isLeft = (id: number) => run.isCorrupt(id);
+      const leavesOnlyCorrupt =
         members.replicas.length < before.replicas.length &&
         [...change.isr, ...change.elr].every(isLeft) &&
         ![...before.isr, ...before.elr].every(isLeft);
-      if (!isExplained && !leftToDamage) return;
+      if (!isExplained && !leavesOnlyCorrupt) return;
       logs.partition(before.topicId, topic, before.index).unclean = true;
       run.excuse?.("unclean-election", key);
       run.uncleanlyLed.add(`${topic}-${before.index}`);

@@ -32,16 +32,16 @@ export function readAll(
   let last = -1;
   let early = -1;
   let batchEpoch = -1;
-  let damage: string | null = null;
+  let corruption: string | null = null;
   const aborting = new Set<bigint>();
   const begins = [...aborted].sort((a, b) => Number(a.firstOffset - b.firstOffset));
   const { spans, end } = splitBatches(bytes);
   if (end.reason === "bad-length" || end.reason === "bad-magic")
-    damage = `no batch at byte ${end.at} of ${bytes.length}: ${end.reason}`;
+    corruption = `no batch at byte ${end.at} of ${bytes.length}: ${end.reason}`;
   for (const span of spans) {
     const header = readBatchHeader(bytes, span.position);
     if (!isIntact(bytes, span.position, span.bytes)) {
-      damage ??= `the checksum of the batch at offset ${header.baseOffset} does not hold`;
+      corruption ??= `the checksum of the batch at offset ${header.baseOffset} does not hold`;
       continue;
     }
     while (Number(begins[0]?.firstOffset ?? Infinity) <= header.lastOffset)
@@ -58,15 +58,15 @@ export function readAll(
         if (isHidden) hidden.push(record.offset);
       }
     } catch (error) {
-      damage ??= `the records of the batch at offset ${header.baseOffset} cannot be read: ${String(error)}`;
+      corruption ??= `the records of the batch at offset ${header.baseOffset} cannot be read: ${String(error)}`;
     }
     last = header.lastOffset;
     if (last < from) early = last;
     batchEpoch = Math.max(batchEpoch, header.leaderEpoch);
   }
-  if (damage === null && values.includes(FOREIGN))
-    damage = `the record at offset ${offsets[values.indexOf(FOREIGN)] ?? 0} is incomplete, or not from the simulator's clients`;
-  return { offsets, values, times, epochs, hidden, last, early, batchEpoch, damage };
+  if (corruption === null && values.includes(FOREIGN))
+    corruption = `the record at offset ${offsets[values.indexOf(FOREIGN)] ?? 0} is incomplete, or not from the simulator's clients`;
+  return { offsets, values, times, epochs, hidden, last, early, batchEpoch, damage: corruption };
 }
 
 /** A tombstone carries its payload in a header. */

@@ -206,7 +206,7 @@ export function acquiredIn({
   Delivery,
   "records" | "damage"
 > {
-  const { offsets, values, damage } = readAll(bytes, 0);
+  const { offsets, values, damage: corruption } = readAll(bytes, 0);
   const sent = new Map(offsets.map((offset, i) => [offset, values[i]]));
   const records: AcquiredRecord[] = [];
   for (const { firstOffset, lastOffset, deliveryCount: count } of acquiredRecords) {
@@ -216,7 +216,7 @@ export function acquiredIn({
       records.push({ offset, value: sent.get(offset) ?? null, count });
     }
   }
-  return { records, damage };
+  return { records, damage: corruption };
 }
 
 /** One batch for each run of consecutive offsets, with a single type if they all have the same. */

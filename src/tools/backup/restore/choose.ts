@@ -25,9 +25,9 @@ export interface Wanted extends WantedParts {
 export async function chooseFrom(store: Store, wanted: Wanted): Promise<{ id: string; notes: readonly string[] }> {
   if (wanted.backup !== undefined) return { id: wanted.backup, notes: [] };
   const catalog = await requireCatalog(store);
-  const { damaged, archived } = catalog;
+  const { damaged: corrupt, archived } = catalog;
   const choice = `choose a backup from ${commandFor(store, "list")} with --backup`;
-  if (damaged.length > 0) throw new UserError(`the manifest of ${someNames(damaged)} is corrupt: ${choice}`);
+  if (corrupt.length > 0) throw new UserError(`the manifest of ${someNames(corrupt)} is corrupt: ${choice}`);
   const { cluster } = wanted;
   const headers =
     cluster === undefined || catalog.headers.length === 0 ? catalog.headers : ofCluster(catalog.headers, cluster);

@@ -4,7 +4,7 @@ import { UserError } from "../../../client/cluster/errors.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { readCatalog, readManifest } from "../catalog.js";
-import { Damaged, type Manifest } from "../manifest.js";
+import { CorruptBackupError, type Manifest } from "../manifest.js";
 import type { Store } from "../store/store.js";
 import type { TopicPlan } from "./types.js";
 import { isThinned } from "./shortfall.js";
@@ -28,7 +28,7 @@ export async function compareWithEarlier(
   for (const [id, some] of groupBy(topics, ({ stored }) => lastWith.get(stored.name))) {
     if (id === undefined) continue;
     const earlier = await readManifest(store, id).catch((error: unknown) => {
-      if (!(error instanceof Damaged)) throw error;
+      if (!(error instanceof CorruptBackupError)) throw error;
       notes.push(`${error.message}, so it is unknown whether records were deleted after that backup`);
     });
     if (earlier === undefined) continue;

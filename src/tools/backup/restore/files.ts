@@ -5,7 +5,7 @@ import { eachAtOnce, Pace } from "../at-once.js";
 import { unreadableFiles } from "../catalog.js";
 import { chunkKey, type StoredLog } from "../manifest.js";
 import { getWhole, type Store, StoreError } from "../store/store.js";
-import { damageIn } from "../verify.js";
+import { findCorruption } from "../verify.js";
 import { chunksToRead } from "./committed.js";
 import type { TopicPlan } from "./types.js";
 
@@ -39,5 +39,5 @@ export async function checkFiles(store: Store, topics: readonly TopicPlan[]): Pr
  * @throws UserError
  */
 export async function verifyFiles(store: Store, topics: readonly TopicPlan[], { clock, line }: Pace): Promise<void> {
-  throwIfFaults([...(await damageIn(store, logsOf(topics), new Pace(clock, line))).faults.values()]);
+  throwIfFaults([...(await findCorruption(store, logsOf(topics), new Pace(clock, line))).faults.values()]);
 }

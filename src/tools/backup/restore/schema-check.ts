@@ -8,7 +8,7 @@ import { SCHEMAS_TOPIC } from "../../../protocol/schemas/topic.js";
 import { SchemaSurvey } from "../../copy/schema-survey.js";
 import { surveyOf } from "../../copy/schemas.js";
 import { encodeAgain } from "../../schemas/other-ids.js";
-import { Damaged, type Manifest } from "../manifest.js";
+import { CorruptBackupError, type Manifest } from "../manifest.js";
 import type { Store } from "../store/store.js";
 import { restoreAgain } from "./advice.js";
 import { committedBatches, type Cut } from "./committed.js";
@@ -60,7 +60,7 @@ async function surveyOfBackup(store: Store, cuts: readonly Cut[], warn: Context[
         for (const { bytes } of batches) for (const { key, value } of eachRecord(bytes)) survey.add(key, value);
   } catch (error) {
     // A corrupt file must not prevent the restore of other topics.
-    if (!(error instanceof Damaged)) throw error;
+    if (!(error instanceof CorruptBackupError)) throw error;
     warn(`not all schemas of the backup are checked: ${error.message}`);
   }
   return survey;

@@ -9,7 +9,7 @@ import { timeText } from "../../../platform/format/times.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { loadChunk } from "../chunk.js";
-import { Damaged, isCompacted } from "../manifest.js";
+import { CorruptBackupError, isCompacted } from "../manifest.js";
 import { type Store, StoreError } from "../store/store.js";
 import { beside, restoreAgain } from "./advice.js";
 import type { LeftOut, Placed, TopicPlan } from "./types.js";
@@ -26,7 +26,7 @@ export async function leftOutBy(store: Store, { log, untilMs, end }: Cut): Promi
     const before = records;
     const batches = await loadChunk(store, log, chunk).catch((error: unknown) => {
       // The restore itself does not need this file.
-      if (error instanceof Damaged || (error instanceof StoreError && error.code === "archived")) return [];
+      if (error instanceof CorruptBackupError || (error instanceof StoreError && error.code === "archived")) return [];
       throw error;
     });
     for (const { header, bytes } of batches) {

@@ -98,7 +98,7 @@ export class Merge implements Step {
         this.leftBytes -= response.bytes.length;
         scan.onResponse(response);
         await this.schemas?.arrived();
-      } else if (scan.onDamage()) await this.#skipDamage(scan);
+      } else if (scan.onCorruption()) await this.#skipCorruption(scan);
       await reader.leaders.first.reach.clock.yield();
     }
     for (const one of next) this.#queue(one);
@@ -108,20 +108,20 @@ export class Merge implements Step {
    * Brokers do not report where a corrupt range ends, so this finds the next readable offset by exponential and then
    * binary search.
    */
-  async #skipDamage(scan: PartitionScan): Promise<void> {
+  async #skipCorruption(scan: PartitionScan): Promise<void> {
     const { at } = scan.place;
     const isOlder = this.direction === "older";
-    const isDamaged = async (distance: number) => {
+    const isCorrupt = async (distance: number) => {
       const wanted = this.#wanted(scan, isOlder ? at - 1 - distance : at + distance);
       return (await this.reader.fetch([wanted], 1)).get(scan.partition) === "damaged";
     };
-    let [damaged, served] = [0, Math.abs(scan.stop - at)];
-    while (served - damaged > 1) {
-      const distance = Math.min(2 * damaged + 1, Math.floor((damaged + served) / 2));
-      if (await isDamaged(distance)) damaged = distance;
+    let [corrupt, served] = [0, Math.abs(scan.stop - at)];
+    while (served - corrupt > 1) {
+      const distance = Math.min(2 * corrupt + 1, Math.floor((corrupt + served) / 2));
+      if (await isCorrupt(distance)) corrupt = distance;
       else served = distance;
     }
-    scan.skipDamage(isOlder ? at - served : at + served);
+    scan.skipCorruption(isOlder ? at - served : at + served);
   }
 
   #wanted({ partition, place, stop }: PartitionScan, fetchOffset: number): Wanted {

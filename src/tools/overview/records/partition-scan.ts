@@ -125,14 +125,14 @@ export class PartitionScan {
    * Handles a corruption error at `fetchOffset` by halving the window.
    * @returns whether the corrupt offset is the next one to scan. If not, the intervening offsets are fetched first.
    */
-  onDamage(): boolean {
+  onCorruption(): boolean {
     const window = this.#read.at - this.fetchOffset;
     this.#window = Math.max(1, Math.floor(window / 2));
     return window <= 1;
   }
 
   /** Skips corrupt offsets, and resumes at `at`. */
-  skipDamage(at: number): void {
+  skipCorruption(at: number): void {
     this.#leaveOut(at, "corrupt on disk");
   }
 

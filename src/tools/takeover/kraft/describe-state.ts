@@ -9,7 +9,7 @@ import { KeptBuilder } from "../kept.js";
 import type { Findings, KafkaCluster, KafkaPartition, KafkaTopic, Kept, Rejection } from "../types.js";
 import { WARNING } from "../warnings.js";
 import { type KraftPartition, type KraftState, type KraftTopic, TOPIC_RESOURCE } from "./kraft-state.js";
-import { damaged, USE_COPY } from "./unreadable.js";
+import { corruptMetadata, USE_COPY } from "./unreadable.js";
 
 /** Each release with its first level of `metadata.version`. */
 const RELEASES = [
@@ -87,7 +87,7 @@ function migrationRejections({ migrationState }: KraftState): readonly Rejection
 function topicOf(id: Uuid, { name, partitions }: KraftTopic): KafkaTopic {
   const all = Array.from({ length: Math.max(1, partitions.size) }, (_, index) => {
     const partition = partitions.get(index);
-    if (partition === undefined) throw damaged(`the topic ${name} lacks partition ${index}`);
+    if (partition === undefined) throw corruptMetadata(`the topic ${name} lacks partition ${index}`);
     return partitionOf(partition);
   });
   return { name, id, partitions: all };

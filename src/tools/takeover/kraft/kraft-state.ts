@@ -2,7 +2,7 @@
 import { unreachable } from "../../../platform/base/assert.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Change, Fields, KraftRecord } from "./metadata-record.js";
-import { damaged } from "./unreadable.js";
+import { corruptMetadata } from "./unreadable.js";
 
 export const TOPIC_RESOURCE = 2;
 const LEADER_UNCHANGED = -2;
@@ -51,10 +51,10 @@ export class KraftState {
     if (record.kind === "skipped") return;
     const pending = this.#pending;
     if (record.kind === "begin") {
-      if (pending !== null) throw damaged("a transaction begins inside another");
+      if (pending !== null) throw corruptMetadata("a transaction begins inside another");
       this.#pending = [];
     } else if (record.kind === "end" || record.kind === "abort") {
-      if (pending === null) throw damaged("a transaction has an end record but no begin record");
+      if (pending === null) throw corruptMetadata("a transaction has an end record but no begin record");
       this.#pending = null;
       if (record.kind === "end") for (const change of pending) this.#apply(change);
     } else if (pending === null) this.#apply(record);
@@ -111,14 +111,15 @@ export class KraftState {
 
   #topic(id: Uuid): KraftTopic {
     const topic = this.topics.get(id);
-    if (topic === undefined) throw damaged(`a record refers to the unknown topic id ${id}`);
+    if (topic === undefined) throw corruptMetadata(`a record refers to the unknown topic id ${id}`);
     return topic;
   }
 
   /** Ignores duplicates, because a restarted ZooKeeper migration writes its topics twice. */
   #addTopic({ name, topicId }: Fields<"topic">): void {
     if (this.#topicIds.get(name) === topicId) return;
-    if (this.#topicIds.has(name) || this.topics.has(topicId)) throw damaged(`the topic ${name} is created twice`);
+    if (this.#topicIds.has(name) || this.topics.has(topicId))
+      throw corruptMetadata(`the topic ${name} is created twice`);
     this.#topicIds.set(name, topicId);
     this.topics.set(topicId, { name, partitions: new Map() });
   }
@@ -139,7 +140,8 @@ export class KraftState {
   #changePartition(change: Fields<"partition-change">): void {
     const { name, partitions } = this.#topic(change.topicId);
     const before = partitions.get(change.partitionId);
-    if (before === undefined) throw damaged(`a record changes ${name}-${change.partitionId}, which does not exist`);
+    if (before === undefined)
+      throw corruptMetadata(`a record changes ${name}-${change.partitionId}, which does not exist`);
     const hasLeader = change.leader !== LEADER_UNCHANGED;
     partitions.set(change.partitionId, {
       replicas: change.replicas ?? before.replicas,

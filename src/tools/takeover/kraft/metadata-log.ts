@@ -15,7 +15,7 @@ import { readRecords } from "../../../protocol/records/record.js";
 import type { KraftState } from "./kraft-state.js";
 import { decodeControl, decodeRecord, type KraftVoters } from "./metadata-record.js";
 import type { LogEnd, Snapshot } from "./snapshot.js";
-import { damaged, gap } from "./unreadable.js";
+import { corruptMetadata, gap } from "./unreadable.js";
 import { visitBatches } from "./whole-batches.js";
 
 export interface Replayed extends Snapshot, LogEnd {
@@ -37,7 +37,7 @@ export async function replayLog(
   for (const base of bases) {
     const name = `${String(base).padStart(20, "0")}.log`;
     if (base > replay.next) throw gap(Math.max(replay.next, snapshot.end), base);
-    if (base < replay.next) throw damaged(`${name} overlaps the segment before it`);
+    if (base < replay.next) throw corruptMetadata(`${name} overlaps the segment before it`);
     const tornBytes = await replaySegment(disk, directory, name, replay);
     // A truncated earlier segment is detected as a gap before the next segment.
     if (tornBytes > 0 && base === bases.at(-1))
@@ -72,7 +72,7 @@ async function replaySegment(disk: Disk, directory: string, name: string, replay
       );
       if (found === null) return to - position;
       if (found.header.baseOffset > replay.snapshot.end)
-        throw damaged(`${name} has an invalid batch at position ${position}, followed by valid batches`);
+        throw corruptMetadata(`${name} has an invalid batch at position ${position}, followed by valid batches`);
       replay.skipTo(found.header.baseOffset); // the snapshot covers the corrupt range
       from = found.position;
     }
@@ -107,17 +107,18 @@ class Replay {
 
   onBatch(header: BatchHeader, batch: Uint8Array): void {
     const { baseOffset, lastOffset, leaderEpoch } = header;
-    if (baseOffset !== this.next) throw damaged(`found offset ${baseOffset} where ${this.next} was expected`);
+    if (baseOffset !== this.next) throw corruptMetadata(`found offset ${baseOffset} where ${this.next} was expected`);
     const controls = header.control ? readRecords(batch).map(decodeControl) : [];
     const before = this.#epoch ?? leaderEpoch;
     if (leaderEpoch < before || (leaderEpoch > before && controls[0]?.kind !== "leader-change"))
-      throw damaged(`the epoch changes unexpectedly from ${before} to ${leaderEpoch} at offset ${baseOffset}`);
+      throw corruptMetadata(`the epoch changes unexpectedly from ${before} to ${leaderEpoch} at offset ${baseOffset}`);
     this.#epoch = leaderEpoch;
     this.next = lastOffset + 1;
     if (lastOffset < this.snapshot.end) return;
 
     if (leaderEpoch < this.snapshot.epoch) this.#isSuperseded = true;
-    else if (this.#isSuperseded) throw damaged(`its snapshot does not match the epochs before offset ${baseOffset}`);
+    else if (this.#isSuperseded)
+      throw corruptMetadata(`its snapshot does not match the epochs before offset ${baseOffset}`);
     if (this.#isSuperseded) return;
     for (const control of controls) if (control.kind === "kraft-voters") this.voters = control.voters;
     // Before Kafka 4.0 a snapshot may end inside a batch.

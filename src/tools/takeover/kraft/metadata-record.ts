@@ -5,7 +5,7 @@ import { CONTROL_TYPES } from "../../../protocol/records/control.js";
 import type { RecordView } from "../../../protocol/records/record.js";
 import * as kraft from "../../../protocol/wire/internal/kraft-metadata.js";
 import { type Infer, Reader } from "../../../protocol/wire/schema.js";
-import { damaged, unknownRecord, Unreadable, USE_COPY } from "./unreadable.js";
+import { corruptMetadata, unknownRecord, Unreadable, USE_COPY } from "./unreadable.js";
 
 const FRAME = 1;
 
@@ -55,7 +55,7 @@ export type KraftRecord = Change | { [K in Plain]: { readonly kind: K } }[Plain]
 
 /** Byte fields are views of `value`. @throws Unreadable, ProtocolError */
 export function decodeRecord(value: Uint8Array | null): KraftRecord {
-  if (value === null) throw damaged("a record has no value");
+  if (value === null) throw corruptMetadata("a record has no value");
   const reader = new Reader(value);
   const frame = reader.uvarint();
   if (frame === 0)
@@ -71,7 +71,7 @@ export function decodeRecord(value: Uint8Array | null): KraftRecord {
   if (kind === undefined || !READ[kind][1].speaks(version))
     throw unknownRecord(`a record of type ${type} in version ${version}`);
   const fields = READ[kind][1].read(reader, version);
-  if (reader.remaining > 0) throw damaged(`a record of type ${type} is longer than its fields`);
+  if (reader.remaining > 0) throw corruptMetadata(`a record of type ${type} is longer than its fields`);
   return { kind, ...fields } as Change; // the fields are those of this kind
 }
 
@@ -83,7 +83,7 @@ export type KraftControl =
 
 /** @throws Unreadable, ProtocolError */
 export function decodeControl({ key, value }: Pick<RecordView, "key" | "value">): KraftControl {
-  if (key === null || value === null) throw damaged("a control record is incomplete");
+  if (key === null || value === null) throw corruptMetadata("a control record is incomplete");
   const reader = new Reader(key);
   reader.int16(); // the key's version
   const type = reader.int16();

@@ -20,7 +20,7 @@ import { KraftState } from "./kraft-state.js";
 import { type Replayed, replayLog } from "./metadata-log.js";
 import type { KraftVoters } from "./metadata-record.js";
 import { type LogEnd, readSnapshot, type Snapshot, snapshotsAmong } from "./snapshot.js";
-import { damaged, Unreadable } from "./unreadable.js";
+import { corruptMetadata, Unreadable } from "./unreadable.js";
 
 const BOOTSTRAP = "bootstrap.checkpoint";
 /** A running Kafka may delete a file between the listing and the reading. */
@@ -63,7 +63,7 @@ export async function readKraft(
 function rejectionOf(error: unknown): Rejection {
   if (error instanceof Unreadable) return error;
   if (error instanceof ProtocolError || error instanceof RecordFault || error instanceof CodecError)
-    return damaged(`a record cannot be decoded (${error.message})`);
+    return corruptMetadata(`a record cannot be decoded (${error.message})`);
   if (!(error instanceof DiskFault)) throw error;
   return {
     code: "metadata-unreadable",
@@ -98,7 +98,9 @@ async function replayDirectory(disk: Disk, directory: string): Promise<Replayed>
   const replayed = await replayLog(disk, path, names, start);
   const [newest] = skipped;
   if (newest !== undefined && (replayed.end < newest.end || replayed.epoch < newest.epoch))
-    throw damaged(`the snapshot ${newest.name} is incomplete, and the log does not contain the missing records`);
+    throw corruptMetadata(
+      `the snapshot ${newest.name} is incomplete, and the log does not contain the missing records`,
+    );
   const notes = [
     ...skipped.map(({ name }) => `${path}/${name} is incomplete: the log was read instead`),
     ...replayed.notes,
@@ -128,7 +130,7 @@ async function newestWhole<Named extends LogEnd & { readonly name: string }>(
 async function bootstrapState(disk: Disk, directory: string): Promise<KraftState> {
   if (!(await disk.exists(`${directory}/${BOOTSTRAP}`))) return new KraftState();
   const whole = await readSnapshot(disk, `${directory}/${BOOTSTRAP}`);
-  if (whole === null) throw damaged(`its log is empty, and ${BOOTSTRAP} is incomplete`);
+  if (whole === null) throw corruptMetadata(`its log is empty, and ${BOOTSTRAP} is incomplete`);
   return whole.state;
 }
 
@@ -136,7 +138,7 @@ function votersOf(voters: KraftVoters, listener: string | null): readonly Voter[
   return voters
     .map(({ voterId, endpoints }) => {
       const endpoint = endpoints.find(({ name }) => name.toUpperCase() === listener?.toUpperCase()) ?? endpoints[0];
-      if (endpoint === undefined) throw damaged(`voter ${voterId} has no address`);
+      if (endpoint === undefined) throw corruptMetadata(`voter ${voterId} has no address`);
       return { id: nodeId(voterId), host: endpoint.host, port: endpoint.port };
     })
     .sort((a, b) => a.id - b.id);

@@ -16,7 +16,7 @@ export class Unreadable extends Error implements Rejection {
 
 const REPLACE = `replace this directory with a copy from another stopped controller, or ${USE_COPY}`;
 
-export function damaged(what: string): Unreadable {
+export function corruptMetadata(what: string): Unreadable {
   return new Unreadable("metadata-damaged", `is corrupt: ${what}; ${REPLACE}`);
 }
 

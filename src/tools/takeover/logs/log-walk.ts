@@ -22,7 +22,7 @@ import { EpochRuns } from "./epoch-runs.js";
 import { IndexAudit } from "./index-audit.js";
 import type { ProducerReplay } from "./producer-replay.js";
 import { isCorruptAt, markerOf, readBatches, type BatchesEnd, type Reading } from "./read-batches.js";
-import { damagedLog, oddBatch, oldFormat, wrongIndex } from "./rejections.js";
+import { corruptLog, oddBatch, oldFormat, wrongIndex } from "./rejections.js";
 import type { SegmentFile } from "./segment-files.js";
 import { SegmentIndexer, type IndexBytes } from "./segment-indexes.js";
 import { skimSegment, type SkimmedSegment } from "./skim-segment.js";
@@ -246,7 +246,7 @@ export class LogWalk {
 
   #corrupt(problem: string): Rejection {
     this.problems.push(problem);
-    return damagedLog(this.log.directory, problem);
+    return corruptLog(this.log.directory, problem);
   }
 
   #unusable(offset: number, what: string): Rejection {

@@ -11,7 +11,7 @@ export function oldFormat(topic: string): Rejection {
   };
 }
 
-export function damagedLog(directory: string, what: string): Rejection {
+export function corruptLog(directory: string, what: string): Rejection {
   return {
     code: "damaged-log",
     message: `${what}, and truncating the log there would lose records. If another broker has an in-sync replica of this partition, move ${directory} out of log.dirs and start Kafka, which replicates the partition again. Otherwise use kontiki copy for the records that Kafka can still read`,

@@ -47,7 +47,7 @@ function pass(batches: readonly Uint8Array[], options: PassOptions = {}) {
     hashStart: MD5_START,
   });
   const indexed = compactor.index(log, { from: 0, end }, options.dirtyFrom ?? 0);
-  expect(indexed.damage).toBeNull();
+  expect(indexed.corruption).toBeNull();
   const { indexedTo } = indexed;
   const rules: FateRules = {
     ...{ nowMs: NOW, deleteRetentionMs: DAY, forgetBelow: end, indexedTo },
@@ -57,7 +57,7 @@ function pass(batches: readonly Uint8Array[], options: PassOptions = {}) {
   compactor.begin({ ...rules, ...options });
   const left: Uint8Array[] = [];
   const facts = compactor.rewrite(log, { from: 0, end }, true, (batch) => void left.push(Buffer.from(batch)));
-  expect(facts.damage).toBeNull();
+  expect(facts.corruption).toBeNull();
   return { left, facts, indexedTo: indexed.indexedTo, aborted };
 }
 
@@ -219,7 +219,7 @@ test.each([
     keysMaxBytes: 1 << 20,
     hashStart: MD5_START,
   });
-  const { damage: told } = compactor.index(log, { from: 0, end }, 0);
+  const { corruption: told } = compactor.index(log, { from: 0, end }, 0);
   expect(told?.at).toBeGreaterThanOrEqual(readBatchHeader(batches[20] ?? log).baseOffset);
   expect(told?.at).toBeLessThanOrEqual(readBatchHeader(batches[21] ?? log).baseOffset + 64);
 });

@@ -62,7 +62,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
       life = new Incarnation(disk);
       follower = await openLog(await life.open(), SMALL);
       expect(follower.end).toBeGreaterThanOrEqual(durable);
-      expect(follower.inspect().damaged).toEqual([]);
+      expect(follower.inspect().corruptRanges).toEqual([]);
     }
     await synced(follower);
     expect(follower.end).toBe(history.end);
@@ -114,7 +114,7 @@ test.each([1, 2, 3, 4])(
     }
     for (const nowMs of [NOW, NOW + 2 * 86_400_000])
       await leader.compaction.run({ nowMs, upTo: leader.end, forgetBelow: follower.end }, TOOLS);
-    await follower.markDamaged(offset(history.end >> 1));
+    await follower.markCorrupt(offset(history.end >> 1));
     await follower.truncateTo(follower.intact.end);
     while (follower.end < leader.end) copySome(leader, follower, 3000);
     await synced(follower);

@@ -59,7 +59,7 @@ test.each(Array.from({ length: 12 }, (_, seed) => seed))(
 
       const { log } = await open();
       expect(log.end).toBe(history.end);
-      expect(log.inspect().damaged).toEqual([]);
+      expect(log.inspect().corruptRanges).toEqual([]);
       const last = new Map<string, Written>();
       for (const one of contentsOf(readAll(log)).records) if (!history.aborted.has(one.offset)) last.set(one.key, one);
       expect(last).toEqual(history.last());

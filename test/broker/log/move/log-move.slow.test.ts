@@ -31,7 +31,7 @@ function expectPrefix(log: PartitionLog, history: History): void {
   const open = log.unstableFrom(log.end) ?? log.end;
   const isKnown = (at: number) => known.some(({ firstOffset, lastOffset }) => firstOffset <= at && at < lastOffset);
   expect([...history.aborted].filter((at) => at >= log.start && at < open && !isKnown(at))).toEqual([]);
-  expect(log.inspect().damaged).toEqual([]);
+  expect(log.inspect().corruptRanges).toEqual([]);
 }
 
 /** Appends the rest of the history, a batch every few milliseconds, while the log is open. */

@@ -64,7 +64,7 @@ export class Stage {
       plan,
       violate: (rule, text) => void this.violations.push(`${rule}: ${text}`),
       cover: (point) => void this.points.push(point),
-      isDamaged: (node) => this.damaged.has(node),
+      isCorrupt: (node) => this.damaged.has(node),
       removals: { begin: () => true, end: () => undefined },
       uncleanlyLed: new Set(),
       highestStarts: new Map(),

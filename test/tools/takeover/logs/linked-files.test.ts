@@ -16,7 +16,7 @@ async function takenOver(files: Files, seed = 1) {
   const mark = (name: string, text = "") => stage.machine.disk.replaceFile(`${OURS}/${name}`, Buffer.from(text));
   /** @returns the base offsets of the batches before the new one */
   const appendAndCheck = async (log: PartitionLog) => {
-    const bases = log.isDamaged ? [] : headersOf(readAll(log)).map(({ base }) => base);
+    const bases = log.isCorrupt ? [] : headersOf(readAll(log)).map(({ base }) => base);
     append(log, {}, 9);
     await stage.run(() => log.close());
     expect(stage.checksums()).toEqual(before);

@@ -63,7 +63,7 @@ export class Stage {
       sim: this.sim,
       cluster: this.cluster,
       plan,
-      isDamaged: (node) => this.damaged.has(node),
+      isCorrupt: (node) => this.damaged.has(node),
       removals: { begin: () => true, end: () => undefined },
       uncleanlyLed: new Set(),
       highestStarts: new Map(),

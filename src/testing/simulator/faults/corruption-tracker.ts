@@ -37,7 +37,7 @@ interface Flip {
   readonly before: number;
 }
 
-interface Damage {
+interface Corruption {
   /**
    * The broker epoch at the time of the corruption. A repaired node has a newer epoch. Null if a volume was replaced
    * while the broker was running.
@@ -62,8 +62,8 @@ const REPLACE_AFTER_MS = 15_000;
  */
 const RUNS_AFTER_MS = 3_000;
 
-export class DamageTracker {
-  readonly #damaged = new Map<number, Damage>();
+export class CorruptionTracker {
+  readonly #corruptions = new Map<number, Corruption>();
   /** Voters that clients have removed from the quorum or are removing. */
   readonly #removed = new Set<number>();
   /** Node → when its injected I/O errors ended, or Infinity while they continue. */
@@ -76,8 +76,8 @@ export class DamageTracker {
 
   // ---- exemptions
 
-  isDamaged(node: number): boolean {
-    return this.#damaged.has(node);
+  isCorrupt(node: number): boolean {
+    return this.#corruptions.has(node);
   }
 
   /**
@@ -87,7 +87,7 @@ export class DamageTracker {
   explainsFailure(node: number, cause: unknown): boolean {
     if (BUGS.some((bug) => cause instanceof bug) || isFull(cause)) return false;
     const failing = this.#failing.get(node);
-    return this.#damaged.has(node) || (failing !== undefined && failing.untilMs + AFTERMATH_MS >= this.sim.nowMs);
+    return this.#corruptions.has(node) || (failing !== undefined && failing.untilMs + AFTERMATH_MS >= this.sim.nowMs);
   }
 
   readonly removals: Removals = {
@@ -103,8 +103,8 @@ export class DamageTracker {
     return [...this.#removed].sort((a, b) => a - b);
   }
 
-  get damagedNodes(): readonly number[] {
-    return [...this.#damaged.keys()].sort((a, b) => a - b);
+  get corruptNodes(): readonly number[] {
+    return [...this.#corruptions.keys()].sort((a, b) => a - b);
   }
 
   // ---- called by fault injectors
@@ -121,11 +121,11 @@ export class DamageTracker {
   }
 
   /** Whether the cluster can tolerate wiping or corrupting this node's disk now. */
-  mayDamage(id: number): boolean {
+  mayCorrupt(id: number): boolean {
     const image = this.#committedWithout(id);
     if (image === null) return false;
     for (const [{ replicas, isr, elr }] of partitionsOf(image)) {
-      const isKept = [...isr, ...elr].some((one) => one !== id && !this.#damaged.has(one));
+      const isKept = [...isr, ...elr].some((one) => one !== id && !this.#corruptions.has(one));
       if (replicas.includes(id as NodeId) && !isKept) return false;
     }
     return true;
@@ -138,9 +138,9 @@ export class DamageTracker {
 
   replaceVolume(id: number, path: string): void {
     const node = this.cluster.node(id);
-    const earlierEpoch = this.#damaged.get(id)?.brokerEpoch ?? null;
-    const damage = this.#declare(id);
-    if (node.isUp) damage.brokerEpoch = earlierEpoch;
+    const earlierEpoch = this.#corruptions.get(id)?.brokerEpoch ?? null;
+    const corruption = this.#declare(id);
+    if (node.isUp) corruption.brokerEpoch = earlierEpoch;
     node.machine.disk.replaceVolume(path);
   }
 
@@ -156,30 +156,30 @@ export class DamageTracker {
 
   /** Checks for completed repairs. Called periodically. */
   checkRepairs(): void {
-    for (const id of this.damagedNodes) {
+    for (const id of this.corruptNodes) {
       this.#replaceIfStartFails(id);
-      if (this.lacks(id) === null) this.#damaged.delete(id);
+      if (this.lacks(id) === null) this.#corruptions.delete(id);
     }
   }
 
   // ---- safety and repair checks
 
-  #declare(id: number): Damage {
-    let damage = this.#damaged.get(id);
+  #declare(id: number): Corruption {
+    let corruption = this.#corruptions.get(id);
     const image = this.#newest()?.image ?? controllerAmong(this.cluster)?.image;
     const epoch = image?.broker(id as NodeId)?.epoch ?? -1n; // the cast is safe, because the plan's ids are node ids
-    if (damage === undefined) {
-      damage = {
+    if (corruption === undefined) {
+      corruption = {
         brokerEpoch: epoch,
         flips: [],
         downSinceMs: null,
         seen: { incarnation: null, sinceMs: this.sim.nowMs },
       };
-      this.#damaged.set(id, damage);
+      this.#corruptions.set(id, corruption);
     }
     // A registration that followed an earlier corruption cannot have reported this one, so a newer epoch is required.
-    if (damage.brokerEpoch === null || epoch > damage.brokerEpoch) damage.brokerEpoch = epoch;
-    return damage;
+    if (corruption.brokerEpoch === null || epoch > corruption.brokerEpoch) corruption.brokerEpoch = epoch;
+    return corruption;
   }
 
   /**
@@ -187,23 +187,23 @@ export class DamageTracker {
    * because the disk already counts as lost.
    */
   #replaceIfStartFails(id: number): void {
-    const damage = this.#damaged.get(id);
+    const corruption = this.#corruptions.get(id);
     const node = this.cluster.node(id);
-    if (damage === undefined || !node.wanted) return;
+    if (corruption === undefined || !node.wanted) return;
     const { nowMs } = this.sim;
-    if (damage.seen.incarnation !== node.current) damage.seen = { incarnation: node.current, sinceMs: nowMs };
+    if (corruption.seen.incarnation !== node.current) corruption.seen = { incarnation: node.current, sinceMs: nowMs };
     const rejected = isRejected(node);
     const started = node.isUp && node.current !== null && node.current.broker !== null && !rejected;
-    const runs = started && nowMs - damage.seen.sinceMs >= RUNS_AFTER_MS;
-    damage.downSinceMs = runs ? null : (damage.downSinceMs ?? nowMs);
+    const runs = started && nowMs - corruption.seen.sinceMs >= RUNS_AFTER_MS;
+    corruption.downSinceMs = runs ? null : (corruption.downSinceMs ?? nowMs);
     if (
       (node.isUp && !rejected) ||
-      damage.downSinceMs === null ||
-      nowMs - damage.downSinceMs < REPLACE_AFTER_MS ||
+      corruption.downSinceMs === null ||
+      nowMs - corruption.downSinceMs < REPLACE_AFTER_MS ||
       !node.machine.powered
     )
       return;
-    damage.downSinceMs = null;
+    corruption.downSinceMs = null;
     this.sim.say(node.machine.name, () => "damaged disk replaced: the node does not start with it");
     node.machine.crash();
     this.wipe(id);
@@ -215,7 +215,7 @@ export class DamageTracker {
   #quorumWithout(id: number): number | null {
     const size = this.cluster.voters.length;
     const minority = Math.floor((size - 1) / 2);
-    const lost = new Set([...this.#damaged.keys(), ...this.#removed, id]);
+    const lost = new Set([...this.#corruptions.keys(), ...this.#removed, id]);
     if (lost.size > minority) return null;
     const quorums = this.#quorums();
     const committed = Math.max(0, ...quorums.map((one) => one.commitIndex));
@@ -238,17 +238,17 @@ export class DamageTracker {
 
   /** @returns why the node does not count as repaired, or null if it is repaired or was never corrupt */
   lacks(id: number, { flips = true }: { readonly flips?: boolean } = {}): string | null {
-    const damage = this.#damaged.get(id);
-    if (damage === undefined) return null;
+    const corruption = this.#corruptions.get(id);
+    if (corruption === undefined) return null;
     const { machine } = this.cluster.node(id);
-    const [flip] = damage.flips.flatMap((one) => remaining(machine.disk.tree, one) ?? []);
+    const [flip] = corruption.flips.flatMap((one) => remaining(machine.disk.tree, one) ?? []);
     if (flips && flip !== undefined) return `${flip} of node ${id} is still flipped`;
     const lacking =
       this.cluster.ensemble.length > 0 || !this.cluster.voters.includes(id) ? null : this.#lacksOfQuorum(id);
     if (lacking !== null) return lacking;
     const image = controllerAmong(this.cluster)?.image ?? null;
     const broker = image?.broker(id as NodeId) ?? null;
-    if (image === null || broker === null || broker.fenced || broker.epoch <= (damage.brokerEpoch ?? -1n))
+    if (image === null || broker === null || broker.fenced || broker.epoch <= (corruption.brokerEpoch ?? -1n))
       return `broker ${id} has not registered again`;
     for (const [{ replicas, isr, index }, topic] of partitionsOf(image))
       if (replicas.includes(id as NodeId) && !isr.includes(id as NodeId))

@@ -17,7 +17,7 @@ import {
 import { assembleBatch } from "../../../protocol/records/builder.js";
 import { LogError } from "../types.js";
 
-export interface DamagedRange {
+export interface CorruptRange {
   /** Offsets that are unreadable: [base, next). */
   readonly base: number;
   readonly next: number;
@@ -37,7 +37,7 @@ export const PLACEHOLDER_BYTES = HEADER_BYTES;
  *   skipping a record that may be in the range
  */
 export function placeholderFor(
-  place: DamagedRange,
+  place: CorruptRange,
   of: { readonly position: number; readonly bytes: number; readonly epoch: number; readonly timestampMs: number },
 ): Placeholder & { readonly header: BatchHeader } {
   const fields = {
@@ -63,12 +63,12 @@ export function placeholderFor(
 
 export const isPlaceholder = (header: BatchHeader): boolean => header.recordCount < 0;
 
-export function damagedError(where: string, { base, next }: DamagedRange): LogError {
+export function corruptRangeError(where: string, { base, next }: CorruptRange): LogError {
   return new LogError("corrupt-batch", `${where} is corrupt from offset ${base} to ${next}`, base);
 }
 
 /** Returns the result of `read`, or null if it encounters a corrupt batch. */
-export function unlessDamaged<T>(read: () => T): T | null {
+export function nullIfCorrupt<T>(read: () => T): T | null {
   try {
     return read();
   } catch (error) {
