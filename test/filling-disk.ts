@@ -1,7 +1,7 @@
 /** A disk that is full from a chosen call on, in the worst way: even renames, removals and writes in place find no room, as where files are copied on write. */
 import { override } from "../src/platform/base/override.js";
 import { DiskFault, type DiskFile } from "../src/platform/world/disk.js";
-import { untilRoom } from "../src/platform/world/full-disk.js";
+import { retryWhileExhausted } from "../src/platform/world/full-disk.js";
 import type { World } from "../src/platform/world/world.js";
 
 export class FillingDisk {
@@ -60,7 +60,7 @@ export class FillingDisk {
 export class CrowdedDisk extends FillingDisk {
   override around(world: World): World {
     const { disk, clock } = world;
-    const retryCrowded = <T>(step: () => Promise<T>) => untilRoom(clock, step, () => true);
+    const retryCrowded = <T>(step: () => Promise<T>) => retryWhileExhausted(clock, step, () => true);
     const admit = (path: string) => {
       if (++this.calls === this.fullAt) {
         this.isFull = true;

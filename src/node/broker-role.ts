@@ -30,7 +30,7 @@ import { ClientTelemetry } from "../broker/server/telemetry/client-telemetry.js"
 import type { Coordination } from "../controller/coordination/coordination.js";
 import { MOVE_MS } from "../controller/coordination/shutdown/controlled-shutdown.js";
 import { GroupCoordinator } from "../broker/groups/coordinator.js";
-import type { Reserve } from "../broker/log/directory/room.js";
+import type { Reserve } from "../broker/log/directory/disk-space.js";
 import { observeBroker } from "./metrics/broker-metrics.js";
 import { EndOffsets } from "./metrics/end-offsets.js";
 import type { MemoryShare } from "../platform/world/memory.js";

@@ -1,5 +1,5 @@
 /** Closes a log, either cleanly or without saving if it is being removed or the disk is full. */
-import { ifRoom } from "../../platform/world/full-disk.js";
+import { unlessExhausted } from "../../platform/world/full-disk.js";
 import type { LogAppender } from "./append/log-appender.js";
 import type { LogWriter } from "./append/log-writer.js";
 import type { LogSaver } from "./files/log-saver.js";
@@ -19,7 +19,7 @@ export class LogCloser {
   async close(): Promise<void> {
     const { state } = this;
     if (state.closed) return;
-    const isSaved = await ifRoom(async () => {
+    const isSaved = await unlessExhausted(async () => {
       await this.writer.settle();
       if (state.touched) await this.saver.saveAll();
     });

@@ -3,7 +3,7 @@
  * closing. A task may block the queue while it waits for disk space.
  */
 import { isExhausted } from "../../platform/world/disk.js";
-import { untilRoom } from "../../platform/world/full-disk.js";
+import { retryWhileExhausted } from "../../platform/world/full-disk.js";
 import type { LogState } from "./log-state.js";
 import { LogError } from "./types.js";
 
@@ -52,7 +52,7 @@ export class LogLane {
    */
   async retryWhileFull<T>(step: () => T | Promise<T>): Promise<T> {
     try {
-      return await untilRoom(this.state.services.world.clock, step, () => this.#waits());
+      return await retryWhileExhausted(this.state.services.world.clock, step, () => this.#waits());
     } catch (cause) {
       if (!isExhausted(cause)) throw cause;
       await this.giveUp();

@@ -21,7 +21,7 @@
  * wait (log-lane.ts).
  */
 import { epoch as epochOf, offset, type Epoch, type Offset, type Uuid } from "../../platform/base/ids.js";
-import { ifRoom } from "../../platform/world/full-disk.js";
+import { unlessExhausted } from "../../platform/world/full-disk.js";
 import type { Slice } from "../../platform/world/slices.js";
 import { LogAppender } from "./append/log-appender.js";
 import { LogWriter } from "./append/log-writer.js";
@@ -31,7 +31,7 @@ import { LogStart } from "./delete/log-start.js";
 import { Truncation } from "./delete/truncation.js";
 import type { DirectoryServices } from "./directory/directory-services.js";
 import type { CheckpointedLog } from "./directory/checkpoints.js";
-import type { Room } from "./directory/room.js";
+import type { DiskSpaceState } from "./directory/disk-space.js";
 import { DerivedFiles } from "./files/derived-files.js";
 import { partitionDirName } from "./files/file-names.js";
 import { LogSaver } from "./files/log-saver.js";
@@ -109,7 +109,7 @@ export class PartitionLog implements CheckpointedLog {
     this.repair = new LogRepair(this.parts, this.compaction);
   }
 
-  get room(): Room {
+  get space(): DiskSpaceState {
     return this.#services.diskSpace;
   }
 
@@ -404,7 +404,7 @@ export class PartitionLog implements CheckpointedLog {
       if (active.bytes > 0 && ageMs > settings.segmentMs && !diskSpace.isFull) this.#appender.roll();
       if (settings.cleanupDelete) await this.#logStart.applyRetention(options, () => this.#appender.roll());
       else this.#logStart.dropSegments();
-      if (this.#writer.isFree && !diskSpace.isFull) await ifRoom(() => this.#saver.saveIndexes());
+      if (this.#writer.isFree && !diskSpace.isFull) await unlessExhausted(() => this.#saver.saveIndexes());
     });
   }
 

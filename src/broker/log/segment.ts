@@ -147,7 +147,7 @@ export class Segment {
    * Whether both indexes stay below `maxBytes` with another entry. The first entry always fits, otherwise each batch
    * would get a segment of its own.
    */
-  indexHasRoom(maxBytes: number): boolean {
+  indexHasCapacity(maxBytes: number): boolean {
     const { offsets, times } = this;
     return offsets.count === 0 || (offsets.bytes + 8 <= maxBytes && times.bytes + 24 <= maxBytes);
   }

@@ -9,7 +9,7 @@ import { brokerLayers, UNDER_PRESSURE } from "../../controller/metadata/setting-
 import { isInternalTopic } from "../../controller/metadata/topic-name.js";
 import { topicSettingText } from "../../controller/metadata/topic-settings.js";
 import type { World } from "../../platform/world/world.js";
-import { FreedRoom } from "../log/delete/freed-room.js";
+import { FreedSpace } from "../log/delete/freed-space.js";
 import {
   segmentsToClose,
   segmentsToDelete,
@@ -19,7 +19,7 @@ import {
   type Doomed,
   type PressedLog,
 } from "../log/delete/under-pressure.js";
-import type { Room } from "../log/directory/room.js";
+import type { DiskSpaceState } from "../log/directory/disk-space.js";
 import type { LogDirectory } from "../log/directory/log-directory.js";
 import { isUrgent } from "./compaction/choose-log.js";
 import type { ReplicaCompaction } from "./compaction/replica-compaction.js";
@@ -54,7 +54,7 @@ export interface PressureCounts {
 export class DiskPressure {
   /** The early deletion totals, by log directory path. */
   readonly deleted = new Map<string, PressureCounts>();
-  readonly #disks = new Map<Room, PressedDisk>();
+  readonly #disks = new Map<DiskSpaceState, PressedDisk>();
 
   constructor(
     readonly world: World,
@@ -63,9 +63,9 @@ export class DiskPressure {
     parts.directories.onOnline((directory) => {
       const counts = this.deleted.get(directory.path) ?? { segments: 0, bytes: 0 };
       this.deleted.set(directory.path, counts);
-      this.#disks.set(directory.room, new PressedDisk(world, parts, directory, counts));
+      this.#disks.set(directory.space, new PressedDisk(world, parts, directory, counts));
     });
-    parts.signal.onAny((replica) => this.#disks.get(replica.log.room)?.onMove());
+    parts.signal.onAny((replica) => this.#disks.get(replica.log.space)?.onMove());
   }
 
   /**
@@ -85,8 +85,8 @@ export class DiskPressure {
   /** Returns the last day's early deletions in the log directory at `path`, for topics that still exist. */
   deletedEarly(path: string): readonly (EarlyDeletion & { readonly topic: string })[] {
     const { directories, coordination } = this.parts;
-    const room = directories.byPath(path)?.room;
-    const recent = room === undefined ? [] : (this.#disks.get(room)?.deletions.recent ?? []);
+    const space = directories.byPath(path)?.space;
+    const recent = space === undefined ? [] : (this.#disks.get(space)?.deletions.recent ?? []);
     return recent.flatMap((one) => {
       const topic = coordination.image.topicById(one.topicId)?.name;
       return topic === undefined ? [] : { ...one, topic };
@@ -110,8 +110,8 @@ async function closeAll(logs: readonly Yielding[]): Promise<void> {
 
 class PressedDisk {
   readonly deletions: EarlyDeletions;
-  readonly #room: Room;
-  readonly #freed = new FreedRoom();
+  readonly #space: DiskSpaceState;
+  readonly #freed = new FreedSpace();
   readonly #closeLater: DeferredTask;
   readonly #relieveNow: DeferredTask;
   readonly #relieveLater: DeferredTask;
@@ -132,13 +132,13 @@ class PressedDisk {
     readonly directory: LogDirectory,
     readonly counts: PressureCounts,
   ) {
-    const room = (this.#room = directory.room);
+    const space = (this.#space = directory.space);
     const { directories } = parts;
     const task = (what: string, delayMs: () => number, work: () => Promise<void>) =>
       new DeferredTask(world, what, delayMs, async () => {
         if (directories.online.includes(directory)) await directories.attend(directory, work());
       });
-    const closeCheckMs = () => Math.min(CLOSE_CHECK_MAX_MS, (room.totalBytes * ACTIVE_SHARE) / FAST_BYTES_PER_MS);
+    const closeCheckMs = () => Math.min(CLOSE_CHECK_MAX_MS, (space.totalBytes * ACTIVE_SHARE) / FAST_BYTES_PER_MS);
     const restMs = () => Math.max(RETRY_MS, Math.min(REST_MAX_MS, REST_FACTOR * this.#roundMs));
     const relieve = () => this.#relieve();
     this.#closeLater = task("closing segments early", closeCheckMs, () => this.#closeSegments());
@@ -147,12 +147,12 @@ class PressedDisk {
     this.deletions = new EarlyDeletions(world.clock, directory);
     const load = async () => this.deletions.load();
     world.own(directories.attend(directory, load()), "reading what was deleted early");
-    room.onChange(() => this.#onLevel());
+    space.onChange(() => this.#onLevel());
     this.#onLevel();
   }
 
   #onLevel(): void {
-    const { level, freeBytes, reserveBytes } = this.#room;
+    const { level, freeBytes, reserveBytes } = this.#space;
     if (level === "ample") {
       this.#hasWarned = false;
       this.#freed.onAmple();
@@ -173,7 +173,7 @@ class PressedDisk {
    */
   onMove(): void {
     this.#closeLater.ask();
-    if (this.#room.level !== "ample") this.#relieveLater.ask();
+    if (this.#space.level !== "ample") this.#relieveLater.ask();
   }
 
   async close(): Promise<void> {
@@ -182,7 +182,7 @@ class PressedDisk {
   }
 
   async #closeSegments(): Promise<void> {
-    const { reserveBytes, totalBytes } = this.#room;
+    const { reserveBytes, totalBytes } = this.#space;
     if (reserveBytes === 0) return;
     // This includes topics without a size limit, because `retention.bytes` may be set after the disk has filled up.
     const deleting = this.#pressed(({ rules }) => rules.log.cleanupDelete);
@@ -191,7 +191,7 @@ class PressedDisk {
 
   /** Rolls active segments and starts compaction. Only closed segments can be compacted or pruned. */
   async #shrink(): Promise<void> {
-    const { level, reserveBytes, totalBytes } = this.#room;
+    const { level, reserveBytes, totalBytes } = this.#space;
     const logs = this.#pressed(({ rules, topic }) => rules.log.cleanupCompact || isInternalTopic(topic));
     if (logs.length === 0 || reserveBytes === 0) return;
     const urgent = logs.filter(({ replica }) => isUrgent(replica.topic, level));
@@ -201,7 +201,7 @@ class PressedDisk {
   }
 
   async #relieve(): Promise<void> {
-    if (this.#room.level === "ample") return;
+    if (this.#space.level === "ample") return;
     // Without a lease, the metadata may be stale: early deletion may have been disabled for a topic.
     if (this.#isRelieving || !this.parts.coordination.leased) return this.#relieveLater.ask();
     this.#isRelieving = true;
@@ -227,7 +227,7 @@ class PressedDisk {
   async #deleteOldest(): Promise<boolean> {
     for (;;) {
       await this.#measure();
-      const { level, freeBytes, nearBytes, reserveBytes } = this.#room;
+      const { level, freeBytes, nearBytes, reserveBytes } = this.#space;
       const logBytes = this.#logBytes();
       const wantedBytes = nearBytes - Math.max(freeBytes, this.#freed.capacityBytes - logBytes);
       if (level === "ample" || wantedBytes <= 0 || !this.parts.coordination.leased) return false;
@@ -265,7 +265,7 @@ class PressedDisk {
   #warn(): void {
     if (this.#hasWarned || this.#closed) return;
     this.#hasWarned = true;
-    const { freeBytes, reserveBytes } = this.#room;
+    const { freeBytes, reserveBytes } = this.#space;
     this.world.logger.warn(
       {
         event: "disk-pressure-remains",
@@ -283,14 +283,14 @@ class PressedDisk {
   /** Measures free space after finishing pending file removals, so that those files cause no early deletion. */
   async #measure(): Promise<void> {
     await this.directory.finishRemovals();
-    await this.#room.measure();
-    const { level, freeBytes, totalBytes } = this.#room;
+    await this.#space.measure();
+    const { level, freeBytes, totalBytes } = this.#space;
     if (level !== "ample") this.#sizeBytes = Math.max(this.#sizeBytes, totalBytes);
     this.#freed.onMeasured(this.world.clock.nowMs(), this.#logBytes() + freeBytes);
   }
 
   #replicas(): readonly Replica[] {
-    return [...this.parts.replicas.all].filter(({ log }) => log.room === this.#room);
+    return [...this.parts.replicas.all].filter(({ log }) => log.space === this.#space);
   }
 
   #logBytes(): number {
@@ -319,7 +319,7 @@ class PressedDisk {
   /** Whether the replica is still on this disk and is not being truncated, moved or removed. */
   #isIdle(replica: Replica): boolean {
     const { replicas } = this.parts;
-    const isHere = !this.#closed && replicas.get(replica.key) === replica && replica.log.room === this.#room;
+    const isHere = !this.#closed && replicas.get(replica.key) === replica && replica.log.space === this.#space;
     return isHere && !replica.busy && !replicas.lanes.has(replica.key);
   }
 }

@@ -53,7 +53,7 @@ export class LocalReplicas {
   readonly lanes: Lanes;
   readonly nonDurable: NonDurableReplicas;
   /** Called when a replica's log cannot be created because the disk is full. */
-  onWaitForRoom: (which: LostLog) => void = () => undefined;
+  onWaitForSpace: (which: LostLog) => void = () => undefined;
   onOpened: (replica: Replica) => void = () => undefined;
   readonly #held = new Map<string, Replica>();
   /** Logs found on disk at startup that have not been matched to an assignment yet. */
@@ -62,7 +62,7 @@ export class LocalReplicas {
   readonly #duplicates: PartitionLog[] = [];
   readonly #withoutId: DirectoriesWithoutTopicId;
   /** Keys of replicas whose log cannot be created for lack of disk space. */
-  readonly #waitingForRoom = new Set<string>();
+  readonly #waitingForSpace = new Set<string>();
   /** Checkpoints the high watermarks some time after a replica's offsets change. */
   readonly #checkpointLater: DeferredTask;
   /** Runs retention and time-based segment rolling for as long as the broker has logs. */
@@ -205,8 +205,8 @@ export class LocalReplicas {
     replica.goOffline(replica.epoch as Epoch);
   }
 
-  waitsForRoom(key: string): boolean {
-    return this.#waitingForRoom.has(key);
+  waitsForSpace(key: string): boolean {
+    return this.#waitingForSpace.has(key);
   }
 
   hasFound(topicId: Uuid, partition: number): boolean {
@@ -283,14 +283,14 @@ export class LocalReplicas {
     const { directories } = this.parts;
     const slot = await directories.place(partitionDirName(which.topic, which.partition));
     const onFull = () => {
-      this.#waitingForRoom.add(key);
-      this.onWaitForRoom(which);
+      this.#waitingForSpace.add(key);
+      this.onWaitForSpace(which);
     };
     // The cast is safe, because `place` returns an online slot.
     const opening = openWithRetries(this.world, slot.directory as LogDirectory, which, isWanted, onFull);
     const log = await directories.attend(slot, opening);
     slot.opening--;
-    this.#waitingForRoom.delete(key);
+    this.#waitingForSpace.delete(key);
     if (slot.failure === null) return log;
     this.onLeftBehind();
     return isWanted() ? this.#create(key, which, isWanted) : null;

@@ -11,12 +11,12 @@ import type { Rejection } from "../../controller/coordination/admin.js";
 import { isDirectoryCordoned } from "../../controller/metadata/cordon.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { DiskFault } from "../../platform/world/disk.js";
-import { ifRoom } from "../../platform/world/full-disk.js";
+import { unlessExhausted } from "../../platform/world/full-disk.js";
 import type { World } from "../../platform/world/world.js";
 import { nodeCaches } from "../log/directory/directory-services.js";
 import { UnusableLogDirectory } from "../log/directory/directory-owner.js";
 import { readMetaProperties } from "../log/directory/meta-properties.js";
-import type { Room } from "../log/directory/room.js";
+import type { DiskSpaceState } from "../log/directory/disk-space.js";
 import type { PartitionLog } from "../log/partition-log.js";
 import type { LogDirectory } from "../log/directory/log-directory.js";
 import {
@@ -31,8 +31,8 @@ import {
 import { DirectorySlot, place, type SlotOptions } from "./disks/directory-slot.js";
 import { noteFailure, takeNotes } from "./disks/failure-notes.js";
 
-/** A log's directory is identified by the `Room` object that the two share. */
-type OnDisk = Pick<PartitionLog, "room">;
+/** A log's directory is identified by the `DiskSpaceState` object that the two share. */
+type OnDisk = Pick<PartitionLog, "space">;
 
 /** Subdirectories that a disk may contain and still count as empty. */
 const NO_LOGS: ReadonlySet<string> = new Set(["lost+found", "quorum"]);
@@ -48,13 +48,13 @@ export class LogDirectories {
   /** The requested log directory for logs that do not exist yet, by partition directory name. */
   readonly preferred = new Map<string, string>();
   readonly #slots: DirectorySlot[];
-  readonly #byRoom = new WeakMap<Room, DirectorySlot>();
+  readonly #bySpace = new WeakMap<DiskSpaceState, DirectorySlot>();
   readonly #failureListeners: ((slot: DirectorySlot) => void)[] = [];
   readonly #onlineListeners: ((directory: LogDirectory) => void)[] = [];
-  readonly #measure = new Coalesced(() => this.each(({ room }) => room.measure()));
+  readonly #measure = new Coalesced(() => this.each(({ space }) => space.measure()));
   readonly #saveList = new Coalesced(() =>
     this.each((directory) =>
-      ifRoom(() => directory.retryWhileFull(() => writeList(directory.disk, directory.path, this.#list))),
+      unlessExhausted(() => directory.retryWhileFull(() => writeList(directory.disk, directory.path, this.#list))),
     ),
   );
   readonly #replacing = new Set<string>();
@@ -136,7 +136,7 @@ export class LogDirectories {
   }
 
   slotOf(log: OnDisk): DirectorySlot {
-    const slot = this.#byRoom.get(log.room);
+    const slot = this.#bySpace.get(log.space);
     assert(slot !== undefined, "a log is in one of the broker's directories");
     return slot;
   }
@@ -199,7 +199,7 @@ export class LogDirectories {
     const chosen = place(
       this.#slots.flatMap((slot) => {
         if (slot.online === null) return [];
-        const { freeBytes, level } = slot.online.room;
+        const { freeBytes, level } = slot.online.space;
         const logs = slot.online.inspect().logs + slot.opening;
         return { slot, logs, freeBytes, level, isCordoned: this.isCordoned(slot.path) };
       }),
@@ -305,7 +305,7 @@ export class LogDirectories {
       slot,
       takeNotes(this, slot).then(() => slot.open()),
     );
-    if (slot.directory !== null) this.#byRoom.set(slot.directory.room, slot);
+    if (slot.directory !== null) this.#bySpace.set(slot.directory.space, slot);
   }
 }
 

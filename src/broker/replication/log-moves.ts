@@ -238,7 +238,7 @@ export class LogMoves {
     const { replica, work } = move;
     const pace = this.#paceOf(move);
     await pace(0);
-    await work.checkRoom();
+    await work.checkSpace();
     await work.catchUp(pace);
     let remove = (): Promise<void> => Promise.resolve();
     let failure: string | null = null;

@@ -6,7 +6,7 @@
  * Every log directory stores the whole list, because logs can move between directories.
  */
 import { writeFileAtomically } from "../../platform/world/atomic-file.js";
-import { ifRoom } from "../../platform/world/full-disk.js";
+import { unlessExhausted } from "../../platform/world/full-disk.js";
 import type { LogDirectories } from "./log-directories.js";
 
 /** Released versions use this file name, so it must not change. */
@@ -57,7 +57,7 @@ export class NonDurableReplicas {
     const bytes = Buffer.from(all.map((line) => `${line}\n`).join(""));
     let isWritten = true;
     await this.directories.each(async ({ path, disk }) => {
-      if (!(await ifRoom(() => writeFileAtomically(disk, `${path}/${FILE}`, bytes)))) isWritten = false;
+      if (!(await unlessExhausted(() => writeFileAtomically(disk, `${path}/${FILE}`, bytes)))) isWritten = false;
     });
     if (!isWritten) await this.directories.world.clock.sleep(RETRY_MS);
     for (const key of isWritten ? all : []) {

@@ -183,7 +183,7 @@ export class ReplicaAssignments {
       if (replica === null) return;
       await this.parts.directories.attend(replica.log, replica.idle()); // the role cannot change during a truncation
       if (this.parts.directories.slotOf(replica.log).failure !== null) return;
-      this.disks.onReplicaRoom(replica);
+      this.disks.onReplicaSpaceChange(replica);
       this.disks.reports.check(replica);
       const now = newest();
       return now === null ? this.#remove(key) : this.#assign(replica, now);

@@ -16,7 +16,7 @@ import type { World } from "../../platform/world/world.js";
 import { ReplicaCompaction } from "./compaction/replica-compaction.js";
 import { describeDirectories, type DirectoryDescription } from "./disks/describe-directories.js";
 import type { Replaced } from "./disks/replica-disks.js";
-import { fullBroker, noRoom } from "./disks/room-rules.js";
+import { fullBroker, diskFullMessage } from "./disks/disk-space-rules.js";
 import type { SlowDisks } from "./disks/slow-disks.js";
 import { DiskPressure } from "./disk-pressure.js";
 import { FetcherManager } from "./follower/fetcher-manager.js";
@@ -134,7 +134,7 @@ export class ReplicaManager {
       image: () => coordination.image,
       isOffline: (topicId, partition) => disks.isOffline(topicId, partition),
       onMoved: (replica) => {
-        disks.onReplicaRoom(replica);
+        disks.onReplicaSpaceChange(replica);
         disks.reports.check(replica);
       },
     });
@@ -198,7 +198,7 @@ export class ReplicaManager {
       ({ error: "KAFKA_STORAGE_ERROR", message, start: -1, end: -1 }) as const;
     const found = this.#replicas.findLeader(item.ref);
     const full = found.ok && item.records !== null ? fullBroker(found.replica) : null;
-    if (full !== null) return Promise.resolve(storageError(noRoom(full)));
+    if (full !== null) return Promise.resolve(storageError(diskFullMessage(full)));
     return this.#onDisk(found, appendCopied(item, timeoutMs, this.#replicas, this.purgatory), storageError(null));
   }
 

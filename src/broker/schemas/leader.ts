@@ -21,7 +21,7 @@ import { ParserThread } from "./parsing/thread.js";
 import { CallQueue, type PendingCall } from "./queue.js";
 import { rejectCall, RegistryRejection } from "./errors.js";
 import type { RegistryLeader, RegistryLog, Rights } from "./registry.js";
-import { addedBytes, batchOf, checkRoom } from "./state/batch.js";
+import { addedBytes, batchOf, checkCapacity } from "./state/batch.js";
 import type { RegistryRecord } from "./state/records.js";
 import { RegistryState } from "./state/state.js";
 
@@ -126,7 +126,7 @@ class Leader implements RegistryLeader {
       const { records, response } = await decide();
       if (records.length === 0) return response;
       this.#checkMemory(records);
-      checkRoom(this.#state, records, this.log.bytesMax);
+      checkCapacity(this.#state, records, this.log.bytesMax);
       await call.pause();
       const batch = batchOf(this.#state, records);
       await call.pause();

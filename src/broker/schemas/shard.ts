@@ -6,7 +6,7 @@
  *   call ─▶ decide ─▶ append ─▶ high watermark ─▶ read ─▶ replay ─▶ response
  *                       └─ only if the decision was based on the whole log
  */
-import { ifRoom } from "../../platform/world/full-disk.js";
+import { unlessExhausted } from "../../platform/world/full-disk.js";
 import { offset } from "../../platform/base/ids.js";
 import { asBuffer, type BatchHeader, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
 import { buildBatch } from "../../protocol/records/builder.js";
@@ -135,7 +135,7 @@ export class RegistryShard implements RegistryLog {
     let isLoaded = false;
     while (this.leading) {
       if (this.#next < log.lastStable) {
-        if (!(await ifRoom(() => this.#read()))) await world.clock.sleep(RETRY_MS);
+        if (!(await unlessExhausted(() => this.#read()))) await world.clock.sleep(RETRY_MS);
         this.#wake();
         continue;
       }

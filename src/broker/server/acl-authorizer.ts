@@ -91,7 +91,7 @@ export class AclAuthorizer implements Authorizer {
     const principals = principalTexts(principal);
     const isSuper = principals.some((one) => this.config.superUsers.has(one));
     const rank = principal === NODE ? "node" : isSuper ? "super" : "ruled";
-    this.#makeRoom();
+    this.#evictIfFull();
     const asking = { principals, host };
     const made: AccessCache = { principal, asking, rank, among: this.#remembered, known: new Map() };
     this.#remembered.add(made);
@@ -108,14 +108,14 @@ export class AclAuthorizer implements Authorizer {
 
   #remember(verdicts: AccessCache, question: number, name: string, verdict: boolean): boolean {
     if (name.length > NAME_MAX || !this.admission.hasJoined) return verdict;
-    this.#makeRoom();
+    this.#evictIfFull();
     const names = verdicts.known.get(question);
     if (names === undefined) verdicts.known.set(question, new Map([[name, verdict]]));
     else names.set(name, verdict);
     return verdict;
   }
 
-  #makeRoom(): void {
+  #evictIfFull(): void {
     if (++this.#count > REMEMBERED_MAX) this.#forget();
   }
 

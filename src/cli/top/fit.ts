@@ -55,10 +55,13 @@ export function graphLines(graphs: readonly Graph[], columns: number): readonly 
   const [label, now, peak] = [widest((one) => one.label), widest((one) => one.now), widest(peakOf)];
   return graphs.map((one) => {
     const head = `${one.label.padEnd(label)}  ${one.now.padStart(now)}`;
-    const room = columns - head.length - 2;
-    if (room < SPARKLINE_MIN) return cut(head, columns);
-    const hasPeak = room - peak - 2 >= Math.min(30, one.series.values.length);
-    const line = sparkline(one.series.values, Math.min(one.series.values.length, hasPeak ? room - peak - 2 : room));
+    const freeColumns = columns - head.length - 2;
+    if (freeColumns < SPARKLINE_MIN) return cut(head, columns);
+    const hasPeak = freeColumns - peak - 2 >= Math.min(30, one.series.values.length);
+    const line = sparkline(
+      one.series.values,
+      Math.min(one.series.values.length, hasPeak ? freeColumns - peak - 2 : freeColumns),
+    );
     return `${head}  ${line}${hasPeak ? `  ${peakOf(one)}` : ""}`;
   });
 }

@@ -171,8 +171,8 @@ function titleLine(
     ...(order === null ? [] : [`by ${order}${here.reverse ? ", reversed" : ""}`]),
     ...(page === null || page.graphs.length === 0 ? [] : [span === "1h" ? "last hour" : "last 5 min"]),
   ].join("  ");
-  const room = columns - tabs.length - facts.length;
-  return { text: room >= 2 ? tabs + " ".repeat(room) + facts : cut(tabs, columns), tone: "strong" };
+  const freeColumns = columns - tabs.length - facts.length;
+  return { text: freeColumns >= 2 ? tabs + " ".repeat(freeColumns) + facts : cut(tabs, columns), tone: "strong" };
 }
 
 function keysLine(state: State, { page, order }: Content, { tables, row }: Selection, columns: number): Line {

@@ -53,15 +53,15 @@ export class ShareQueue implements Queue {
     const { concurrency = 1 } = options;
     // A handler occupies a concurrency slot until it returns, even if its job was already lost or acknowledged.
     const running = new Set<Promise<void>>();
-    let onRoom: () => void = () => undefined;
-    void loop.closed.then(() => onRoom());
+    let onSlotFree: () => void = () => undefined;
+    void loop.closed.then(() => onSlotFree());
     for await (const job of loop) {
       const handling = this.#handle(job, handle).then(() => {
         running.delete(handling);
-        onRoom();
+        onSlotFree();
       });
       running.add(handling);
-      if (running.size >= concurrency) await new Promise<void>((resolve) => (onRoom = resolve));
+      if (running.size >= concurrency) await new Promise<void>((resolve) => (onSlotFree = resolve));
     }
     if (!this.#isClosed) await Promise.all(running);
   }

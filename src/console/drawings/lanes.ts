@@ -79,6 +79,10 @@ function endsElection(before: Span | undefined, { role }: Span): boolean {
  * @param endMs the end of the recorded data, which limits the right margin
  */
 export function closeUp({ fromMs, untilMs }: Period, endMs: number): Period & { readonly zeroMs: number } {
-  const room = Math.max(1, (untilMs - fromMs) / 5);
-  return { fromMs: fromMs - room, untilMs: Math.max(untilMs, Math.min(endMs, untilMs + 2 * room)), zeroMs: fromMs };
+  const marginMs = Math.max(1, (untilMs - fromMs) / 5);
+  return {
+    fromMs: fromMs - marginMs,
+    untilMs: Math.max(untilMs, Math.min(endMs, untilMs + 2 * marginMs)),
+    zeroMs: fromMs,
+  };
 }

@@ -19,7 +19,7 @@ import { nextReplacement, withNewLearner } from "./core/voter-replacement.js";
 import type { Raft } from "./core/state.js";
 import { lockDisk, openDisk, type OpenedDisk, type DiskOptions } from "./store/open-disk.js";
 import type { Identity } from "./store/identity.js";
-import { QuorumRoom } from "./store/quorum-room.js";
+import { QuorumDiskSpace } from "./store/quorum-disk-space.js";
 import { PeerRegistry } from "./peer-registry.js";
 import { logLeadership } from "./leadership-log.js";
 import { logNewLearner, logReplacement } from "./learner-events.js";
@@ -59,16 +59,16 @@ const SEGMENT_BYTES = 8 << 20;
  */
 export async function startQuorum(world: World, config: QuorumConfig, machine: StateMachine): Promise<Quorum> {
   const { directory, nodeId, segmentBytes = SEGMENT_BYTES } = config;
-  const room = new QuorumRoom(world, directory);
-  const place = { directory, nodeId, segmentBytes, room };
+  const diskSpace = new QuorumDiskSpace(world, directory);
+  const place = { directory, nodeId, segmentBytes, diskSpace };
   const timing = timingOf(config);
   assert(
     config.controllerAt !== undefined || config.peers.some((peer) => peer.id === config.nodeId),
     "this node is one of the expected peers",
   );
-  const lock = await room.retryWhileFull(() => lockDisk(world, directory));
-  await room.keepBallast();
-  const opened = await openDisk(room.world, place);
+  const lock = await diskSpace.retryWhileFull(() => lockDisk(world, directory));
+  await diskSpace.keepBallast();
+  const opened = await openDisk(diskSpace.world, place);
   const driver = new Driver(world, config, machine, place, timing, opened.identity, lock);
   if (opened.store !== null) driver.open(opened);
   driver.begin();
@@ -102,7 +102,7 @@ class Driver implements Quorum {
     readonly world: World,
     readonly config: QuorumConfig,
     readonly machine: StateMachine,
-    readonly place: DiskOptions & { readonly room: QuorumRoom },
+    readonly place: DiskOptions & { readonly diskSpace: QuorumDiskSpace },
     readonly timing: Timing,
     identity: Identity,
     readonly lock: DiskLock,
@@ -126,7 +126,9 @@ class Driver implements Quorum {
       onUnreached: () => this.#seekCluster(),
     });
     this.#registry = new PeerRegistry(config, (id) => this.#peers.isConnected(id));
-    this.#bootstrap = new Bootstrap(place.room.world, place, config.peers, (...joined) => this.#onJoined(...joined));
+    this.#bootstrap = new Bootstrap(place.diskSpace.world, place, config.peers, (...joined) =>
+      this.#onJoined(...joined),
+    );
     this.#leaderless = new Reminder(world.clock, () =>
       world.logger.warn({ detail: this.status().awaits }, "waiting for a leader of the metadata quorum"),
     );
@@ -239,7 +241,7 @@ class Driver implements Quorum {
     this.#closed = true;
     this.#leaderless.end();
     this.#bootstrap.close();
-    this.place.room.close();
+    this.place.diskSpace.close();
     const ended = this.#core?.close();
     this.#peers.close();
     this.#reads.failAll();

@@ -2,7 +2,7 @@
  * Log directory metrics: disk space, health, and data deleted to free space. As in Kafka, the label `logdirectory`
  * identifies the directory.
  */
-import type { Room } from "../../broker/log/directory/room.js";
+import type { DiskSpaceState } from "../../broker/log/directory/disk-space.js";
 import type { ReplicaManager } from "../../broker/replication/replica-manager.js";
 import { samples, type Scrape } from "../../platform/world/meter.js";
 import { within } from "../../platform/world/within.js";
@@ -13,47 +13,47 @@ const DISK_MS = 500;
 
 interface Measured {
   readonly path: string;
-  readonly room: Room;
+  readonly space: DiskSpaceState;
 }
 
 export function observeDisks({ clock, meter }: World, replicas: ReplicaManager): void {
   const { directories } = replicas;
-  const measuring = new Map<Room, Promise<boolean>>(); // at most one measurement is pending per disk
+  const measuring = new Map<DiskSpaceState, Promise<boolean>>(); // at most one measurement is pending per disk
   const measure = async (directory: Measured): Promise<readonly Measured[]> => {
-    const { room } = directory;
+    const { space } = directory;
     const asked =
-      measuring.get(room) ??
-      room
+      measuring.get(space) ??
+      space
         .measure()
         .then(
           () => true,
           () => false,
         )
-        .finally(() => measuring.delete(room));
-    measuring.set(room, asked);
+        .finally(() => measuring.delete(space));
+    measuring.set(space, asked);
     return (await within(clock, DISK_MS, asked, false)) ? [directory] : [];
   };
   const measured = async () => (await Promise.all(directories.online.map(measure))).flat();
   const logBytes = () => {
-    const bytes = new Map<Room, number>();
-    for (const { log } of replicas.held) bytes.set(log.room, (bytes.get(log.room) ?? 0) + log.bytes);
+    const bytes = new Map<DiskSpaceState, number>();
+    for (const { log } of replicas.held) bytes.set(log.space, (bytes.get(log.space) ?? 0) + log.bytes);
     return bytes;
   };
-  const each = (name: string, help: string, of: (room: Room, scrape: Scrape) => number) =>
+  const each = (name: string, help: string, of: (space: DiskSpaceState, scrape: Scrape) => number) =>
     meter.observe(`kontiki_log_dir_${name}`, help, async (scrape) =>
-      samples((await scrape.share(measured)).map(({ path, room }) => [{ logdirectory: path }, of(room, scrape)])),
+      samples((await scrape.share(measured)).map(({ path, space }) => [{ logdirectory: path }, of(space, scrape)])),
     );
-  each("size_bytes", "Capacity of the disk that holds the log directory.", (room) => room.totalBytes);
-  each("free_bytes", "Free disk space of the log directory, in bytes.", (room) => room.freeBytes);
+  each("size_bytes", "Capacity of the disk that holds the log directory.", (space) => space.totalBytes);
+  each("free_bytes", "Free disk space of the log directory, in bytes.", (space) => space.freeBytes);
   each(
     "reserve_bytes",
     "Disk reserve: the free bytes that writes to non-internal topics cannot use.",
-    (room) => room.reserveBytes,
+    (space) => space.reserveBytes,
   );
   each(
     "log_bytes",
     "Size of the logs in the log directory, in bytes.",
-    (room, scrape) => scrape.share(logBytes).get(room) ?? 0,
+    (space, scrape) => scrape.share(logBytes).get(space) ?? 0,
   );
   each(
     "full",
@@ -66,7 +66,7 @@ export function observeDisks({ clock, meter }: World, replicas: ReplicaManager):
     "Free disk space for logs in bytes, summed over all log directories.",
     async (scrape) => {
       const all = await scrape.share(measured);
-      return all.length === 0 ? null : samples([[{}, sum(all.map(({ room }) => room.freeBytes))]]);
+      return all.length === 0 ? null : samples([[{}, sum(all.map(({ space }) => space.freeBytes))]]);
     },
   );
   meter.observe("kontiki_disk_log_bytes", "Size of all logs on this node, in bytes.", (scrape) =>

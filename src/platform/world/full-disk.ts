@@ -13,7 +13,7 @@ export const FULL_RETRY_MS = 200;
  * @param goesOn decides after each failure whether to retry; `first` is true for the first failure
  * @throws DiskFault "full" or "crowded" if `goesOn` returns false
  */
-export async function untilRoom<T>(
+export async function retryWhileExhausted<T>(
   clock: Clock,
   step: () => T | Promise<T>,
   goesOn: (fault: DiskFault, first: boolean) => boolean,
@@ -29,7 +29,7 @@ export async function untilRoom<T>(
 }
 
 /** Runs optional work. @returns false if disk space or descriptors have run out */
-export async function ifRoom(step: () => unknown): Promise<boolean> {
+export async function unlessExhausted(step: () => unknown): Promise<boolean> {
   try {
     await step();
     return true;
@@ -60,12 +60,12 @@ export function withBallast(disk: Disk, clock: Clock, use: BallastUse): Disk {
       try {
         return await call();
       } catch (error) {
-        makeRoom(use, error);
+        releaseBallast(use, error);
       }
     }
   };
   const removal = (call: () => Promise<void>) =>
-    untilRoom(
+    retryWhileExhausted(
       clock,
       () => awaited(call),
       () => true,
@@ -100,7 +100,7 @@ class BallastedFile implements DiskFile {
       try {
         return this.file.writeAt(position, parts);
       } catch (error) {
-        makeRoom(this.use, error, this.use.isBulk(this.path));
+        releaseBallast(this.use, error, this.use.isBulk(this.path));
       }
     }
   }
@@ -143,13 +143,13 @@ function atOnce<T>(use: BallastUse, call: () => T): T {
     try {
       return call();
     } catch (error) {
-      makeRoom(use, error);
+      releaseBallast(use, error);
     }
   }
 }
 
 /** @throws `error`, unless another attempt may succeed */
-function makeRoom(use: BallastUse, error: unknown, isBulk = false): void {
+function releaseBallast(use: BallastUse, error: unknown, isBulk = false): void {
   if (error instanceof DiskFault && error.code === "failed") use.onFailure?.();
   if (!isFull(error)) throw error;
   use.onFull();

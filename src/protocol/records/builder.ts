@@ -129,7 +129,7 @@ export class Section {
   }
 
   byte(n: number): void {
-    const at = this.#room(1);
+    const at = this.#reserve(1);
     this.#buffer[at] = n;
   }
 
@@ -145,7 +145,7 @@ export class Section {
   }
 
   raw(bytes: Uint8Array): void {
-    const at = this.#room(bytes.length);
+    const at = this.#reserve(bytes.length);
     this.#buffer.set(bytes, at);
   }
 
@@ -160,7 +160,7 @@ export class Section {
   }
 
   /** Reserves `count` bytes and returns their position. This may replace `#buffer`, so read that field afterwards. */
-  #room(count: number): number {
+  #reserve(count: number): number {
     const at = this.#at;
     if (at + count > this.#buffer.length) {
       const next = Buffer.allocUnsafe(Math.max(this.#buffer.length * 2, at + count));

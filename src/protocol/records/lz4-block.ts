@@ -78,14 +78,14 @@ export function encodeBlock(plain: Uint8Array): Uint8Array | null {
   let to = 0;
   let anchor = 0;
   let at = 0;
-  const room = (count: number) => to + count <= end;
+  const hasSpace = (count: number) => to + count <= end;
   const lengthBytes = (n: number) => {
     let rest = n - 15;
     for (; rest >= 255; rest -= 255) out[to++] = 255;
     out[to++] = rest;
   };
   const emit = (literals: number, back: number, match: number) => {
-    if (!room(literals + Math.ceil(literals / 255) + Math.ceil(match / 255) + 6)) return false;
+    if (!hasSpace(literals + Math.ceil(literals / 255) + Math.ceil(match / 255) + 6)) return false;
     out[to++] = (Math.min(literals, 15) << 4) | (match === 0 ? 0 : Math.min(match - 4, 15));
     if (literals >= 15) lengthBytes(literals);
     source.copy(out, to, anchor, anchor + literals);

@@ -37,7 +37,7 @@ export class Writer {
     return writer;
   }
 
-  #room(count: number): number {
+  #reserve(count: number): number {
     const at = this.#at;
     if (at + count > this.#buffer.length) return this.#grow(count);
     this.#at = at + count;
@@ -56,7 +56,7 @@ export class Writer {
 
   int8(n: number): void {
     if ((n << 24) >> 24 !== n) throw outside(n, "int8");
-    const at = this.#room(1);
+    const at = this.#reserve(1);
     this.#buffer[at] = n;
   }
 
@@ -90,17 +90,17 @@ export class Writer {
       return;
     }
     if (BigInt.asIntN(64, n) !== n) throw outside(n, "int64");
-    const at = this.#room(8);
+    const at = this.#reserve(8);
     this.#buffer.writeBigInt64BE(n, at);
   }
 
   float64(n: number): void {
-    const at = this.#room(8);
+    const at = this.#reserve(8);
     this.#buffer.writeDoubleBE(n, at);
   }
 
   uuid(id: Uuid): void {
-    const at = this.#room(16);
+    const at = this.#reserve(16);
     writeUuid(id, this.#buffer, at);
   }
 
@@ -164,13 +164,13 @@ export class Writer {
       this.#closed += bytes.length;
       return;
     }
-    const at = this.#room(bytes.length);
+    const at = this.#reserve(bytes.length);
     this.#buffer.set(bytes, at);
   }
 
   /** UTF-8 without a length. */
   text(text: string, bytes: number): void {
-    const at = this.#room(bytes);
+    const at = this.#reserve(bytes);
     this.#buffer.write(text, at, bytes, "utf8");
   }
 
@@ -202,19 +202,19 @@ export class Writer {
   }
 
   #byte(n: number): void {
-    const at = this.#room(1);
+    const at = this.#reserve(1);
     this.#buffer[at] = n;
   }
 
   #twoBytes(n: number): void {
-    const at = this.#room(2);
+    const at = this.#reserve(2);
     const buffer = this.#buffer;
     buffer[at] = n >> 8;
     buffer[at + 1] = n;
   }
 
   #fourBytes(n: number): void {
-    const at = this.#room(4);
+    const at = this.#reserve(4);
     const buffer = this.#buffer;
     buffer[at] = n >> 24;
     buffer[at + 1] = n >> 16;
@@ -224,7 +224,7 @@ export class Writer {
 
   /** Writes an ASCII string. @returns false if the string is not ASCII; the caller must then reset the position */
   #ascii(text: string): boolean {
-    const at = this.#room(text.length);
+    const at = this.#reserve(text.length);
     const buffer = this.#buffer;
     for (let i = 0; i < text.length; i++) {
       const unit = text.charCodeAt(i);

@@ -167,7 +167,7 @@ export class SimConnection implements Connection, SocketUser {
     this.#end(end);
   }
 
-  room(): void {
+  onWritable(): void {
     this.#flush();
   }
 
@@ -193,7 +193,7 @@ export class SimConnection implements Connection, SocketUser {
       if (this.#ended || this.life.halted) return; // a release callback may have destroyed the connection
       if (this.#queuedBytes === 0) break;
       const wanted = Math.min(this.#queuedBytes, CHUNK_MAX_BYTES);
-      const count = Math.min(wanted, this.socket.roomBytes(wanted));
+      const count = Math.min(wanted, this.socket.writableBytes(wanted));
       if (count === 0) break;
       const taken = this.#take(count);
       this.life.observer?.wrote(this, taken);

@@ -75,7 +75,7 @@ export class FileContent {
     if (total === 0) return;
     const end = position + total;
     if (position < this.#sharedEnd) this.#detach();
-    this.#cache = withRoom(this.#cache, end);
+    this.#cache = withCapacity(this.#cache, end);
     let at = position;
     for (const part of parts) {
       this.#cache.set(part, at);
@@ -90,7 +90,7 @@ export class FileContent {
     const bytes = Buffer.concat(parts).subarray(Math.max(0, this.size - position));
     const from = Math.max(position, this.size);
     this.#announcedEnd = from + bytes.length;
-    this.#cache = withRoom(this.#cache, this.#announcedEnd);
+    this.#cache = withCapacity(this.#cache, this.#announcedEnd);
     this.#cache.set(bytes, from);
   }
 
@@ -123,7 +123,7 @@ export class FileContent {
   truncate(size: number): void {
     this.dropAnnounced();
     if (size > this.size) {
-      this.#cache = withRoom(this.#cache, size);
+      this.#cache = withCapacity(this.#cache, size);
       this.#version++; // the length is dirty; the new pages are holes
     } else if (size < this.size) {
       if (size < this.#sharedEnd) this.#detach();
@@ -165,7 +165,7 @@ export class FileContent {
     if (snapshot.version < this.#syncedVersion) return;
     this.#syncedVersion = snapshot.version;
     if (snapshot.bytes !== null) {
-      const durable = withRoom(this.#owned(), snapshot.size);
+      const durable = withCapacity(this.#owned(), snapshot.size);
       this.#durable = durable;
       snapshot.bytes.forEach((bytes, i) => {
         const from = (snapshot.pages[i] ?? 0) * PAGE_BYTES;
@@ -203,7 +203,7 @@ export class FileContent {
     this.dropAnnounced();
     let lost = 0;
     const reach = Math.max(this.size, this.durableSize);
-    const after = withRoom(this.#owned(), reach);
+    const after = withCapacity(this.#owned(), reach);
     for (const index of [...this.#dirty.keys()].sort((a, b) => a - b)) {
       const from = index * PAGE_BYTES;
       const to = Math.min(reach, from + PAGE_BYTES);
@@ -283,7 +283,7 @@ function keptOfPage(seeded: SeededRandom, survival: Survival): number {
 }
 
 /** Grows the buffer to at least `bytes`, padding it with zeros. */
-function withRoom(buffer: Buffer<ArrayBuffer>, bytes: number): Buffer<ArrayBuffer> {
+function withCapacity(buffer: Buffer<ArrayBuffer>, bytes: number): Buffer<ArrayBuffer> {
   if (buffer.length >= bytes) return buffer;
   const grown = Buffer.alloc(Math.max(bytes, buffer.length * 2, FIRST_CAPACITY_BYTES));
   grown.set(buffer);

@@ -100,7 +100,7 @@ class SimStream implements RawStream, SocketUser {
     if (this.#state === "ended") return socket.close("reset");
     this.#socket = socket;
     socket.user = this;
-    this.room();
+    this.onWritable();
   }
 
   send(message: Uint8Array): void {
@@ -148,7 +148,7 @@ class SimStream implements RawStream, SocketUser {
     this.#end(this.#state === "closing" && this.#socket !== null ? "closed" : end);
   }
 
-  room(): void {
+  onWritable(): void {
     this.#flush();
     this.#finishIfSent();
   }
@@ -156,7 +156,7 @@ class SimStream implements RawStream, SocketUser {
   #flush(): void {
     let sentBytes = 0;
     for (let message = this.#queue[0]; message !== undefined; message = this.#queue[0]) {
-      if (this.#socket === null || this.#socket.roomBytes(message.length) < message.length) break;
+      if (this.#socket === null || this.#socket.writableBytes(message.length) < message.length) break;
       this.#queue.shift();
       sentBytes += message.length;
       this.#socket.send(message);

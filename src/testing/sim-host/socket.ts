@@ -30,7 +30,7 @@ export interface SocketUser {
   finishDelivered(): void;
   failed(end: SocketFailure): void;
   /** Called when a full send window has capacity again. */
-  room(): void;
+  onWritable(): void;
 }
 
 interface Parcel {
@@ -55,7 +55,7 @@ export class Socket implements LinkUser {
   #head: SimEvent | null = null;
   #lastMs = 0;
   #inFlightBytes = 0;
-  #wantsRoom = false;
+  #awaitsWritable = false;
   #paused = false;
   #finishing = false;
   #suspects = false;
@@ -107,13 +107,13 @@ export class Socket implements LinkUser {
    * How many bytes can be sent now. A packet larger than the window is accepted when the window is empty. If less than
    * wanted, `room` is called later.
    */
-  roomBytes(wanted: number): number {
-    const room =
+  writableBytes(wanted: number): number {
+    const freeBytes =
       this.#inFlightBytes === 0
         ? Math.max(wanted, this.wires.windowBytes)
         : this.wires.windowBytes - this.#inFlightBytes;
-    if (room < wanted) this.#wantsRoom = true;
-    return Math.max(0, room);
+    if (freeBytes < wanted) this.#awaitsWritable = true;
+    return Math.max(0, freeBytes);
   }
 
   /** Takes ownership of `bytes`. */
@@ -305,9 +305,9 @@ export class Socket implements LinkUser {
       peer.#user?.finished();
       this.#later(() => this.#user?.finishDelivered());
     }
-    if (this.#wantsRoom && this.#inFlightBytes * 2 <= this.wires.windowBytes) {
-      this.#wantsRoom = false;
-      this.#later(() => this.#user?.room());
+    if (this.#awaitsWritable && this.#inFlightBytes * 2 <= this.wires.windowBytes) {
+      this.#awaitsWritable = false;
+      this.#later(() => this.#user?.onWritable());
     }
     this.#arm();
     this.#leaveLinkIfDone();

@@ -9,7 +9,7 @@ import { addressText } from "../../platform/world/address.js";
 import type { EarlyDeletion, LogDir } from "../../client/admin/log-dirs.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { type Adviser, adviserFor, commandOn } from "../common/advice.js";
-import { isDeletedEarly } from "../disks/room.js";
+import { isDeletedEarly } from "../disks/disk-space.js";
 import { type Settings, UNDER_PRESSURE } from "./settings.js";
 
 /** One replica's early deletions, as printed by `--json`. */

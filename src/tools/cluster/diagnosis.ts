@@ -31,7 +31,7 @@ import {
   corruptionReason,
   firstStranded,
   joinReasons,
-  NO_ROOM,
+  ISR_DISK_FULL,
   stallReason,
   strandedNote,
   type UnhealthyPartition,
@@ -137,7 +137,7 @@ function unhealthyPartitions(
     const reasons = [
       corruptFrom === undefined ? null : corruptionReason(corruptFrom, one),
       whyUnhealthy({ ...one, replicaNodes: replicas }, { ...states, troubleOn, lacksProgress }, topic.minIsr),
-      one.isrNodes.some((id) => troubleOn(id) === "no-room") ? NO_ROOM : null,
+      one.isrNodes.some((id) => troubleOn(id) === "no-room") ? ISR_DISK_FULL : null,
       stall === null ? null : stallReason(stall),
     ];
     return { minIsr: topic.minIsr, replicas, ...joinReasons(reasons.filter((reason) => reason !== null)) };

@@ -106,8 +106,8 @@ export function diskAdvice(disks: readonly DiskStatus[], adviser = adviserFor(nu
     `mount or repair the disk at ${directory} and restart broker ${broker}; if the disk is lost, mount an empty disk and run ${adviser.offer(`kontiki disks replace ${broker} ${quoted(directory)}`)} to rebuild it from the other replicas`;
   const failed = disks.filter(({ state }) => state === "failed");
   const short = disks.filter(({ state }) => state === "near" || state === "reserve" || state === "none");
-  const room = new Set(short.map((disk) => howToMakeRoom(disk, adviser)));
-  return [...failed.map(replace), ...takeoverReminder(disks), ...room];
+  const diskSpaceAdvice = new Set(short.map((disk) => howToFreeDiskSpace(disk, adviser)));
+  return [...failed.map(replace), ...takeoverReminder(disks), ...diskSpaceAdvice];
 }
 
 function takeoverReminder(disks: readonly DiskStatus[]): readonly string[] {
@@ -118,7 +118,7 @@ function takeoverReminder(disks: readonly DiskStatus[]): readonly string[] {
   ];
 }
 
-function howToMakeRoom(
+function howToFreeDiskSpace(
   { broker, folder: directory, freeBytes, totalBytes, logBytes, topics, keepsKafkaFiles }: DiskStatus,
   adviser: Adviser,
 ): string {

@@ -30,7 +30,7 @@ const BELOW_MIN_ISR = clause("below-min-isr", "too few in-sync replicas for acks
 /** Only the controller removes a lost broker from an ISR, and acks=all waits for the whole ISR. */
 const STUCK_ISR = clause("isr-stuck", "acks=all waits until the quorum has a leader");
 /** A replica on a full disk stays in the ISR if too few others have disk space. Its leader then rejects writes. */
-export const NO_ROOM = clause("isr-disk-full", "an in-sync replica is out of disk space");
+export const ISR_DISK_FULL = clause("isr-disk-full", "an in-sync replica is out of disk space");
 const CORRUPT: readonly ReasonCode[] = ["corrupt", "corrupt-only-copy"];
 
 /** @param from the first offset with a corrupt record on the leader */

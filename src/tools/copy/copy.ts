@@ -4,14 +4,14 @@
  *
  *   selection.ts ──▶ topics.ts ──▶ sizes.ts ──▶ create.ts ──▶ records.ts ──▶ groups.ts ──▶ report.ts
  *
- * records.ts uses scope.ts, partition.ts, resume.ts, batches.ts and room-gate.ts.
+ * records.ts uses scope.ts, partition.ts, resume.ts, batches.ts and disk-space-gate.ts.
  */
 import { initCodecs } from "../../protocol/records/codecs.js";
 import { addressText } from "../../platform/world/address.js";
 import { aimedAt } from "../common/advice.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
-import type { RoomVerdict } from "../disks/room.js";
+import type { DiskSpaceResult } from "../disks/disk-space.js";
 import { noteDuring, type ProgressLine } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -24,7 +24,7 @@ import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-c
 import { currentLeaders, requireCurrentMetadata, requireCurrentTopics } from "../../client/cluster/current-metadata.js";
 import { retryFor, type RetryPolicy } from "../../client/cluster/retry.js";
 import { permissionFor } from "../../client/cluster/error-responses.js";
-import { needsOf, roomForCopy } from "./sizes.js";
+import { needsOf, checkDiskSpaceForCopy } from "./sizes.js";
 import { checkSchemas } from "./schemas.js";
 import { CopyScope } from "./scope.js";
 import { TopicSelection } from "./selection.js";
@@ -105,15 +105,16 @@ export async function copy(
     const isChecked = options.sizeCheck !== false;
     const needs =
       isChecked || options.dryRun === true ? await during(needsOf(sides, plans), () => "checking disk space") : null;
-    const room = needs !== null && isChecked ? withWayOut(await roomForCopy(sides, needs)) : UNCHECKED;
-    if (room.is === "short" && options.dryRun !== true) throw new UserError(`nothing was copied: ${room.text}`);
-    if (room.is !== "enough" && isChecked) warn(room.text);
+    const diskSpace = needs !== null && isChecked ? withWayOut(await checkDiskSpaceForCopy(sides, needs)) : UNCHECKED;
+    if (diskSpace.is === "short" && options.dryRun !== true)
+      throw new UserError(`nothing was copied: ${diskSpace.text}`);
+    if (diskSpace.is !== "enough" && isChecked) warn(diskSpace.text);
     const wanted = { names: options.groups, rewind: options.rewind === true };
     if (needs !== null && options.dryRun === true) {
       const planned = wanted.rewind
         ? await copyGroups(sides, { ...wanted, ends: openEnds(plans), dryRun: true })
         : null;
-      return withUsers(planResult(plans, needs, room, planned?.rewind ?? []), users, "would add");
+      return withUsers(planResult(plans, needs, diskSpace, planned?.rewind ?? []), users, "would add");
     }
     const prepared = await during(prepareTopics(sides, plans), () => "creating topics");
     if (users !== null) await addUsers(sides, users);
@@ -183,12 +184,12 @@ function openEnds(plans: readonly TopicPlan[]): ReadonlyMap<string, number> {
   return new Map(keys.map((key) => [key, Infinity]));
 }
 
-const UNCHECKED: RoomVerdict = { is: "unknown", text: "--no-size-check" };
+const UNCHECKED: DiskSpaceResult = { is: "unknown", text: "--no-size-check" };
 
-function withWayOut(room: RoomVerdict): RoomVerdict {
+function withWayOut(diskSpace: DiskSpaceResult): DiskSpaceResult {
   const wayOut =
     "The estimate is the size of the source's logs, including aborted records: use --no-size-check to copy as much as fits";
-  return room.is === "short" ? { ...room, text: `${room.text}. ${wayOut}` } : room;
+  return diskSpace.is === "short" ? { ...diskSpace, text: `${diskSpace.text}. ${wayOut}` } : diskSpace;
 }
 
 /** Labels the client, so that errors and suggested commands identify which of the two clusters they refer to. */

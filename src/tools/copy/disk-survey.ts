@@ -1,4 +1,4 @@
-/** Reads the disk usage of the target cluster of a copy or restore, as input for disks/room.ts. */
+/** Reads the disk usage of the target cluster of a copy or restore, as input for disks/disk-space.ts. */
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { nullOnError, Retriable } from "../../client/cluster/errors.js";
 import { UNDER_PRESSURE } from "../cluster/settings.js";
@@ -6,11 +6,11 @@ import {
   type Incoming,
   isDeletedEarly,
   nearBytesOf,
-  roomFor,
-  type RoomVerdict,
+  checkDiskSpace,
+  type DiskSpaceResult,
   type Survey,
   type TargetDisk,
-} from "../disks/room.js";
+} from "../disks/disk-space.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { errorOf, grantAdvice, permissionFor } from "../../client/cluster/error-responses.js";
@@ -26,17 +26,17 @@ export const isOfCoordinator = (topic: string) =>
   /^__(consumer_offsets|transaction_state|share_group_state)$/.test(topic);
 
 /** Checks the disk space before anything is changed. @param replaced topics that will be deleted first */
-export async function checkRoom(
+export async function checkTargetDiskSpace(
   side: ClusterClient,
   incoming: readonly Incoming[],
   replaced: readonly string[] = [],
   aim = side.aim,
-): Promise<RoomVerdict> {
+): Promise<DiskSpaceResult> {
   const bytes = incoming.reduce((sum, one) => sum + one.bytes, 0);
   if (bytes === 0) return { is: "enough" };
   await side.lookUp([]);
   const { survey, silent } = await surveyDisks(side, bytes);
-  const verdict = roomFor(survey, incoming, replaced, aim);
+  const verdict = checkDiskSpace(survey, incoming, replaced, aim);
   if (silent.length === 0 || "unknown" in survey) return verdict;
   const text = `free disk space was not checked: broker ${silent.join(", ")} is not responding`;
   return { is: "unknown", text: verdict.is === "short" ? `${text}; on the remaining brokers, ${verdict.text}` : text };

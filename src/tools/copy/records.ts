@@ -17,8 +17,8 @@ import { RetryNotes } from "../common/retry-notes.js";
 import { pieceOf, type Piece, skip } from "./batches.js";
 import { emptyTailEnd, noRecordsText } from "./empty-tail.js";
 import type { PartitionCopy, Sides } from "./partition.js";
-import { appendCopied, fetchCommitted, fetchError, type Fetched, largestBatchBytes, NoRoom } from "./requests.js";
-import { RoomGate, Stopped } from "./room-gate.js";
+import { appendCopied, fetchCommitted, fetchError, type Fetched, largestBatchBytes, NoDiskSpace } from "./requests.js";
+import { DiskSpaceGate, Stopped } from "./disk-space-gate.js";
 import type { CopyScope } from "./scope.js";
 import { SizeLimits } from "./size-limit.js";
 
@@ -44,7 +44,7 @@ type Sent = { readonly one: PartitionCopy; readonly piece: Piece };
 
 export class RecordsCopy {
   readonly #clock: Clock;
-  readonly #gate: RoomGate;
+  readonly #gate: DiskSpaceGate;
   readonly #limits: SizeLimits;
   #untilMs = 0;
   /** Whether an append was blocked by a lack of disk space in this round. */
@@ -61,7 +61,7 @@ export class RecordsCopy {
     readonly options: RecordsOptions,
   ) {
     this.#clock = sides.target.first.reach.clock;
-    this.#gate = new RoomGate(sides.target, { warn: sides.warn, isStopped: options.isStopped });
+    this.#gate = new DiskSpaceGate(sides.target, { warn: sides.warn, isStopped: options.isStopped });
     this.#limits = new SizeLimits(sides);
   }
 
@@ -221,14 +221,14 @@ export class RecordsCopy {
     const admitted: (Sent & { readonly done: () => void })[] = [];
     for (const { one, piece } of all) {
       const done = await this.#attempt([one], () => this.#gate.admit(one, piece.batches.length));
-      if (done instanceof NoRoom) this.#hold({ one, piece }, done);
+      if (done instanceof NoDiskSpace) this.#hold({ one, piece }, done);
       else if (done !== null) admitted.push({ one, piece, done });
     }
     if (admitted.length > 0) await this.#send(leader, admitted, lane);
     for (const { done } of admitted) done();
   }
 
-  #hold({ one, piece }: Sent, rejection: NoRoom): void {
+  #hold({ one, piece }: Sent, rejection: NoDiskSpace): void {
     one.waitsFor = piece.batches.length;
     this.#fail([one], rejection);
   }
@@ -244,7 +244,7 @@ export class RecordsCopy {
     for (const [i, { one, piece }] of sent.entries()) {
       const outcome = outcomes?.[i];
       one.waitsFor = 0;
-      if (outcome instanceof NoRoom) this.#hold({ one, piece }, outcome);
+      if (outcome instanceof NoDiskSpace) this.#hold({ one, piece }, outcome);
       else if (outcome instanceof UserError) await this.#handleRejection({ one, piece }, outcome);
       else if (outcome !== undefined) one.confirm(outcome.end);
     }
@@ -277,8 +277,8 @@ export class RecordsCopy {
 
   #fail(ones: readonly PartitionCopy[], error: unknown): void {
     for (const one of ones) one.isLocated = false;
-    if (error instanceof NoRoom) this.#gate.announce(error);
-    this.#isWaiting ||= error instanceof NoRoom;
+    if (error instanceof NoDiskSpace) this.#gate.announce(error);
+    this.#isWaiting ||= error instanceof NoDiskSpace;
     if (error instanceof Retriable)
       this.#fault ??= error.message
         .split("\n")

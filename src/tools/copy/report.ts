@@ -2,7 +2,7 @@
 import { counted, thousands } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
-import type { RoomVerdict } from "../disks/room.js";
+import type { DiskSpaceResult } from "../disks/disk-space.js";
 import type { CommandResult } from "../common/result.js";
 import { durationText } from "../../platform/format/durations.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -176,7 +176,7 @@ function leftToDo(outcome: Outcome): readonly string[] {
 export function planResult(
   plans: readonly TopicPlan[],
   { incoming, behind }: Needs,
-  room: RoomVerdict,
+  diskSpace: DiskSpaceResult,
   rewind: readonly OffsetChange[],
 ): CommandResult {
   const byTopic = groupBy(incoming ?? [], ({ topic }) => topic);
@@ -198,15 +198,15 @@ export function planResult(
     enough: "the target has enough disk space",
     unknown: "the target's free disk space is unknown",
     short: "the copy would fail the disk space check",
-  }[room.is];
-  const why = room.is === "enough" ? null : room.text;
+  }[diskSpace.is];
+  const why = diskSpace.is === "enough" ? null : diskSpace.text;
   return {
     text: [
       table(["TOPIC", "PARTITIONS", "TARGET", "BEHIND", "SIZE"], rows),
       ...rewindText(rewind, "would be rewound"),
       `nothing was changed; ${verdict}`,
     ].join("\n\n"),
-    data: { dryRun: true, topics, rewind, room: room.is, why },
-    exitCode: room.is === "short" ? 1 : 0,
+    data: { dryRun: true, topics, rewind, room: diskSpace.is, why },
+    exitCode: diskSpace.is === "short" ? 1 : 0,
   };
 }

@@ -106,7 +106,7 @@ export interface Extent {
 export class AppendDisconnected extends Retriable {}
 
 /** An append was not performed because of insufficient disk space. */
-export class NoRoom extends Retriable {
+export class NoDiskSpace extends Retriable {
   /** @param disk identifies the disk, and does not change as the disk fills */
   constructor(
     readonly disk: string,
@@ -161,7 +161,7 @@ async function appendOnce(client: KafkaClient, sent: readonly Sent[]): Promise<r
     );
     // A full disk returns this error with a message, and a failed disk without one.
     if (name === "KAFKA_STORAGE_ERROR" && one.errorMessage)
-      return new NoRoom(one.errorMessage, error.message).inCluster("target");
+      return new NoDiskSpace(one.errorMessage, error.message).inCluster("target");
     return (name === "OFFSET_OUT_OF_RANGE" ? new Retriable(error.message, error.fault) : error).inCluster("target");
   });
 }

@@ -2,9 +2,9 @@
 import { positionOf, positions } from "../backup/leaders.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { Retriable } from "../../client/cluster/errors.js";
-import type { Incoming, RoomVerdict } from "../disks/room.js";
+import type { Incoming, DiskSpaceResult } from "../disks/disk-space.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { checkRoom } from "./disk-survey.js";
+import { checkTargetDiskSpace } from "./disk-survey.js";
 import type { Extent } from "./requests.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { grantAdvice, permissionFor } from "../../client/cluster/error-responses.js";
@@ -71,8 +71,11 @@ async function lookUp({ source, target }: Both, topics: readonly TopicPlan[]): P
   });
 }
 
-export async function roomForCopy({ source, target }: Both, { incoming, behind, fault }: Needs): Promise<RoomVerdict> {
-  if (incoming !== null) return checkRoom(target, incoming);
+export async function checkDiskSpaceForCopy(
+  { source, target }: Both,
+  { incoming, behind, fault }: Needs,
+): Promise<DiskSpaceResult> {
+  if (incoming !== null) return checkTargetDiskSpace(target, incoming);
   if (fault !== undefined)
     return { is: "unknown", text: `${fault}; the target's disk space is not checked in advance` };
   if ([...behind.values()].every((offsets) => offsets === 0)) return { is: "enough" };

@@ -4,8 +4,8 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { isCopied, skip, SPAN_MAX } from "./batches.js";
-import { appendCopied, fetchCommitted, fetchError, type Extent, NoRoom, type Place } from "./requests.js";
-import type { RoomGate } from "./room-gate.js";
+import { appendCopied, fetchCommitted, fetchError, type Extent, NoDiskSpace, type Place } from "./requests.js";
+import type { DiskSpaceGate } from "./disk-space-gate.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { errorOf, grantAdvice, permissionOn } from "../../client/cluster/error-responses.js";
 import { deleteRecords } from "../../client/admin/topics.js";
@@ -27,7 +27,7 @@ export class TargetLog {
     readonly place: Place,
     readonly origin: number,
     readonly lane = 0,
-    readonly gate: RoomGate | null = null,
+    readonly gate: DiskSpaceGate | null = null,
   ) {
     this.key = partitionKey(place);
   }
@@ -54,7 +54,7 @@ export class TargetLog {
     const send = () =>
       this.#atLeader(async (leader) => {
         const [outcome = new Retriable("no response")] = await appendCopied(leader, [{ ...place, records }]);
-        if (outcome instanceof NoRoom) gate?.announce(outcome);
+        if (outcome instanceof NoDiskSpace) gate?.announce(outcome);
         if (outcome instanceof UserError) throw outcome;
         return outcome;
       });

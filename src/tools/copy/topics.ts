@@ -7,7 +7,7 @@ import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import type { Settings } from "../cluster/settings.js";
-import { isDeletedEarly } from "../disks/room.js";
+import { isDeletedEarly } from "../disks/disk-space.js";
 import { OTHER_IDS, SCHEMAS_LEFT_OUT } from "../schemas/other-ids.js";
 import { originOf } from "./batches.js";
 import { createTopic, shapeTopic } from "./create.js";

@@ -54,7 +54,7 @@ export class Schedule {
   /** Returns why the phase has ended, or null if records remain to be sent. */
   ending(nowMs: number): Ending | null {
     if (this.#all >= this.#total) return this.#total === this.phase.records ? "records" : "time";
-    if (this.#room() < 1) return "bytes";
+    if (this.#recordCapacity() < 1) return "bytes";
     return nowMs >= this.beganMs + this.phase.forMs + (this.#gapMs > 0 ? GRACE_MS : 0) ? "time" : null;
   }
 
@@ -67,7 +67,7 @@ export class Schedule {
     const due = isPaced
       ? Math.ceil((this.#dueBy(nowMs + EARLY_MS) - partition) / partitions) - taken
       : this.#total - this.#all;
-    const count = Math.min(due, batchRecords, this.#room());
+    const count = Math.min(due, batchRecords, this.#recordCapacity());
     if (count < 1) return null;
     const dueMs = isPaced ? this.beganMs + (taken * partitions + partition) * this.#gapMs : nowMs;
     this.#taken[partition] = taken + count;
@@ -91,7 +91,7 @@ export class Schedule {
     return Math.min(this.#total, Math.floor((ms - this.beganMs) / this.#gapMs) + 1);
   }
 
-  #room(): number {
+  #recordCapacity(): number {
     return Math.floor((this.#leftBytes - BATCH_OVERHEAD_BYTES) / this.shape.recordBytes);
   }
 }

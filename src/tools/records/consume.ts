@@ -113,8 +113,11 @@ async function readLast(topics: ReadTopics, count: number, plan: ReadPlan, print
   for (const partitions of groupBy(topics.partitions, ({ topic }) => topic).values()) {
     let newest: readonly Consumed[] = [];
     for (const partition of partitions) {
-      const roomBytes = [...all, ...newest].reduce((room, record) => room - bytesOf(record), LAST_MAX_BYTES);
-      const { records, end } = await tailOf(topics, partition, { ...plan, count, roomBytes });
+      const remainingBytes = [...all, ...newest].reduce(
+        (remaining, record) => remaining - bytesOf(record),
+        LAST_MAX_BYTES,
+      );
+      const { records, end } = await tailOf(topics, partition, { ...plan, count, remainingBytes });
       newest = inTimeOrder([...newest, ...records]).slice(-count);
       resume.set(partitionKey(partition), end);
     }
@@ -130,16 +133,16 @@ async function readLast(topics: ReadTopics, count: number, plan: ReadPlan, print
 function tailOf(
   topics: ReadTopics,
   { topic, partition }: TopicPartition,
-  wanted: Pick<ReadPlan, "committed" | "select"> & { readonly count: number; readonly roomBytes: number },
+  wanted: Pick<ReadPlan, "committed" | "select"> & { readonly count: number; readonly remainingBytes: number },
 ): Promise<{ readonly records: readonly Consumed[]; readonly end: number }> {
   const { cluster } = topics;
   const read = async (leader: KafkaClient) => {
     const offsetAt = async (spec: "earliest" | "latest") =>
       (await listTopicOffsets(leader, topic, [partition], spec, wanted)).get(partition) ?? 0;
     const [from, end] = [await offsetAt("earliest"), await offsetAt("latest")];
-    let { roomBytes } = wanted;
+    let { remainingBytes } = wanted;
     const keep = (record: Consumed) => {
-      if ((roomBytes -= bytesOf(record)) >= 0) return copyOf(record);
+      if ((remainingBytes -= bytesOf(record)) >= 0) return copyOf(record);
       throw new UserError(
         `--last buffers at most ${sizeText(LAST_MAX_BYTES)} of records; "--offset -${wanted.count}" prints the last ${wanted.count} of each partition, regardless of size`,
       );

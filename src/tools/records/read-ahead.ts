@@ -10,7 +10,7 @@ export async function* readAhead(input: AsyncIterable<Uint8Array>): AsyncGenerat
   let over = false;
   let fault: { readonly error: unknown } | null = null;
   let onMore = () => undefined as void;
-  let onRoom = () => undefined as void;
+  let onDrain = () => undefined as void;
   const read = async () => {
     try {
       for await (const chunk of input) {
@@ -18,7 +18,7 @@ export async function* readAhead(input: AsyncIterable<Uint8Array>): AsyncGenerat
         ready.push(chunk);
         bytes += chunk.length;
         onMore();
-        if (bytes >= AHEAD_MAX_BYTES) await new Promise<void>((resolve) => (onRoom = resolve));
+        if (bytes >= AHEAD_MAX_BYTES) await new Promise<void>((resolve) => (onDrain = resolve));
         if (over) return;
       }
     } catch (error) {
@@ -35,14 +35,14 @@ export async function* readAhead(input: AsyncIterable<Uint8Array>): AsyncGenerat
         const all = Buffer.concat(ready);
         ready = [];
         bytes = 0;
-        onRoom();
+        onDrain();
         yield all;
       } else if (fault !== null) throw (fault as { readonly error: unknown }).error;
       else if (over) return;
     }
   } finally {
     over = true; // the caller has stopped iterating
-    onRoom();
+    onDrain();
   }
 }
 

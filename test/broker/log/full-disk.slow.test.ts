@@ -6,7 +6,7 @@ import { openLogDirectory, type LogDirectory } from "../../../src/broker/log/dir
 import type { PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
 import { initCodecs } from "../../../src/protocol/records/codecs.js";
-import { untilRoom } from "../../../src/platform/world/full-disk.js";
+import { retryWhileExhausted } from "../../../src/platform/world/full-disk.js";
 import type { World } from "../../../src/platform/world/world.js";
 import { CrowdedDisk, FillingDisk, strikes } from "../../filling-disk.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
@@ -91,7 +91,7 @@ class Life {
 
   async #open(directory: LogDirectory, topic: string): Promise<PartitionLog | null> {
     const open = async () => (this.isStopping ? null : openLog(directory, SMALL, { topic }));
-    const log = await untilRoom(this.world.clock, open, () => true);
+    const log = await retryWhileExhausted(this.world.clock, open, () => true);
     if (log !== null) this.logs.add(log);
     return log;
   }

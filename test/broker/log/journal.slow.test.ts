@@ -503,8 +503,8 @@ describe("the journal file", () => {
     [
       "the disk comes near its reserve",
       async ({ logs, directory }, machine) => {
-        machine.disk.volume("/data").leaveFree(directory.room.nearBytes);
-        await directory.room.measure();
+        machine.disk.volume("/data").leaveFree(directory.space.nearBytes);
+        await directory.space.measure();
         await round(logs);
         await sim.sleep(100);
       },

@@ -126,7 +126,7 @@ test.for(CASES)(
     expect(first.log.writtenEnd).toBeLessThan(270);
     fs.truncateSync(join(path, "filler"), 0);
     const returnedMs = await first.synced();
-    await until("the level is back", () => first.directory.room.level === "ample");
+    await until("the level is back", () => first.directory.space.level === "ample");
 
     await fill(path);
     append(first.log, { valueBytes: 900_000 });
@@ -138,10 +138,10 @@ test.for(CASES)(
 
     const second = await start();
     await second.commit("after");
-    expect([second.directory.room.level, headersOf(readAll(second.log)).length]).toEqual(["none", 270]);
+    expect([second.directory.space.level, headersOf(readAll(second.log)).length]).toEqual(["none", 270]);
     second.log.configure({ ...second.log.parts.state.settings, retentionBytes: 2 * MIB });
     await second.log.maintain({ nowMs: NOW, upTo: offset(270) });
-    const freedMs = await until("there is room", () => ["near", "ample"].includes(second.directory.room.level));
+    const freedMs = await until("there is room", () => ["near", "ample"].includes(second.directory.space.level));
     append(second.log, { valueBytes: 900_000 });
     await second.synced();
     await second.log.close();

@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test } from "vitest";
 import { nodeId, offset } from "../../../src/platform/base/ids.js";
 import { override } from "../../../src/platform/base/override.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
-import { levelOf, nearBytesOf, reserveBytesOf, type RoomLevel } from "../../../src/broker/log/directory/room.js";
+import { levelOf, nearBytesOf, reserveBytesOf, type SpaceLevel } from "../../../src/broker/log/directory/disk-space.js";
 import type { PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { DiskFault } from "../../../src/platform/world/disk.js";
 import type { World } from "../../../src/platform/world/world.js";
@@ -23,7 +23,7 @@ test("the reserve is a fraction of the disk, within bounds that an explicit sett
 });
 
 test("a disk space level is entered at its threshold, and left slightly above it", () => {
-  let level: RoomLevel = "ample";
+  let level: SpaceLevel = "ample";
   const walk = (...free: number[]) =>
     free.map((freeBytes) => (level = levelOf({ level, freeBytes, reserveBytes: 800 })));
   expect(walk(1600, 1599, 800, 799, 200, 199)).toEqual(["ample", "near", "near", "reserve", "reserve", "none"]);
@@ -45,7 +45,7 @@ describe("a directory on a small disk", () => {
     const start = async (change = (world: World) => world) => {
       const world = machine.start().world({ role: "broker" });
       const directory = await openLogDirectory(change(world), { path: "/data", nodeId: nodeId(1), clusterId: "c" });
-      return { world, directory, room: directory.room, log: await openLog(directory, SEGMENTS) };
+      return { world, directory, room: directory.space, log: await openLog(directory, SEGMENTS) };
     };
     return { machine, volume: machine.disk.volume("/data"), start };
   };
@@ -61,7 +61,7 @@ describe("a directory on a small disk", () => {
 
   test("a burst in one tick passes through each disk space level, without a measurement or write in between", async () => {
     const { log, room } = await small(0).start();
-    const levels = new Set<RoomLevel>();
+    const levels = new Set<SpaceLevel>();
     for (; room.level !== "none"; levels.add(room.level)) append(log, { valueBytes: 30 * KIB });
     expect([...levels]).toEqual(["ample", "near", "reserve", "none"]);
     await synced(log);
@@ -76,7 +76,7 @@ describe("a directory on a small disk", () => {
     });
     await sim.sleep(3_600_000);
     expect(looks).toBe(1);
-    const told: RoomLevel[] = [];
+    const told: SpaceLevel[] = [];
     room.onChange(() => told.push(room.level));
     volume.leaveFree(500 * KIB);
     await write(log, 1);
@@ -89,7 +89,7 @@ describe("a directory on a small disk", () => {
     const { start, volume } = small(32 * KIB);
     const space = () => Promise.resolve({ freeBytes: GIB, totalBytes: GIB });
     const { log, room } = await start((world) => override(world, { disk: override(world.disk, { space }) }));
-    const told: RoomLevel[] = [];
+    const told: SpaceLevel[] = [];
     room.onChange(() => told.push(room.level));
     volume.leaveFree(10 * KIB);
     append(log, { valueBytes: 30 * KIB });

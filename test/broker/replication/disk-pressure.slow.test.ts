@@ -23,7 +23,7 @@ async function start(ids: readonly number[], small: readonly number[] = ids): Pr
   cluster = await HandCluster.make(ids);
   for (const id of small) {
     volume(id).capacityBytes = DISK_BYTES;
-    await cluster.broker(id).directory.room.measure();
+    await cluster.broker(id).directory.space.measure();
   }
 }
 
@@ -104,7 +104,7 @@ const kept = () => (cluster.state(1).end - cluster.state(1).start) / DISKFUL;
 async function meddle(times: number, change: () => void): Promise<void> {
   for (let i = 0; i < times; i++) {
     change();
-    await cluster.broker(1).directory.room.measure();
+    await cluster.broker(1).directory.space.measure();
     await cluster.sim.sleep(500);
   }
 }
@@ -153,7 +153,7 @@ test("stopped deletion is retried after the disk has had ample free space", asyn
   snapshot.mockRestore();
   volume(1).leaveFree(700_000); // the snapshot stays
   alter("other", { "retention.ms": "1" });
-  await cluster.until(() => cluster.broker(1).directory.room.level === "ample", "ample");
+  await cluster.until(() => cluster.broker(1).directory.space.level === "ample", "ample");
   expect(await write(id, DISKFUL)).toBe(0);
 });
 

@@ -4,8 +4,9 @@ import { relative } from "node:path";
 import { simulator } from "./plans.mjs";
 
 const { listed, Tally } = simulator("tally.js");
-const { DEGRADED_KINDS, LOG_DIR_KINDS, ROOM_KINDS, STALL_KINDS, SWARM_KINDS } = simulator("faults/fault-injectors.js");
-export const KINDS = [...SWARM_KINDS, ...ROOM_KINDS, ...LOG_DIR_KINDS, ...STALL_KINDS, ...DEGRADED_KINDS];
+const { DEGRADED_KINDS, LOG_DIR_KINDS, DISK_SPACE_KINDS, STALL_KINDS, SWARM_KINDS } =
+  simulator("faults/fault-injectors.js");
+export const KINDS = [...SWARM_KINDS, ...DISK_SPACE_KINDS, ...LOG_DIR_KINDS, ...STALL_KINDS, ...DEGRADED_KINDS];
 export const { POINTS } = simulator("coverage/points.js");
 
 export const describe = ({ rule, atMs, text }) =>

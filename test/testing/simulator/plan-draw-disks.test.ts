@@ -1,7 +1,7 @@
 /** What a swarm does to disks without being asked by name. */
 import { expect, test } from "vitest";
 import { UNDER_PRESSURE } from "../../../src/controller/metadata/setting-layers.js";
-import { LOG_DIR_KINDS, ROOM_KINDS } from "../../../src/testing/simulator/faults/fault-injectors.js";
+import { LOG_DIR_KINDS, DISK_SPACE_KINDS } from "../../../src/testing/simulator/faults/fault-injectors.js";
 import { drawPlan } from "../../../src/testing/simulator/plan/draw.js";
 
 const plans = Array.from({ length: 400 }, (_, i) => drawPlan(i + 1));
@@ -15,7 +15,7 @@ test.each(LOG_DIR_KINDS)("at least one seed in twenty has %s, on nodes with seve
 });
 
 test("disks fill under topics that ask for deletion, and under topics that leave it to the default", () => {
-  const filled = withFaults(ROOM_KINDS);
+  const filled = withFaults(DISK_SPACE_KINDS);
   const said = filled.flatMap(({ topics }) => topics.map(({ configs }) => configs[UNDER_PRESSURE]));
   expect(new Set(said)).toEqual(new Set(["delete", undefined]));
   expect(filled.filter(({ settings }) => UNDER_PRESSURE in settings)).toEqual([]);

@@ -8,7 +8,7 @@ import {
   disksText,
   replicaTroubles,
 } from "../../../src/tools/cluster/disk-status.js";
-import { clientImpact, NO_ROOM, whyUnhealthy } from "../../../src/tools/cluster/health.js";
+import { clientImpact, ISR_DISK_FULL, whyUnhealthy } from "../../../src/tools/cluster/health.js";
 import { sizesIn } from "../../../src/tools/cluster/disk-usage.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { DescribeLogDirsResponse } from "../../../src/protocol/wire/messages/35-describe-log-dirs.js";
@@ -95,9 +95,9 @@ test("a replica that lacks room or its disk is not said to catch up", () => {
   expect(why("orders", -1, [2])).toBe("no leader: its disk has failed on broker 2");
   expect(why("small", 3, [1, 3])).toBe("broker 2 is catching up");
   expect(why("__consumer_offsets", 3, [2, 3])).toContain("broker 1 is catching up");
-  expect(clientImpact([NO_ROOM, { reason: "broker 1 is out of disk space", codes: ["replica-disk-full"] }], 4)).toBe(
-    "1 of 4 partitions cannot be written until disk space is freed; 1 of 4 partitions is under-replicated",
-  );
+  expect(
+    clientImpact([ISR_DISK_FULL, { reason: "broker 1 is out of disk space", codes: ["replica-disk-full"] }], 4),
+  ).toBe("1 of 4 partitions cannot be written until disk space is freed; 1 of 4 partitions is under-replicated");
 });
 
 test("a topic's size counts each partition once, by its largest replica", () => {

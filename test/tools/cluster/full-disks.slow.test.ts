@@ -45,7 +45,7 @@ afterEach(async () => {
 });
 
 const asked = <T>(run: (client: KafkaClient) => Promise<T>) => stage.withClient(1, run);
-const room = () => stage.replicas(1).directories.online[0]!.room;
+const room = () => stage.replicas(1).directories.online[0]!.space;
 const statusText = async () => (await asked((client) => status(client))).text;
 
 async function start(settings: Settings = {}): Promise<void> {

@@ -1,8 +1,14 @@
 /** Whether records fit into a cluster. */
 import { expect, test } from "vitest";
-import { type Incoming, isDeletedEarly, nearBytesOf, roomFor, type TargetDisk } from "../../../src/tools/disks/room.js";
+import {
+  type Incoming,
+  isDeletedEarly,
+  nearBytesOf,
+  checkDiskSpace,
+  type TargetDisk,
+} from "../../../src/tools/disks/disk-space.js";
 import { yieldsToPressure } from "../../../src/broker/log/delete/under-pressure.js";
-import * as broker from "../../../src/broker/log/directory/room.js";
+import * as broker from "../../../src/broker/log/directory/disk-space.js";
 
 /** With 910 bytes above its reserve and the margin, and 830 above where it deletes under pressure. */
 const disk = (more: Partial<TargetDisk> = {}): TargetDisk => ({
@@ -19,7 +25,7 @@ const orders = (bytes: number, more: Partial<Incoming> = {}): Incoming => ({
   ...more,
 });
 const holds = (topic: string, bytes: number) => new Map([[`${topic}-0`, { topic, bytes }]]);
-const verdict = (disks: readonly TargetDisk[], ...incoming: Incoming[]) => roomFor({ disks }, incoming).is;
+const verdict = (disks: readonly TargetDisk[], ...incoming: Incoming[]) => checkDiskSpace({ disks }, incoming).is;
 
 test("a disk is filled up to its reserve, or up to where it would delete records", () => {
   for (const replicas of [new Map<string, never>(), holds("orders", 0)]) {
@@ -36,7 +42,7 @@ test("a disk is filled up to its reserve, or up to where it would delete records
 });
 
 test("a refusal names the disk and the topics that would lose records", () => {
-  expect(roomFor({ disks: [disk({ atRisk: ["clicks"] })] }, [orders(900)])).toMatchObject({
+  expect(checkDiskSpace({ disks: [disk({ atRisk: ["clicks"] })] }, [orders(900)])).toMatchObject({
     text: expect.stringContaining(
       "900 bytes: disk /data of broker 1 has 830 bytes left before records are deleted early to free space (clicks may lose records",
     ) as string,
@@ -59,14 +65,14 @@ test("each replica needs a broker of its own, and a partition one disk", () => {
 test("a partition that exists counts on its own disk, and one that is replaced frees its bytes", () => {
   const disks = [disk({ replicas: holds("orders", 500), atRisk: ["orders"] })];
   expect(verdict([...disks, disk({ broker: 2, freeBytes: 100_000 })], orders(900))).toBe("short");
-  expect([1_410, 1_411].map((bytes) => roomFor({ disks }, [orders(bytes)], ["orders"]).is)).toEqual([
+  expect([1_410, 1_411].map((bytes) => checkDiskSpace({ disks }, [orders(bytes)], ["orders"]).is)).toEqual([
     "enough",
     "short",
   ]);
 });
 
 test("disks that cannot be seen are a note, and nothing to write needs no room", () => {
-  expect(roomFor({ unknown: "hidden" }, [orders(1)])).toEqual({
+  expect(checkDiskSpace({ unknown: "hidden" }, [orders(1)])).toEqual({
     is: "unknown",
     text: "free disk space was not checked: hidden",
   });

@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { bytesLeft } from "../../../src/tools/copy/sizes.js";
-import { RoomGate, Stopped } from "../../../src/tools/copy/room-gate.js";
+import { DiskSpaceGate, Stopped } from "../../../src/tools/copy/disk-space-gate.js";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import {
   DescribeLogDirsRequest,
@@ -104,7 +104,7 @@ test("the gate counts what it has let pass, and a wait at it can be stopped", as
   const { target } = await stage("keep");
   await withClient(target, async (one) => {
     const [side, warnings] = [new ClusterClient(one), [] as string[]];
-    const gate = new RoomGate(side, { warn: (text) => warnings.push(text), isStopped: () => warnings.length > 0 });
+    const gate = new DiskSpaceGate(side, { warn: (text) => warnings.push(text), isStopped: () => warnings.length > 0 });
     const where = { topic: "quiet", partition: 0 };
     expect(await gate.admit(where, MIB)).toBeTypeOf("function");
     await expect(gate.pass(where, 1.6 * MIB, () => Promise.resolve())).rejects.toThrow(Stopped);

@@ -88,7 +88,7 @@ function prepare({ members, subtopologies }: AssignorInput) {
 function assignActive(tasks: readonly Placement[], threads: readonly Thread[], processes: readonly Process[]): void {
   const share = Math.floor(tasks.length / threads.length);
   let spare = tasks.length % threads.length; // The number of members that get one extra task.
-  const hasRoom = ({ active }: Thread) => active.length < share || (active.length === share && spare > 0);
+  const hasCapacity = ({ active }: Thread) => active.length < share || (active.length === share && spare > 0);
   const give = (task: Placement, thread: Thread) => {
     if (thread.active.length === share) spare--;
     thread.active.push(task);
@@ -102,12 +102,12 @@ function assignActive(tasks: readonly Placement[], threads: readonly Thread[], p
   const isWarm = (task: Placement) => Number(task.standbysBefore.some(({ before }) => before.length < share));
   for (const thread of threads)
     for (const task of thread.before.sort((a, b) => isWarm(a) - isWarm(b) || a.partition - b.partition))
-      if (task.active === null && hasRoom(thread)) give(task, thread);
+      if (task.active === null && hasCapacity(thread)) give(task, thread);
 
   for (const task of tasks) {
     if (task.active !== null) continue;
     const holders = holdersOf(task);
-    const thread = holders.find(hasRoom) ?? holders.map(({ process }) => leastActive(process)).find(hasRoom);
+    const thread = holders.find(hasCapacity) ?? holders.map(({ process }) => leastActive(process)).find(hasCapacity);
     if (thread !== undefined) give(task, thread);
   }
 
@@ -120,7 +120,7 @@ function assignActive(tasks: readonly Placement[], threads: readonly Thread[], p
       const process = open.pop();
       assert(process !== undefined, "the members have room for all tasks");
       const thread = leastActive(process);
-      if (!hasRoom(thread)) continue;
+      if (!hasCapacity(thread)) continue;
       give(task, thread);
       open.push(process);
     }

@@ -1,6 +1,6 @@
 /** When a log rolls its active segment, and the files that a roll writes. */
 import type { BatchHeader } from "../../../protocol/records/batch.js";
-import { segmentLimitBytes } from "../compact/compaction-room.js";
+import { segmentLimitBytes } from "../compact/compaction-disk-space.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { CheckpointedLog } from "../directory/checkpoints.js";
 import type { DerivedFiles } from "../files/derived-files.js";
@@ -21,7 +21,7 @@ export function needsRoll({ active: segment, settings, services }: LogState, hea
   return (
     segment.bytes + header.bytes > segmentLimitBytes(settings, services.diskSpace) ||
     header.lastOffset - segment.base > 0x7fffffff ||
-    !segment.indexHasRoom(settings.segmentIndexBytes) ||
+    !segment.indexHasCapacity(settings.segmentIndexBytes) ||
     (segment.firstTimestampMs >= 0 && header.maxTimestamp - segment.firstTimestampMs > settings.segmentMs)
   );
 }

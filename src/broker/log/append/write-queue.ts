@@ -88,15 +88,15 @@ export class WriteQueue {
     if (taken.kind === "write") this.#bytes += taken.bytes;
   }
 
-  /** Dequeues the next write, of at most `room` bytes. Returns null if the queue is empty or a roll is next. */
-  takeWrite(room: number): NextWrite | null {
+  /** Dequeues the next write, of at most `maxBytes` bytes. Returns null if the queue is empty or a roll is next. */
+  takeWrite(maxBytes: number): NextWrite | null {
     const first = this.#requeued ?? this.#items[this.#head];
     if (first?.kind === "write") {
       this.#requeued = null;
       this.#bytes -= first.bytes;
       return first;
     }
-    if (first?.kind !== "batch" || room <= 0) return null;
+    if (first?.kind !== "batch" || maxBytes <= 0) return null;
     const position = first.position + this.#done;
     const parts: Uint8Array[] = [];
     let bytes = 0;
@@ -104,9 +104,9 @@ export class WriteQueue {
     let end = position;
     for (;;) {
       const item = this.#items[this.#head];
-      if (item?.kind !== "batch" || item.segment !== first.segment || bytes >= room) break;
+      if (item?.kind !== "batch" || item.segment !== first.segment || bytes >= maxBytes) break;
       const rest = item.bytes.length - this.#done;
-      const some = Math.min(rest, room - bytes);
+      const some = Math.min(rest, maxBytes - bytes);
       parts.push(some === item.bytes.length ? item.bytes : item.bytes.subarray(this.#done, this.#done + some));
       bytes += some;
       if (some < rest) {

@@ -5,14 +5,14 @@
 import { readBatchHeader } from "../../../protocol/records/batch.js";
 import { DiskFault, isFull, type DiskFile } from "../../../platform/world/disk.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
-import type { RoomWatch } from "../directory/room-watch.js";
+import type { DiskSpaceMonitor } from "../directory/disk-space-monitor.js";
 import type { DerivedFiles } from "../files/derived-files.js";
 import { SEGMENT_KINDS, segmentName } from "../files/file-names.js";
 import { writeSmallFile, writeTail } from "../files/small-files.js";
 import { PacedJob } from "../pace/pacer.js";
 import type { AbortedTransaction } from "../producers/transactions.js";
 import { Segment } from "../segment.js";
-import { hasRoomToCompact } from "./compaction-room.js";
+import { hasSpaceToCompact } from "./compaction-disk-space.js";
 import { PassEnded } from "./types.js";
 
 const WRITE_BYTES = 256 * 1024;
@@ -25,10 +25,10 @@ const POSITION_MAX = 0x7fffffff;
  * @param bytes the size of the new segment so far
  * @throws PassEnded
  */
-export async function checkRoom(room: RoomWatch, bytes: number): Promise<void> {
-  const hasSpace = () => !room.isFull && hasRoomToCompact(room, bytes);
+export async function checkSpace(space: DiskSpaceMonitor, bytes: number): Promise<void> {
+  const hasSpace = () => !space.isFull && hasSpaceToCompact(space, bytes);
   // A write during the last measurement may have been counted twice, and a failed pass is not retried for minutes.
-  if (!hasSpace()) await room.measure();
+  if (!hasSpace()) await space.measure();
   if (!hasSpace()) throw new PassEnded("full", "not enough disk space to write the compacted segment");
 }
 
@@ -81,7 +81,7 @@ export class CleanedSegment {
       const piece = batches.subarray(at, at + WRITE_BYTES);
       const { diskSpace } = this.services;
       const position = end - batches.length + at;
-      await checkRoom(diskSpace, position);
+      await checkSpace(diskSpace, position);
       this.#file.writeAt(position, [piece]);
       diskSpace.take(piece.length);
       diskSpace.written(piece.length);

@@ -13,9 +13,9 @@ import type { OffloadParameters, OwnWorker } from "../../../platform/world/world
 import { LogError } from "../types.js";
 import type { Segment } from "../segment.js";
 import { ChunkBuffers, ChunkReader, type Chunk } from "./chunk-reader.js";
-import { checkRoom, CleanedSegment } from "./cleaned-segment.js";
+import { checkSpace, CleanedSegment } from "./cleaned-segment.js";
 import { COMPACT_JOB, writeFacts } from "./compact-job.js";
-import { segmentLimitBytes } from "./compaction-room.js";
+import { segmentLimitBytes } from "./compaction-disk-space.js";
 import type { Corruption, Indexed, Rewritten } from "./compactor.js";
 import {
   type CompactionLimits,
@@ -159,7 +159,7 @@ export class CompactionPass {
     const { services, files, state } = this.parts;
     const before = old.reduce((sum, one) => sum + one.written, 0);
     await services.diskSpace.measure();
-    await checkRoom(services.diskSpace, 0);
+    await checkSpace(services.diskSpace, 0);
     const cleaned = new CleanedSegment(services, files, old[0]?.base ?? 0, state.indexIntervalBytes);
     const open = { retire: () => cleaned.close() };
     state.trackFile(open);

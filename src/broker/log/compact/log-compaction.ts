@@ -11,7 +11,7 @@
  * the log directory stores the end of the last complete pass, where the next pass starts indexing keys.
  */
 import { expiryOf } from "../../../platform/world/expiry.js";
-import { ifRoom } from "../../../platform/world/full-disk.js";
+import { unlessExhausted } from "../../../platform/world/full-disk.js";
 import { firstTimestamp } from "../recover/resume.js";
 import { LogError } from "../types.js";
 import type { RunSearch } from "../log-state.js";
@@ -109,7 +109,7 @@ export class LogCompaction {
     const dueMs = report.awaited > 0 ? retryMs : (report.dueMs ?? Infinity);
     // If the disk is full, the only cost is that the first pass after a restart indexes more keys.
     if (report.ended === null && !state.closed && state.cuts === cuts)
-      await ifRoom(() => services.checkpoints.saveCleaned(state.key, report.indexedTo, dueMs));
+      await unlessExhausted(() => services.checkpoints.saveCleaned(state.key, report.indexedTo, dueMs));
     return report;
   }
 

@@ -7,7 +7,7 @@
  */
 import type { Timer } from "../../../platform/world/clock.js";
 import { expiryOf } from "../../../platform/world/expiry.js";
-import { FULL_RETRY_MS, ifRoom } from "../../../platform/world/full-disk.js";
+import { FULL_RETRY_MS, unlessExhausted } from "../../../platform/world/full-disk.js";
 import type { LogWriter } from "../append/log-writer.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { DerivedFiles } from "../files/derived-files.js";
@@ -48,7 +48,7 @@ export class LogStart {
         `the log start offset cannot exceed the log end offset ${this.state.end}`,
         to,
       );
-    if (await ifRoom(() => this.#raise(to))) return;
+    if (await unlessExhausted(() => this.#raise(to))) return;
     this.dropSegments();
     await this.removeDropped();
     await this.#saveAgain();
@@ -56,7 +56,7 @@ export class LogStart {
 
   async #saveAgain(): Promise<void> {
     const { state } = this;
-    if (state.durableStart < state.start && !(await ifRoom(() => this.#raise(state.start)))) this.#saveLater();
+    if (state.durableStart < state.start && !(await unlessExhausted(() => this.#raise(state.start)))) this.#saveLater();
   }
 
   #saveLater(): void {
@@ -100,7 +100,7 @@ export class LogStart {
   async closeSegment(roll: () => void): Promise<void> {
     if (this.state.active.bytes === 0) return;
     roll();
-    await ifRoom(() => this.writer.settle());
+    await unlessExhausted(() => this.writer.settle());
   }
 
   async deleteBelow(to: number): Promise<void> {

@@ -14,10 +14,10 @@
 import { Coalesced } from "../../../platform/base/coalesced.js";
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import { ifRoom } from "../../../platform/world/full-disk.js";
+import { unlessExhausted } from "../../../platform/world/full-disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { CLEANED, decodeCheckpoint, encodeCheckpoint, LOG_STARTS, RECOVERY_POINTS } from "./checkpoint-file.js";
-import type { RoomWatch } from "./room-watch.js";
+import type { DiskSpaceMonitor } from "./disk-space-monitor.js";
 
 export interface CheckpointedLog {
   readonly key: string;
@@ -59,7 +59,7 @@ const NEVER_MS = Number.MAX_SAFE_INTEGER;
 
 export class Checkpoints {
   readonly #world: World;
-  readonly #room: RoomWatch;
+  readonly #space: DiskSpaceMonitor;
   readonly #intervalMs: number;
   readonly #recoveryPoints: Map<string, number>;
   readonly #logStarts: Map<string, number>;
@@ -75,9 +75,9 @@ export class Checkpoints {
   #running: Promise<void> = Promise.resolve();
   #stopped = false;
 
-  constructor(room: RoomWatch, found: FoundCheckpoints, intervalMs: number) {
-    this.#world = room.world;
-    this.#room = room;
+  constructor(space: DiskSpaceMonitor, found: FoundCheckpoints, intervalMs: number) {
+    this.#world = space.world;
+    this.#space = space;
     this.#intervalMs = intervalMs;
     this.#recoveryPoints = found.recoveryPoints ?? new Map<string, number>();
     this.#logStarts = found.logStarts ?? new Map<string, number>();
@@ -88,7 +88,7 @@ export class Checkpoints {
       const save: Coalesced = new Coalesced(async () => {
         try {
           const bytes = encodeCheckpoint(offsets, { isSealed: name === LOG_STARTS });
-          await writeFileAtomically(room.disk, `${room.path}/${name}`, bytes);
+          await writeFileAtomically(space.disk, `${space.path}/${name}`, bytes);
           this.#owed.delete(save);
         } catch (error) {
           this.#owed.add(save);
@@ -197,7 +197,7 @@ export class Checkpoints {
     const hadDeadline = this.#cleaned.delete(this.#dueName(key));
     const wasCleaned = this.#cleaned.delete(key) || hadDeadline;
     const saves = [this.#saveRecoveryPoints, this.#saveLogStarts, ...(wasCleaned ? [this.#saveCleaned] : [])];
-    await Promise.all(saves.map((save) => ifRoom(() => save.run())));
+    await Promise.all(saves.map((save) => unlessExhausted(() => save.run())));
   }
 
   /**
@@ -205,15 +205,15 @@ export class Checkpoints {
    * recovery.
    */
   async run(): Promise<void> {
-    if (this.#room.isFull) return this.#schedule();
+    if (this.#space.isFull) return this.#schedule();
     const changed = [...this.#changed];
     this.#changed.clear();
     const slice = this.#world.slices.task("log checkpoint");
     for (const log of changed) {
-      if (this.#room.isFull || !(await ifRoom(() => log.saveForCheckpoint()))) this.changed(log);
+      if (this.#space.isFull || !(await unlessExhausted(() => log.saveForCheckpoint()))) this.changed(log);
       if (slice.isOver(100)) await slice.next();
     }
-    await ifRoom(() => this.saveRecoveryPoints());
+    await unlessExhausted(() => this.saveRecoveryPoints());
   }
 
   /** Starts no more checkpoints, and waits for the one in progress. */

@@ -6,7 +6,7 @@ import { Semaphore } from "../../../platform/base/semaphore.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";
 import type { Reclaimer } from "../pace/reclaimer.js";
-import type { Room } from "./room.js";
+import type { DiskSpaceState } from "./disk-space.js";
 
 /** The limit on concurrent removals. Unlinking a large file ties up a pool thread that reads and syncs need. */
 const RUNNING_MAX = 2;
@@ -20,11 +20,11 @@ export class DelayedRemovals {
 
   constructor(
     readonly world: World,
-    readonly room: Room,
+    readonly space: DiskSpaceState,
     readonly reclaimer: Reclaimer,
   ) {
-    room.onChange(() => {
-      if (room.level !== "ample") for (const remove of [...this.#waiting.keys()]) this.#begin(remove);
+    space.onChange(() => {
+      if (space.level !== "ample") for (const remove of [...this.#waiting.keys()]) this.#begin(remove);
     });
   }
 
@@ -33,7 +33,7 @@ export class DelayedRemovals {
   }
 
   add(remove: () => Promise<void>, delayMs: number): void {
-    const timer = this.world.clock.after(this.room.level === "ample" ? delayMs : 0, () => this.#begin(remove));
+    const timer = this.world.clock.after(this.space.level === "ample" ? delayMs : 0, () => this.#begin(remove));
     this.#waiting.set(remove, timer);
   }
 
@@ -46,7 +46,7 @@ export class DelayedRemovals {
    * Removes a `-delete` directory found at startup. A large one is removed later, so that it does not delay startup.
    */
   async removeLeftover(path: string): Promise<void> {
-    const mayWait = this.room.level === "ample" && (await this.reclaimer.largeFiles(path)).length > 0;
+    const mayWait = this.space.level === "ample" && (await this.reclaimer.largeFiles(path)).length > 0;
     if (mayWait) this.addDirectory(path, LEFTOVER_DELAY_MS);
     else await this.reclaimer.removeDeleted(path);
   }

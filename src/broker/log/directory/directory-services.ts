@@ -11,9 +11,9 @@ import type { Reclaimer } from "../pace/reclaimer.js";
 import type { Searches } from "../read/search.js";
 import type { IndexFiles } from "../read/index-files.js";
 import type { Checkpoints } from "./checkpoints.js";
-import type { RoomWatch } from "./room-watch.js";
+import type { DiskSpaceMonitor } from "./disk-space-monitor.js";
 import type { SyncScheduler } from "../append/sync-scheduler.js";
-import type { Reserve } from "./room.js";
+import type { Reserve } from "./disk-space.js";
 import { PageCache } from "../read/page-cache.js";
 import { CacheTraffic } from "../read/recent-writes.js";
 
@@ -57,7 +57,7 @@ export interface DirectoryServices {
   readonly reclaimer: Reclaimer;
   readonly journal: Journal;
   readonly checkpoints: Checkpoints;
-  readonly diskSpace: RoomWatch;
+  readonly diskSpace: DiskSpaceMonitor;
   /**
    * Runs a synced write of a small file with limited concurrency. Each write holds a file descriptor, and a shutdown
    * starts one for every log.

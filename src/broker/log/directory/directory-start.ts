@@ -6,7 +6,7 @@ import type { NodeId } from "../../../platform/base/ids.js";
 import { override } from "../../../platform/base/override.js";
 import { makeDirectoryDurably, unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type Disk, type DiskLock } from "../../../platform/world/disk.js";
-import { ifRoom, untilRoom } from "../../../platform/world/full-disk.js";
+import { unlessExhausted, retryWhileExhausted } from "../../../platform/world/full-disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { decodeCheckpoint } from "./checkpoint-file.js";
 import { readCheckpoints, type FoundCheckpoints } from "./checkpoints.js";
@@ -15,8 +15,8 @@ import { readMetaProperties, writeMetaProperties, type MetaProperties } from "./
 import { CLEAN_SHUTDOWN, SYNC_FAILED, UNSYNCED, parsePartitionDirName, parseSegmentName } from "../files/file-names.js";
 import { writeMarkerFile } from "../files/small-files.js";
 import { redoJournal } from "../journal/redo.js";
-import { DEFAULT_RESERVE, type Reserve } from "./room.js";
-import { RoomWatch } from "./room-watch.js";
+import { DEFAULT_RESERVE, type Reserve } from "./disk-space.js";
+import { DiskSpaceMonitor } from "./disk-space-monitor.js";
 import { listPartitionDirectories, Unrecovered } from "./unrecovered.js";
 
 const LOCK = ".lock";
@@ -30,7 +30,7 @@ export interface DirectoryOwner {
 }
 
 export interface DirectoryState {
-  readonly room: RoomWatch;
+  readonly space: DiskSpaceMonitor;
   readonly lock: DiskLock;
   readonly meta: MetaProperties;
   readonly clean: boolean;
@@ -47,8 +47,8 @@ export async function startDirectory(world: World, options: DirectoryOwner): Pro
   const lock = await retryWhileFull(world, () => disk.lock(`${path}/${LOCK}`));
   if (lock === null) throw new UnusableLogDirectory(`${path} is in use by another process`);
   try {
-    const room = new RoomWatch(world, path, options.reserve ?? (() => DEFAULT_RESERVE));
-    return { lock, room, ...(await readDirectory(override(world, { disk: room.disk }), options, room)) };
+    const space = new DiskSpaceMonitor(world, path, options.reserve ?? (() => DEFAULT_RESERVE));
+    return { lock, space, ...(await readDirectory(override(world, { disk: space.disk }), options, space)) };
   } catch (error) {
     // On a disk fault the process ends, which releases the lock.
     if (!(error instanceof DiskFault)) await lock.release();
@@ -56,13 +56,13 @@ export async function startDirectory(world: World, options: DirectoryOwner): Pro
   }
 }
 
-async function readDirectory(world: World, options: DirectoryOwner, room: RoomWatch) {
+async function readDirectory(world: World, options: DirectoryOwner, space: DiskSpaceMonitor) {
   const { disk } = world;
   const { path } = options;
   const meta = await retryWhileFull(world, () => settleMeta(world, options));
-  await room.measure();
-  const { bytes, wantedBytes } = room.ballast;
-  if (room.isFull && bytes + (await disk.freeBytes(path)) < wantedBytes / 4)
+  await space.measure();
+  const { bytes, wantedBytes } = space.ballast;
+  if (space.isFull && bytes + (await disk.freeBytes(path)) < wantedBytes / 4)
     await removeSpareIndexes(world, path, wantedBytes);
   const clean = await takeCleanShutdown(world, path);
   const bootId = await disk.bootId();
@@ -72,7 +72,7 @@ async function readDirectory(world: World, options: DirectoryOwner, room: RoomWa
   await retryWhileFull(world, () => spreadSyncFailure(world, path));
   const saveBootId = async () => {
     // If this write fails, the next startup treats a crash of this process as a power failure.
-    if (!sameBoot) await ifRoom(() => writeFileAtomically(disk, `${path}/${BOOT_ID}`, Buffer.from(bootId)));
+    if (!sameBoot) await unlessExhausted(() => writeFileAtomically(disk, `${path}/${BOOT_ID}`, Buffer.from(bootId)));
   };
   const unrecovered = new Unrecovered(clean === null ? await listPartitionDirectories(disk, path) : [], saveBootId);
   if (unrecovered.count === 0) await saveBootId();
@@ -82,7 +82,7 @@ async function readDirectory(world: World, options: DirectoryOwner, room: RoomWa
 }
 
 function retryWhileFull<T>({ clock, logger }: World, step: () => Promise<T>): Promise<T> {
-  return untilRoom(clock, step, ({ message }, first) => {
+  return retryWhileExhausted(clock, step, ({ message }, first) => {
     if (first) logger.error({ detail: message }, "disk is full: startup resumes when disk space is available");
     return true;
   });

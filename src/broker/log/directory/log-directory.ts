@@ -9,7 +9,7 @@ import { assert } from "../../../platform/base/assert.js";
 import { uuid, uuidToBytes, type Uuid } from "../../../platform/base/ids.js";
 import { unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type Disk, type DiskLock } from "../../../platform/world/disk.js";
-import { ifRoom, untilRoom } from "../../../platform/world/full-disk.js";
+import { unlessExhausted, retryWhileExhausted } from "../../../platform/world/full-disk.js";
 import { MemoryPool } from "../../../platform/world/memory-pool.js";
 import type { World } from "../../../platform/world/world.js";
 import { BufferPool } from "../../../platform/base/buffer-pool.js";
@@ -41,7 +41,7 @@ import { recoverLog } from "../recover/recovery.js";
 import { Searches } from "../read/search.js";
 import { partitionOf, type Unrecovered } from "./unrecovered.js";
 import { nodeCaches, type DirectoryServices, type LogDirectoryOptions } from "./directory-services.js";
-import type { Room } from "./room.js";
+import type { DiskSpaceState } from "./disk-space.js";
 import { leavingFor, setAside } from "./set-aside.js";
 import { SyncScheduler } from "../append/sync-scheduler.js";
 import { Semaphore } from "../../../platform/base/semaphore.js";
@@ -71,8 +71,8 @@ export class LogDirectory {
   readonly cleanShutdown: boolean;
   /** The broker epoch recorded by the last clean shutdown, or -1. */
   readonly previousBrokerEpoch: bigint;
-  readonly room: Room;
-  /** The `Disk` for all writes to this directory. On a full disk, it frees ballast space and updates `room`. */
+  readonly space: DiskSpaceState;
+  /** The `Disk` for all writes to this directory. On a full disk, it frees ballast space and updates `space`. */
   readonly disk: Disk;
   readonly #world: World;
   readonly #lock: DiskLock;
@@ -95,10 +95,10 @@ export class LogDirectory {
   #closed = false;
 
   constructor(world: World, options: LogDirectoryOptions, state: DirectoryState) {
-    const disk = (this.disk = state.room.disk);
+    const disk = (this.disk = state.space.disk);
     this.#world = world;
     this.path = options.path;
-    this.room = state.room;
+    this.space = state.space;
     this.#lock = state.lock;
     this.#meta = state.meta;
     this.directoryId = state.meta.directoryId;
@@ -106,17 +106,17 @@ export class LogDirectory {
     this.previousBrokerEpoch = state.previousBrokerEpoch;
     this.#sameBoot = state.sameBoot;
     this.#unrecovered = state.unrecovered;
-    this.#checkpoints = new Checkpoints(state.room, state.checkpoints, options.checkpointMs ?? 5000);
+    this.#checkpoints = new Checkpoints(state.space, state.checkpoints, options.checkpointMs ?? 5000);
     this.#syncRoot = new Coalesced(() => disk.syncDirectory(this.path));
-    const pacer = new Pacer(world.clock, state.room);
-    const reclaimer = new Reclaimer(world, state.room, pacer);
-    this.#removals = new DelayedRemovals(world, state.room, reclaimer);
+    const pacer = new Pacer(world.clock, state.space);
+    const reclaimer = new Reclaimer(world, state.space, pacer);
+    this.#removals = new DelayedRemovals(world, state.space, reclaimer);
     this.#directoryNames = new DirectoryNames(disk);
     const { "record-cache": cache, responses } = world.memoryBudget.shares;
     const files = new FilePool(disk, { openFilesMax: options.openFilesMax ?? 2048 });
     const syncs = new SyncScheduler(world, SYNCS_MAX, pacer);
     const { journalBytes = () => 0, journalHasHalves = () => true, caches = nodeCaches(world) } = options;
-    const base = { world, disk, files, syncs, pacer, diskSpace: state.room, syncFailed: this.#syncFailed.bind(this) };
+    const base = { world, disk, files, syncs, pacer, diskSpace: state.space, syncFailed: this.#syncFailed.bind(this) };
     const grownMaxBytes = options.journalGrownMaxBytes ?? (() => 0);
     this.services = {
       ...base,
@@ -152,12 +152,12 @@ export class LogDirectory {
         `${this.path} belongs to cluster ${this.#meta.clusterId}, but the configured controllers belong to cluster ${clusterId}: set log.dirs to an empty directory, or correct controller.quorum.voters`,
       );
     this.#meta = { ...this.#meta, clusterId };
-    await ifRoom(() => this.retryWhileFull(() => writeMetaProperties(this.disk, this.path, this.#meta)));
+    await unlessExhausted(() => this.retryWhileFull(() => writeMetaProperties(this.disk, this.path, this.#meta)));
   }
 
   /** Retries a write until disk space is available. @throws DiskFault "full" after `stopWaiting` */
   retryWhileFull<T>(step: () => T | Promise<T>): Promise<T> {
-    return untilRoom(this.#world.clock, step, () => this.#mayWait);
+    return retryWhileExhausted(this.#world.clock, step, () => this.#mayWait);
   }
 
   /** Stops all waits for disk space at shutdown: see `PartitionLog.stopWaiting`. */
@@ -212,7 +212,7 @@ export class LogDirectory {
       this.#unopened.delete(key);
       // The marker file in the partition directory now records the loss.
       if (recovered.report.lostBelowDurable)
-        await ifRoom(() => this.#checkpoints.lowerRecoveryPoint(key, recovered.end));
+        await unlessExhausted(() => this.#checkpoints.lowerRecoveryPoint(key, recovered.end));
       await this.#unrecovered.settled(key);
       const log = new PartitionLog(this.services, { ...which, directory }, recovered);
       this.#logs.set(key, log);
@@ -267,7 +267,7 @@ export class LogDirectory {
     assert(own === log, "the log is of this directory");
     await own.abandon();
     this.#checkpoints.abandon(own);
-    const isAside = await ifRoom(async () => {
+    const isAside = await unlessExhausted(async () => {
       const aside = await this.moveAside(own.key, "delete");
       this.#removals.addDirectory(`${this.path}/${aside}`, own.fileDeleteDelayMs);
     });
@@ -297,7 +297,7 @@ export class LogDirectory {
       this.#logs.delete(key);
       this.#checkpoints.abandon(open);
     }
-    if (await this.disk.exists(`${this.path}/${key}`)) await ifRoom(() => this.moveAside(key, "stray"));
+    if (await this.disk.exists(`${this.path}/${key}`)) await unlessExhausted(() => this.moveAside(key, "stray"));
   }
 
   /**
@@ -350,7 +350,7 @@ export class LogDirectory {
       const id = readTopicId(disk, `${this.path}/${entry.name}`);
       const isLeaving = id === null && leavingFor(disk, `${this.path}/${entry.name}`) !== null;
       // Completes an interrupted rename, using its original target name.
-      if (isLeaving && (await ifRoom(() => this.moveAside(entry.name, "stray")))) continue;
+      if (isLeaving && (await unlessExhausted(() => this.moveAside(entry.name, "stray")))) continue;
       found.push({ ...name, topicId: id === null ? null : uuid(id) });
       if (id === null) await this.#unrecovered.settled(entry.name);
       if (slice.isOver(100)) await slice.next();
@@ -367,7 +367,9 @@ export class LogDirectory {
   /** Skipped on a full disk, because stale high watermarks are harmless. */
   async writeHighWatermarks(marks: ReadonlyMap<string, number>): Promise<void> {
     if (this.services.diskSpace.isFull) return;
-    await ifRoom(() => writeFileAtomically(this.disk, `${this.path}/${HIGH_WATERMARKS}`, encodeCheckpoint(marks)));
+    await unlessExhausted(() =>
+      writeFileAtomically(this.disk, `${this.path}/${HIGH_WATERMARKS}`, encodeCheckpoint(marks)),
+    );
   }
 
   /** Returns the free disk space and the `-stray` directories, for DescribeLogDirs and `kontiki status`. */
@@ -418,7 +420,7 @@ export class LogDirectory {
     await this.#checkpoints.stop();
     await this.#removals.finish();
     const isClean = this.#unrecovered.count === 0 && ![...this.#logs.values()].some((log) => log.parts.state.abandoned);
-    await ifRoom(async () => {
+    await unlessExhausted(async () => {
       await this.#checkpoints.saveRecoveryPoints();
       if (isClean) await writeCleanShutdown(this.disk, this.path, brokerEpoch);
     });

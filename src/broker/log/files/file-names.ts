@@ -25,7 +25,7 @@ export const JOURNAL = "kontiki-journal";
 /** Kontiki-specific: the journal's two files. The second exists only if the first does. */
 export const JOURNAL_HALVES = [JOURNAL, "kontiki-journal-2"] as const;
 /** Kontiki-specific: reserves disk space for journaled bytes that have not been written to their segments. */
-export const JOURNAL_ROOM = "kontiki-journal-room";
+export const JOURNAL_SPACE = "kontiki-journal-room";
 
 /** Kontiki-specific: stores the offset below which compaction may have removed values. */
 export const COMPACTED = "compacted";

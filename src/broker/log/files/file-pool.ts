@@ -42,7 +42,7 @@ export class FilePool {
     assert(file.size() === 0 && !this.#open.has(file), `${file.path} is new`);
     const handle = this.disk.open(file.path, { create: true });
     if (handle.size() !== 0) handle.truncate(0);
-    this.#makeRoom();
+    this.#evict();
     this.#open.set(file, handle);
   }
 
@@ -53,7 +53,7 @@ export class FilePool {
       return open;
     }
     const handle = this.disk.open(file.path);
-    this.#makeRoom();
+    this.#evict();
     this.#open.set(file, handle);
     file.used = true;
     return handle;
@@ -73,14 +73,14 @@ export class FilePool {
   /** Permanently halves the pool after the process ran out of descriptors, which other components also need. */
   #giveBack(): void {
     this.#limit = Math.min(this.#limit, Math.max(LEAST, Math.floor(this.#open.size / 2)));
-    this.#makeRoom();
+    this.#evict();
   }
 
   /**
    * Closes files using second-chance eviction: a file used since the last scan moves to the back. Files with unsynced
    * data stay open, so that no write error is missed.
    */
-  #makeRoom(): void {
+  #evict(): void {
     let looks = this.#open.size >= this.#limit ? this.#open.size * 2 : 0;
     for (const [file, handle] of this.#open) {
       if (looks-- <= 0 || this.#open.size < this.#limit) return;

@@ -2,7 +2,7 @@
  * Saves the state that startup would otherwise rebuild from the batches: indexes, producer state, leader epochs and
  * aborted transactions.
  */
-import { ifRoom, untilRoom } from "../../../platform/world/full-disk.js";
+import { unlessExhausted, retryWhileExhausted } from "../../../platform/world/full-disk.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { LogLane } from "../log-lane.js";
 import type { LogState } from "../log-state.js";
@@ -58,7 +58,7 @@ export class LogSaver {
     if (slice.isOver(100)) await slice.next();
     if (diskSpace.isFull) return; // leave the ballast space for the next startup
     active.noteMaxTimestamp();
-    await ifRoom(() => {
+    await unlessExhausted(() => {
       indexes.write(active);
       if (end > (segments[0]?.base ?? 0)) this.#writeSnapshot();
     });
@@ -78,17 +78,17 @@ export class LogSaver {
     await producers.expireInSlices(slice, nowMs, state.settings.producerExpirationMs);
     if (producers.expiredCount <= producers.size + EXPIRED_MIN || state.closed || services.diskSpace.isFull) return;
     // The snapshot at the first segment cannot be rebuilt, so it is never overwritten.
-    if (state.end > (state.segments[0]?.base ?? 0)) await ifRoom(() => this.#writeSnapshot());
+    if (state.end > (state.segments[0]?.base ?? 0)) await unlessExhausted(() => this.#writeSnapshot());
   }
 
   /** Durably writes the `SUSPECT` marker. On a full disk, it retries in the background. */
   async markSuspect(lane: LogLane): Promise<void> {
     const mark = () => lane.run(() => writeMarkerFile(this.services.disk, this.files.directory, SUSPECT));
-    if (await ifRoom(mark)) return;
+    if (await unlessExhausted(mark)) return;
     const { world } = this.services;
     const isOpen = () => !this.state.closed;
-    const again = () => untilRoom(world.clock, () => (isOpen() ? mark() : undefined), isOpen);
-    world.own(ifRoom(again), "marking a damaged log");
+    const again = () => retryWhileExhausted(world.clock, () => (isOpen() ? mark() : undefined), isOpen);
+    world.own(unlessExhausted(again), "marking a damaged log");
   }
 
   #writeSnapshot(): void {

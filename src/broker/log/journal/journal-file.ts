@@ -6,7 +6,7 @@ import { InvariantError } from "../../../platform/base/assert.js";
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
-import type { RoomWatch } from "../directory/room-watch.js";
+import type { DiskSpaceMonitor } from "../directory/disk-space-monitor.js";
 import {
   beginEntry,
   encodeHeader,
@@ -26,7 +26,7 @@ const ZEROS = Buffer.alloc(GROWTH_MAX_BYTES);
 export interface JournalServices {
   readonly world: World;
   readonly disk: Disk;
-  readonly diskSpace: RoomWatch;
+  readonly diskSpace: DiskSpaceMonitor;
 }
 
 export interface UnsyncedRange extends SegmentRange {

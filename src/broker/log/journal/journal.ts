@@ -17,7 +17,7 @@ import { assert } from "../../../platform/base/assert.js";
 import { Semaphore } from "../../../platform/base/semaphore.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import { isExhausted, isFull } from "../../../platform/world/disk.js";
-import { ifRoom } from "../../../platform/world/full-disk.js";
+import { unlessExhausted } from "../../../platform/world/full-disk.js";
 import { never } from "../../../platform/world/lifetime.js";
 import { SlowSyncs } from "../../../platform/world/slow-syncs.js";
 import { JOURNAL_HALVES } from "../files/file-names.js";
@@ -334,7 +334,8 @@ export class Journal {
   async #beginGeneration(file: JournalFile): Promise<Generation | null> {
     const previous = this.#generations.find((generation) => generation.file === file);
     assert(previous === undefined || isCheckpointed(previous), "segments are synced before frames are overwritten");
-    if (this.#isRemoving || !(await ifRoom(() => file.beginGeneration(this.#generationCount++)))) this.#remove();
+    if (this.#isRemoving || !(await unlessExhausted(() => file.beginGeneration(this.#generationCount++))))
+      this.#remove();
     if (this.#isRemoving) return null;
     if (previous !== undefined) this.#discard(previous);
     let end: () => void = () => undefined;

@@ -9,7 +9,7 @@ import { parentDirectory, unlinkDurably } from "../../../platform/world/atomic-f
 import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { listPartitionDirectories } from "../directory/unrecovered.js";
-import { JOURNAL_HALVES, JOURNAL_ROOM, LOST } from "../files/file-names.js";
+import { JOURNAL_HALVES, JOURNAL_SPACE, LOST } from "../files/file-names.js";
 import { writeMarkerFile } from "../files/small-files.js";
 import { unusedName } from "../recover/quarantine.js";
 import { whyForeign, type SegmentWrite } from "./foreign-segment.js";
@@ -26,7 +26,7 @@ export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger
   const path = halves[0]?.path;
   // The previous process may have crashed before its removal of the journal was durable.
   if (path === undefined) return disk.syncDirectory(directory);
-  await unlinkDurably(disk, `${directory}/${JOURNAL_ROOM}`);
+  await unlinkDurably(disk, `${directory}/${JOURNAL_SPACE}`);
   const redos = halves.flatMap((half) => half.redos);
   const isCorrupt = isAnyCorrupt(halves);
   const all = [...groupBy(redos, (redo) => redo.path)].map(([segment, own]): Segment => [segment, joined(own)]);

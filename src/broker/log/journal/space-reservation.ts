@@ -5,7 +5,7 @@
  */
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { Ballast } from "../../../platform/world/ballast.js";
-import { JOURNAL_ROOM } from "../files/file-names.js";
+import { JOURNAL_SPACE } from "../files/file-names.js";
 import type { JournalServices } from "./journal-file.js";
 
 /** File systems allocate whole blocks, so each buffer may require one extra block. */
@@ -23,7 +23,7 @@ export class SpaceReservation {
     bytes: number,
   ) {
     const { world, diskSpace } = services;
-    this.#ballast = new Ballast(world.disk, diskSpace.path, { name: JOURNAL_ROOM, bytes });
+    this.#ballast = new Ballast(world.disk, diskSpace.path, { name: JOURNAL_SPACE, bytes });
     this.#ballast.refill(diskSpace.freeBytes);
     diskSpace.take(this.#ballast.bytes);
     diskSpace.written(this.#ballast.bytes);
@@ -52,7 +52,7 @@ export class SpaceReservation {
   }
 
   remove(): Promise<void> {
-    return unlinkDurably(this.services.disk, `${this.services.diskSpace.path}/${JOURNAL_ROOM}`);
+    return unlinkDurably(this.services.disk, `${this.services.diskSpace.path}/${JOURNAL_SPACE}`);
   }
 }
 

@@ -5,7 +5,7 @@
 import { groupBy } from "../../../platform/base/group-by.js";
 import { uuid } from "../../../platform/base/ids.js";
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
-import { ifRoom } from "../../../platform/world/full-disk.js";
+import { unlessExhausted } from "../../../platform/world/full-disk.js";
 import { readTopicId } from "../directory/partition-directory.js";
 import { LOST, parsePartitionDirName } from "../files/file-names.js";
 import { writeMarkerFile, readSmallFile } from "../files/small-files.js";
@@ -67,7 +67,7 @@ export async function finishMoves(sides: readonly Side[], isComplete: boolean): 
     else if (original.side === side || interrupted.has(name))
       await side.wait(side.services.disk.removeTree(side.path(name)));
     // The move is abandoned if the target disk is now full.
-    else if (await side.wait(ifRoom(() => makeFuture(side.services.disk, side.directory.path, name))))
+    else if (await side.wait(unlessExhausted(() => makeFuture(side.services.disk, side.directory.path, name))))
       interrupted.set(name, { topic: original.topic, partition: original.partition, target: side.directory });
   }
   return [...interrupted.values()];

@@ -79,13 +79,13 @@ export class LogMove {
   check(): void {
     this.source.check();
     this.target.check();
-    if (this.target.directory.room.level !== "ample") throw this.#noRoom();
+    if (this.target.directory.space.level !== "ample") throw this.#noSpaceError();
   }
 
-  async checkRoom(): Promise<void> {
-    const { room } = this.target.directory;
-    await this.target.wait(room.measure());
-    if (room.freeBytes - this.log.bytes < room.nearBytes) throw this.#noRoom();
+  async checkSpace(): Promise<void> {
+    const { space } = this.target.directory;
+    await this.target.wait(space.measure());
+    if (space.freeBytes - this.log.bytes < space.nearBytes) throw this.#noSpaceError();
   }
 
   /** Copies until little is left. Never finishes if the log grows faster than `pace` allows. */
@@ -160,10 +160,10 @@ export class LogMove {
     await target.wait(strayFuture(disk, target.directory.path, this.#future, world.random.uuid()));
   }
 
-  #noRoom(): MoveEnded {
-    const { path, room } = this.target.directory;
+  #noSpaceError(): MoveEnded {
+    const { path, space } = this.target.directory;
     return new MoveEnded(
-      `not enough disk space in ${path}: the replica has ${this.log.bytes} bytes, ${room.freeBytes} are free, and ${room.nearBytes} must stay free`,
+      `not enough disk space in ${path}: the replica has ${this.log.bytes} bytes, ${space.freeBytes} are free, and ${space.nearBytes} must stay free`,
     );
   }
 

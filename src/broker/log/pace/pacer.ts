@@ -1,7 +1,7 @@
 /** Observes the fsyncs of one log directory, and paces its background I/O as pace.ts decides. */
 import type { Clock } from "../../../platform/world/clock.js";
 import { SyncTimes } from "../../../platform/world/slow-syncs.js";
-import type { Room } from "../directory/room.js";
+import type { DiskSpaceState } from "../directory/disk-space.js";
 import { FIRST_PACE, isDelayed, nextPace, nextQuietMs, STEP_MAX_BYTES } from "./pace.js";
 
 /** Pacing ends this long after the last fsync that an acknowledgement waited for. */
@@ -30,7 +30,7 @@ export class Pacer {
 
   constructor(
     readonly clock: Pick<Clock, "nowMs" | "sleep">,
-    readonly room: Pick<Room, "level" | "freeBytes" | "totalBytes">,
+    readonly space: Pick<DiskSpaceState, "level" | "freeBytes" | "totalBytes">,
   ) {}
 
   /** The upper quartile of the fsyncs that no background I/O has disturbed. */
@@ -39,7 +39,7 @@ export class Pacer {
   }
 
   get isPacing(): boolean {
-    const { level, freeBytes, totalBytes } = this.room;
+    const { level, freeBytes, totalBytes } = this.space;
     if (this.#isStopped || level !== "ample" || freeBytes < totalBytes * FREE_MIN_SHARE) return false;
     return this.#isAwaited || this.clock.nowMs() - this.#awaitedMs < IDLE_MS;
   }

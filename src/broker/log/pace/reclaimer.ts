@@ -10,7 +10,7 @@
 import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type PinnedFile } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
-import type { RoomWatch } from "../directory/room-watch.js";
+import type { DiskSpaceMonitor } from "../directory/disk-space-monitor.js";
 import { STEP_MIN_BYTES } from "./pace.js";
 import { PacedJob, type Pacer } from "./pacer.js";
 
@@ -29,7 +29,7 @@ export class Reclaimer {
 
   constructor(
     readonly world: Pick<World, "own">,
-    readonly room: Pick<RoomWatch, "disk" | "writtenBytes">,
+    readonly space: Pick<DiskSpaceMonitor, "disk" | "writtenBytes">,
     readonly pacer: Pacer,
   ) {}
 
@@ -44,14 +44,14 @@ export class Reclaimer {
   }
 
   /** Unlinks a file without waiting for pacing. @param unlink performs the removal, and is called synchronously */
-  remove(path: string, unlink = () => this.room.disk.unlink(path)): Promise<void> {
+  remove(path: string, unlink = () => this.space.disk.unlink(path)): Promise<void> {
     const file = this.#pin(path);
     return file === null ? unlink() : this.#removePinned(path, file, unlink);
   }
 
   /** Removes a `-delete` directory. If a shutdown finds a backlog, the rest is left to the next start. */
   async removeDeleted(directory: string): Promise<void> {
-    const { disk } = this.room;
+    const { disk } = this.space;
     for (const path of this.pacer.isPacing ? await this.largeFiles(directory) : []) {
       await this.ready();
       const file = this.#pin(path);
@@ -62,7 +62,7 @@ export class Reclaimer {
 
   /** Returns the paths of the segments that are too large to free in one step. */
   async largeFiles(directory: string): Promise<readonly string[]> {
-    const entries = await this.room.disk.list(directory, (name) => name.includes(".log"));
+    const entries = await this.space.disk.list(directory, (name) => name.includes(".log"));
     return entries.filter(({ bytes }) => bytes > STEP_MIN_BYTES).map(({ name }) => `${directory}/${name}`);
   }
 
@@ -74,14 +74,14 @@ export class Reclaimer {
 
   #pin(path: string): PinnedFile | null {
     const mayPin = this.pacer.isPacing && this.#pinned < PINNED_MAX;
-    return mayPin ? (this.room.disk.pin?.(path, STEP_MIN_BYTES) ?? null) : null;
+    return mayPin ? (this.space.disk.pin?.(path, STEP_MIN_BYTES) ?? null) : null;
   }
 
   async #removePinned(path: string, file: PinnedFile, unlink: () => Promise<void>): Promise<void> {
     this.#pinned++;
     try {
       await unlink();
-      await this.room.disk.syncDirectory(parentDirectory(path));
+      await this.space.disk.syncDirectory(parentDirectory(path));
     } catch (error) {
       await this.#release(file);
       if (error instanceof DiskFault && error.code === "missing") return; // the log was deleted or moved meanwhile
@@ -91,7 +91,7 @@ export class Reclaimer {
   }
 
   async #drain(): Promise<void> {
-    const job = new PacedJob(this.pacer, "deletion", () => this.room.writtenBytes);
+    const job = new PacedJob(this.pacer, "deletion", () => this.space.writtenBytes);
     for (let file = this.#queue[0]; file !== undefined; file = this.#queue[0]) {
       let done = (): void => undefined;
       this.#freeing = new Promise((resolve) => (done = resolve));

@@ -108,7 +108,7 @@ export class IndexChecks {
       segment.noteMaxTimestamp();
       segment.wasReindexed = true;
       world.logger.info({ log: key, segment: segment.base }, "rebuilt the missing or corrupt indexes of a segment");
-      if (!diskSpace.isFull && indexes.writeIfRoom(segment)) await indexes.sync(segment);
+      if (!diskSpace.isFull && indexes.tryWrite(segment)) await indexes.sync(segment);
       else indexes.account(segment);
     });
   }

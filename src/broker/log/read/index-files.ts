@@ -53,7 +53,7 @@ export class IndexFiles {
   }
 
   /** Like `write`. @returns false if the disk is full, which leaves the files incomplete or in need of a rebuild */
-  writeIfRoom(segment: Segment): boolean {
+  tryWrite(segment: Segment): boolean {
     try {
       this.write(segment);
       return true;

@@ -132,8 +132,8 @@ function* planSegments(log: LogState, from: number, upTo: number, options: PlanO
     if (place === null) continue;
     if (place.base >= upTo) break;
     if (begin < 0) begin = place.base;
-    const room = options.maxBytes - total;
-    const stop = yield* stopIn(log, segment, place, { room, upTo, roughNext: options.roughNext === true });
+    const remainingBytes = options.maxBytes - total;
+    const stop = yield* stopIn(log, segment, place, { remainingBytes, upTo, roughNext: options.roughNext === true });
     let { position: end, next: after } = stop;
     if (end === place.position) {
       if (total > 0 || !options.wholeFirstBatch) break;
@@ -172,7 +172,7 @@ function isFull(
 
 /**
  * Finds the file position and offset at which a read ends: after the last whole batch that begins below `upTo` and fits
- * into `room` bytes from `place`.
+ * into `remainingBytes` bytes from `place`.
  *
  * With `roughNext`, the header at that position is not read. For a consumer that reads old records sequentially,
  * touching a later page breaks the kernel's read-ahead and halves the disk's throughput.
@@ -181,9 +181,13 @@ function* stopIn(
   log: LogState,
   segment: Segment,
   place: Place,
-  { room, upTo, roughNext }: { readonly room: number; readonly upTo: number; readonly roughNext: boolean },
+  {
+    remainingBytes,
+    upTo,
+    roughNext,
+  }: { readonly remainingBytes: number; readonly upTo: number; readonly roughNext: boolean },
 ): Search<{ readonly position: number; readonly next: number; readonly isRough?: true }> {
-  const limit = Math.min(segment.written, place.position + Math.max(0, room));
+  const limit = Math.min(segment.written, place.position + Math.max(0, remainingBytes));
   const end = Math.min(segment.next, log.writtenEnd);
   if (limit === segment.written && end <= upTo) return { position: limit, next: end };
   const { indexes } = log.services;

@@ -18,10 +18,10 @@ export class TimeIndex {
   #relatives: Int32Array;
   #count = 0;
 
-  constructor(base: number, room = 0) {
+  constructor(base: number, capacity = 0) {
     this.base = base;
-    this.#times = new Float64Array(room);
-    this.#relatives = new Int32Array(room);
+    this.#times = new Float64Array(capacity);
+    this.#relatives = new Int32Array(capacity);
   }
 
   /**
@@ -64,11 +64,11 @@ export class TimeIndex {
     if (last !== null && timestampMs <= last.timestampMs) return;
     assert(last === null || offset >= last.offset, "time index entries rise in offset too");
     if (this.#count === this.#times.length) {
-      const room = Math.max(16, this.#count * 2);
-      const times = new Float64Array(room);
+      const capacity = Math.max(16, this.#count * 2);
+      const times = new Float64Array(capacity);
       times.set(this.#times);
       this.#times = times;
-      const relatives = new Int32Array(room);
+      const relatives = new Int32Array(capacity);
       relatives.set(this.#relatives);
       this.#relatives = relatives;
     }

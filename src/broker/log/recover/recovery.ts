@@ -264,7 +264,7 @@ class Recovery {
     }
     const active = this.#segments.at(-1);
     if (active === undefined || !all) return;
-    if (scanned.cut === null) indexes.writeIfRoom(active);
+    if (scanned.cut === null) indexes.tryWrite(active);
     else {
       indexes.write(active);
       await indexes.sync(active); // truncated index entries must not reappear after a crash

@@ -1,6 +1,6 @@
 /** Chooses the log that is compacted next. */
 import type { CompactionBacklog } from "../../log/compact/log-compaction.js";
-import type { RoomLevel } from "../../log/directory/room.js";
+import type { SpaceLevel } from "../../log/directory/disk-space.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
 
 /**
@@ -19,12 +19,12 @@ export interface Candidate {
  * Whether low disk space makes compaction urgent. Internal topics are urgent as soon as space is low, because they
  * accept writes below the reserve and would exhaust it. Other topics are urgent once their producers are blocked.
  */
-export function isUrgent(topic: string, level: RoomLevel): boolean {
+export function isUrgent(topic: string, level: SpaceLevel): boolean {
   return level !== "ample" && (level !== "near" || isInternalTopic(topic));
 }
 
 /** @param configured min.cleanable.dirty.ratio */
-export function leastRatioOf(topic: string, level: RoomLevel, configured: number): number {
+export function leastRatioOf(topic: string, level: SpaceLevel, configured: number): number {
   if (isUrgent(topic, level)) return 0;
   return level === "near" ? Math.min(configured, NEAR_RATIO) : configured;
 }

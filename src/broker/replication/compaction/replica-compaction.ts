@@ -133,12 +133,12 @@ export class ReplicaCompaction {
       const { key, rules, busy, role, log } = replica;
       if (!rules.log.cleanupCompact || busy || role.name === "offline" || seen.has(key)) continue;
       const failed = this.#failed.get(key);
-      const hasRoomNow = log.room.freeBytes >= (failed?.retryAtBytes ?? Infinity);
-      if (nowMs - (failed?.atMs ?? -Infinity) < RETRY_MS && !hasRoomNow) continue;
+      const hasSpaceNow = log.space.freeBytes >= (failed?.retryAtBytes ?? Infinity);
+      if (nowMs - (failed?.atMs ?? -Infinity) < RETRY_MS && !hasSpaceNow) continue;
       if (slice.isOver(log.segments.length)) await slice.next();
       await this.parts.directories.attend(log, log.compaction.loadTimes());
       const dirt = log.compaction.backlog(this.#limits(replica, 0));
-      const leastRatio = leastRatioOf(replica.topic, log.room.level, rules.log.minCleanableDirtyRatio);
+      const leastRatio = leastRatioOf(replica.topic, log.space.level, rules.log.minCleanableDirtyRatio);
       if (dirt !== null) candidates.push({ replica, dirt, leastRatio });
     }
     return candidates.filter(({ replica }) => !replica.busy && replica.role.name !== "offline");
@@ -157,7 +157,7 @@ export class ReplicaCompaction {
       keysMaxBytes: this.parts.settings.number("log.cleaner.dedupe.buffer.size"),
       pace: (bytes) => this.#pace(bytes),
     });
-    const { level, freeBytes, reserveBytes } = replica.log.room; // before the pass writes its temporary files
+    const { level, freeBytes, reserveBytes } = replica.log.space; // before the pass writes its temporary files
     const report = await this.parts.directories.attend(replica.log, pass);
     if (report === null) return false;
     const { topic, partition, key } = replica;
@@ -165,8 +165,8 @@ export class ReplicaCompaction {
     const tookMs = this.lastEndedMs - sinceMs;
     this.last = { ...report, topic, partition, tookMs, overdueMs: dirt.overdueMs };
     this.#logPass(replica, report, tookMs);
-    const lackedRoom = level !== "ample" && report.ended?.reason === "full";
-    const retryAtBytes = lackedRoom ? freeBytes + Math.max(1, reserveBytes * RETRY_SHARE) : Infinity;
+    const lackedSpace = level !== "ample" && report.ended?.reason === "full";
+    const retryAtBytes = lackedSpace ? freeBytes + Math.max(1, reserveBytes * RETRY_SHARE) : Infinity;
     if (report.ended === null || report.ended.reason === "changed" || report.ended.reason === "stopped")
       this.#failed.delete(key);
     else this.#failed.set(key, { atMs: this.lastEndedMs, why: report.ended.detail, retryAtBytes });

@@ -1,6 +1,6 @@
 /** Describes each log directory, including its disk space and its logs, as plain data. */
 import type { Uuid } from "../../../platform/base/ids.js";
-import type { RoomLevel } from "../../log/directory/room.js";
+import type { SpaceLevel } from "../../log/directory/disk-space.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { Replica } from "../replica.js";
 import type { DirectorySlot } from "./directory-slot.js";
@@ -13,7 +13,7 @@ export interface DirectoryDescription {
    * The reason that the directory is offline, or null. An offline directory lists no replicas, and its sizes are -1.
    */
   readonly failure: string | null;
-  readonly level: RoomLevel;
+  readonly level: SpaceLevel;
   readonly freeBytes: number;
   readonly totalBytes: number;
   readonly reserveBytes: number;
@@ -30,7 +30,7 @@ export async function describeDirectories(
 ): Promise<readonly DirectoryDescription[]> {
   const strays = new Map<DirectorySlot, DirectoryDescription["strays"]>();
   await directories.each(async (directory, slot) => {
-    await directory.room.measure();
+    await directory.space.measure();
     if (withStrays) strays.set(slot, (await directory.usage()).strays);
   });
   const all = [...held()]; // no await after this, because replicas may move between directories
@@ -38,8 +38,8 @@ export async function describeDirectories(
     const { path, online, failure } = slot;
     const known = { path, directoryId: slot.directory?.directoryId ?? null, failure };
     if (online === null) return { ...known, ...OFFLINE };
-    const { level, freeBytes, totalBytes, reserveBytes } = online.room;
-    const replicas = all.filter(({ log }) => log.room === online.room).map(describeReplica);
+    const { level, freeBytes, totalBytes, reserveBytes } = online.space;
+    const replicas = all.filter(({ log }) => log.space === online.space).map(describeReplica);
     return { ...known, level, freeBytes, totalBytes, reserveBytes, strays: strays.get(slot) ?? [], replicas };
   });
 }

@@ -4,7 +4,7 @@ import type { World } from "../../../platform/world/world.js";
 import { UnusableLogDirectory } from "../../log/directory/directory-owner.js";
 import { openLogDirectory, type LogDirectory } from "../../log/directory/log-directory.js";
 import { markUnsynced } from "../../log/directory/mark-unsynced.js";
-import type { Reserve, RoomLevel } from "../../log/directory/room.js";
+import type { Reserve, SpaceLevel } from "../../log/directory/disk-space.js";
 import { DiskGuard } from "./guarded-world.js";
 import type { NodeCaches } from "../../log/directory/directory-services.js";
 
@@ -83,7 +83,7 @@ export interface Candidate {
   /** The number of logs that are open or being opened in the directory. */
   readonly logs: number;
   readonly freeBytes: number;
-  readonly level: RoomLevel;
+  readonly level: SpaceLevel;
   readonly isCordoned: boolean;
 }
 

@@ -5,7 +5,7 @@
 import type { Uuid } from "../../../platform/base/ids.js";
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { Clock } from "../../../platform/world/clock.js";
-import { ifRoom } from "../../../platform/world/full-disk.js";
+import { unlessExhausted } from "../../../platform/world/full-disk.js";
 import { readSmallFile } from "../../log/files/small-files.js";
 import type { LogDirectory } from "../../log/directory/log-directory.js";
 
@@ -64,7 +64,7 @@ export class EarlyDeletions {
     this.#byPartition.clear();
     for (const one of recent) this.#byPartition.set(keyOf(one), one);
     const { disk, path } = this.directory;
-    await ifRoom(() => writeFileAtomically(disk, `${path}/${FILE}`, Buffer.from(JSON.stringify(recent))));
+    await unlessExhausted(() => writeFileAtomically(disk, `${path}/${FILE}`, Buffer.from(JSON.stringify(recent))));
   }
 }
 

@@ -6,7 +6,7 @@
  */
 import { crc32c } from "../../../platform/base/crc32c.js";
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
-import { ifRoom } from "../../../platform/world/full-disk.js";
+import { unlessExhausted } from "../../../platform/world/full-disk.js";
 import { META_PROPERTIES } from "../../log/directory/meta-properties.js";
 import { SYNC_FAILED } from "../../log/files/file-names.js";
 import type { LogDirectory } from "../../log/directory/log-directory.js";
@@ -27,7 +27,7 @@ function noteOf({ path }: DirectorySlot): string {
 
 export function noteFailure(directories: Directories, failed: DirectorySlot): Promise<void> {
   return directories.each((directory) =>
-    ifRoom(() =>
+    unlessExhausted(() =>
       directory.retryWhileFull(() =>
         writeFileAtomically(directory.disk, `${directory.path}/${noteOf(failed)}`, NOTHING),
       ),

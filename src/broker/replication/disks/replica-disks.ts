@@ -22,7 +22,7 @@ import { ConditionReports } from "./condition-reports.js";
 import type { DirectorySlot } from "./directory-slot.js";
 import { isSlowAmong } from "./disk-speed.js";
 import { isLastCopy, mayReplaceLog, mustAwaitLog, nextStep, type OfflineReplica } from "./offline-replicas.js";
-import { hasRoom } from "./room-rules.js";
+import { hasSpace } from "./disk-space-rules.js";
 import { SlowDisks } from "./slow-disks.js";
 
 export interface Replaced {
@@ -68,9 +68,9 @@ export class ReplicaDisks {
       (key) => replicas.directoryOf(key),
     );
     this.speeds = new SlowDisks(world, parts, () => this.checkAll());
-    parts.directories.onOnline((directory) => directory.room.onChange(() => this.#onRoom(directory)));
+    parts.directories.onOnline((directory) => directory.space.onChange(() => this.#onSpaceChange(directory)));
     parts.directories.onFailure((slot) => this.#onFailure(slot));
-    replicas.onWaitForRoom = (which) => this.reports.check(which);
+    replicas.onWaitForSpace = (which) => this.reports.check(which);
   }
 
   get offlineCount(): number {
@@ -147,8 +147,8 @@ export class ReplicaDisks {
   }
 
   /** Called when the disk space level of the replica's log directory changes, or the replica moves to another one. */
-  onReplicaRoom(replica: Replica): void {
-    const isFull = !hasRoom(replica.log);
+  onReplicaSpaceChange(replica: Replica): void {
+    const isFull = !hasSpace(replica.log);
     if (isFull === this.#full.has(replica)) return;
     if (isFull) this.#full.add(replica);
     else this.#full.delete(replica);
@@ -241,8 +241,8 @@ export class ReplicaDisks {
   #condition(key: string, p: PartitionImage): ReplicaCondition {
     if (this.#offline.has(key)) return "offline";
     const replica = this.replicas.get(key);
-    if (replica === undefined) return this.replicas.waitsForRoom(key) ? "full" : "online";
-    return !hasRoom(replica.log) ? "full" : this.#isSlow(replica, p) ? "slow" : "online";
+    if (replica === undefined) return this.replicas.waitsForSpace(key) ? "full" : "online";
+    return !hasSpace(replica.log) ? "full" : this.#isSlow(replica, p) ? "slow" : "online";
   }
 
   #isSlow({ log, rules }: Replica, p: PartitionImage): boolean {
@@ -259,8 +259,9 @@ export class ReplicaDisks {
     return isSlowAmong(disk, others);
   }
 
-  #onRoom(directory: LogDirectory): void {
-    for (const replica of this.replicas.all) if (replica.log.room === directory.room) this.onReplicaRoom(replica);
+  #onSpaceChange(directory: LogDirectory): void {
+    for (const replica of this.replicas.all)
+      if (replica.log.space === directory.space) this.onReplicaSpaceChange(replica);
   }
 
   /**

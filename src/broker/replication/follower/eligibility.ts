@@ -2,7 +2,7 @@
 import type { Coordination } from "../../../controller/coordination/coordination.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { PartitionLog } from "../../log/partition-log.js";
-import { hasReserve, hasRoom } from "../disks/room-rules.js";
+import { hasReserve, hasSpace } from "../disks/disk-space-rules.js";
 
 type Which = Pick<PartitionLog, "topicId" | "partition">;
 
@@ -20,7 +20,7 @@ export function isElectable({ image }: Coordination, self: NodeId, { topicId, pa
  * producers wait for it, or in the ELR, where it is needed and is missing few records.
  */
 export function takesRecords(coordination: Coordination, self: NodeId, log: PartitionLog): boolean {
-  return hasRoom(log) || (hasReserve(log) && isElectable(coordination, self, log));
+  return hasSpace(log) || (hasReserve(log) && isElectable(coordination, self, log));
 }
 
 /**

@@ -15,7 +15,7 @@ const FIRST_DELAY_MS = 5;
  * How often a replica without disk space polls the leader's log start offset. Normal fetching resumes as soon as space
  * is available.
  */
-const NO_ROOM_DELAY_MS = 500;
+const NO_SPACE_DELAY_MS = 500;
 /** A warning is logged after this many consecutive rejections, which take about a second. */
 const REJECTIONS_PER_WARNING = 20;
 
@@ -87,8 +87,8 @@ export class FollowedPartition {
   }
 
   /** Delays the next fetch after fetched records were dropped for lack of disk space. */
-  waitForRoom(nowMs: number): void {
-    this.delayedUntilMs = nowMs + NO_ROOM_DELAY_MS;
+  waitForSpace(nowMs: number): void {
+    this.delayedUntilMs = nowMs + NO_SPACE_DELAY_MS;
     this.hasDropped = true;
   }
 

@@ -85,7 +85,7 @@ function append(
   const mustReport = logStart > followed.reportedStart;
   if (mustReport) followed.requireSync();
   const hasRecords = records !== null && records.length > 0;
-  if (hasRecords && !takesRecords(coordination, nodeId, log)) followed.waitForRoom(world.clock.nowMs());
+  if (hasRecords && !takesRecords(coordination, nodeId, log)) followed.waitForSpace(world.clock.nowMs());
   else if (hasRecords) {
     throttle.recordFetched(replica, records.length);
     try {

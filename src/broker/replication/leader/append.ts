@@ -14,7 +14,7 @@ import { needsCodec, validateProduce, type ProduceRules, type Validated } from "
 import { requestValidator } from "../../../protocol/records/validate-job.js";
 import { ValidationPool } from "../../../protocol/records/validation-pool.js";
 import type { World } from "../../../platform/world/world.js";
-import { fullBroker, noRoom } from "../disks/room-rules.js";
+import { fullBroker, diskFullMessage } from "../disks/disk-space-rules.js";
 import type { FoundLeader, LocalReplicas } from "../local-replicas.js";
 import type { ReplicaManagerParts } from "../parts.js";
 import type { Replica, Role, TopicRules } from "../replica.js";
@@ -374,7 +374,7 @@ function checkWritable(replica: Replica, options: ProduceOptions): Pending | nul
   if (!options.internalTopics && isInternalTopic(topic))
     return rejected("INVALID_TOPIC_EXCEPTION", `${topic} is an internal topic: only coordinators write to it`);
   const full = fullBroker(replica);
-  if (full !== null) return rejected("KAFKA_STORAGE_ERROR", noRoom(full));
+  if (full !== null) return rejected("KAFKA_STORAGE_ERROR", diskFullMessage(full));
   if (role.name === "leader" && options.acks === 1 && isHandingOver(role.view, replica.parts))
     return rejected("NOT_LEADER_OR_FOLLOWER", "leadership is moving to another broker, retry");
   if (role.name === "leader" && options.acks === -1 && role.view.isr.length < role.view.minIsr)
@@ -393,7 +393,7 @@ function withDiskCause(rejection: Pending, { topicId, partition }: Replica, imag
   if (p === null || p === undefined || id === undefined) return rejection;
   return rejected(
     error,
-    `${message}: ${conditionOf(p, id) === "full" ? noRoom(id) : `a disk of broker ${id} has failed`}`,
+    `${message}: ${conditionOf(p, id) === "full" ? diskFullMessage(id) : `a disk of broker ${id} has failed`}`,
   );
 }
 

@@ -13,7 +13,7 @@ import {
   type VerificationGuard,
 } from "../../log/partition-log.js";
 import type { AbortedTransaction } from "../../log/producers/transactions.js";
-import { hasReserve } from "../disks/room-rules.js";
+import { hasReserve } from "../disks/disk-space-rules.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { Replica } from "../replica.js";
 import type { Outcome } from "../replicas.js";

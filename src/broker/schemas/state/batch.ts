@@ -19,7 +19,7 @@ export function addedBytes(state: RegistryState, records: readonly RegistryRecor
   return bytes;
 }
 
-export function checkRoom(state: RegistryState, records: readonly RegistryRecord[], bytesMax: number): void {
+export function checkCapacity(state: RegistryState, records: readonly RegistryRecord[], bytesMax: number): void {
   const addsVersion = records.some((record) => record.type === "SCHEMA" && record.value?.deleted === false);
   if (!addsVersion || state.bytes < bytesMax) return;
   rejectCall(

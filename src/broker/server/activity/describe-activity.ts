@@ -40,7 +40,7 @@ function describeDisks({ replicas }: BrokerServices) {
   return replicas.directories.slots.map(({ online }) =>
     online === null
       ? { state: "failed" }
-      : { state: online.room.level, totalBytes: online.room.totalBytes, freeBytes: online.room.freeBytes },
+      : { state: online.space.level, totalBytes: online.space.totalBytes, freeBytes: online.space.freeBytes },
   );
 }
 
@@ -54,7 +54,7 @@ async function hasDiskNotes(walk: Walk): Promise<boolean> {
     replicas.directories.online.some(({ path }) => replicas.pressure.deletedEarly(path).length > 0);
   if (world.disk.silentMs < SILENT_MS)
     await replicas.directories.each(async (directory) => {
-      await directory.room.measure();
+      await directory.space.measure();
       if ((await directory.usage()).strays.length > 0) hasNotes = true;
     });
   for (const replica of replicas.held) {

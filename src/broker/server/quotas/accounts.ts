@@ -8,7 +8,7 @@ import { Rate, type SampleWindow, TokenBucket } from "../../../protocol/security
 const ACCOUNTS_MAX = 10_000;
 const NAME_MAX = 255;
 /** The fraction of accounts that is evicted at the limit, least recently used first. */
-const ROOM = 0.1;
+const EVICTED_FRACTION = 0.1;
 const IDLE_MS = 3_600_000;
 const SWEEP_MS = 60_000;
 
@@ -83,7 +83,7 @@ export class Accounts {
     const key = `${kind} ${entityKey(match.sharers)}`;
     let account = this.#accounts.get(key);
     if (account === undefined) {
-      if (this.#accounts.size >= ACCOUNTS_MAX) this.#makeRoom();
+      if (this.#accounts.size >= ACCOUNTS_MAX) this.#evictOldest();
       const window = kind === "controller_mutation_rate" ? this.windows.mutations : this.windows.requests;
       account = {
         key,
@@ -101,8 +101,8 @@ export class Accounts {
     return account;
   }
 
-  #makeRoom(): void {
-    for (const { key } of this.list().slice(ACCOUNTS_MAX * (1 - ROOM))) this.#accounts.delete(key);
+  #evictOldest(): void {
+    for (const { key } of this.list().slice(ACCOUNTS_MAX * (1 - EVICTED_FRACTION))) this.#accounts.delete(key);
     this.#found.clear();
   }
 

@@ -85,7 +85,7 @@ export class ConnectionLimits {
     this.#open.set(connection, { listener, host });
     count(this.#perListener, listener, 1);
     count(this.#perHost, host, 1);
-    if (this.#open.size > this.parts.settings.number("max.connections")) this.#makeRoom();
+    if (this.#open.size > this.parts.settings.number("max.connections")) this.#closeIdlest();
     return () => {
       if (!this.#open.delete(connection)) return;
       count(this.#perListener, listener, -1);
@@ -94,7 +94,7 @@ export class ConnectionLimits {
   }
 
   /** A node has connected to a full broker: closes the client connection that was idle longest. */
-  #makeRoom(): void {
+  #closeIdlest(): void {
     let idlest: LimitedConnection | null = null;
     for (const [one, { listener }] of this.#open) {
       if (this.#isForNodes(listener)) continue;

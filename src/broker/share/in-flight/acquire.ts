@@ -36,7 +36,7 @@ export interface LogRead {
 
 /** The first offset that a fetch could get; Infinity at the in-flight limit. */
 export function nextOffset(state: InFlight, limits: Limits): number {
-  return state.ranges.find(isAvailable)?.first ?? (roomOf(state, limits) > 0 ? state.end : Infinity);
+  return state.ranges.find(isAvailable)?.first ?? (remainingCapacity(state, limits) > 0 ? state.end : Infinity);
 }
 
 /**
@@ -58,7 +58,7 @@ export function readEnd(state: InFlight, demand: Demand, limits: Limits): number
     left -= sizeOf(range);
     next = range.last + 1;
   }
-  return roomOf(state, limits) > 0 ? state.end + left : state.end;
+  return remainingCapacity(state, limits) > 0 ? state.end + left : state.end;
 }
 
 /**
@@ -66,7 +66,7 @@ export function readEnd(state: InFlight, demand: Demand, limits: Limits): number
  * count as in flight. A delayed record counts only as itself, however, or its delay would block the partition.
  * Completed records after it still use memory, so the limit also applies to the number of ranges.
  */
-function roomOf({ end, ranges }: InFlight, limits: Limits): number {
+function remainingCapacity({ end, ranges }: InFlight, limits: Limits): number {
   let used = 0;
   for (const range of ranges) {
     if (isDone(range)) continue;
@@ -78,8 +78,8 @@ function roomOf({ end, ranges }: InFlight, limits: Limits): number {
 
 /** Returns how many records to acquire. Redeliveries continue even at the in-flight limit. */
 function budgetOf(state: InFlight, { maxRecords }: Demand, limits: Limits): number {
-  const room = roomOf(state, limits);
-  return room > 0 ? Math.min(maxRecords, room) : maxRecords;
+  const capacity = remainingCapacity(state, limits);
+  return capacity > 0 ? Math.min(maxRecords, capacity) : maxRecords;
 }
 
 /**
@@ -94,7 +94,7 @@ export function acquire(before: InFlight, read: LogRead, holder: Holder, demand:
 
   const budget = budgetOf(state, demand, limits);
   const again = pickAgain(state, { first: read.from, last }, { budget, isStrict: demand.isStrict }, limits);
-  const left = again.isThrottled || roomOf(state, limits) <= 0 ? 0 : budget - again.count;
+  const left = again.isThrottled || remainingCapacity(state, limits) <= 0 ? 0 : budget - again.count;
   const fresh = newBatches(state.end, read.batches, left, demand);
   const picks = [...again.picks, ...(demand.isStrict ? fresh.map((batch) => firstOf(batch, left)) : fresh)];
 

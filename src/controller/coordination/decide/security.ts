@@ -33,7 +33,7 @@ export function decideSecurity(
   alterations: readonly SecurityAlteration[],
 ): { readonly records: readonly MetadataRecord[]; readonly results: readonly AdminResult[] } {
   const records: MetadataRecord[] = [];
-  let room = alterations.some(({ type }) => type === "acl") ? RULES_MAX - rulesIn(image) : 0;
+  let remainingAcls = alterations.some(({ type }) => type === "acl") ? RULES_MAX - rulesIn(image) : 0;
   const results = alterations.map(({ type, name, changes, strict }): AdminResult => {
     const kept = image.config(type, name);
     const missing = changes.find((one) => one.value === null && !kept.has(one.name));
@@ -43,7 +43,7 @@ export function decideSecurity(
       one.value === null ? kept.has(one.name) : kept.get(one.name) !== one.value,
     );
     const added = effective.filter((one) => one.value !== null && !kept.has(one.name)).length;
-    if (type === "acl" && added > Math.max(0, room))
+    if (type === "acl" && added > Math.max(0, remainingAcls))
       return { error: "POLICY_VIOLATION", message: `a cluster can have at most ${RULES_MAX} ACLs`, name };
     if (
       added > 0 &&
@@ -54,7 +54,7 @@ export function decideSecurity(
         message: "the ACLs for this name exceed the size limit: use prefixed or wildcard ACLs to reduce their number",
         name,
       };
-    room -= added;
+    remainingAcls -= added;
     if (effective.length > 0) records.push({ kind: "security-changed", type, name, changes: effective });
     return { error: "NONE", message: null, name };
   });

@@ -5,7 +5,7 @@
 import { assert } from "../../../platform/base/assert.js";
 import type { DiskFile } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
-import type { FullDiskRetry } from "./quorum-room.js";
+import type { FullDiskRetry } from "./quorum-disk-space.js";
 import { encodeRecord, encodeSegmentHead, RECORD_HEAD_BYTES, SEGMENT_HEAD_BYTES } from "./store-format.js";
 import type { Entry, Index, LogPoint } from "../types.js";
 
@@ -27,7 +27,7 @@ export class LogFiles {
 
   constructor(
     readonly world: World,
-    readonly room: FullDiskRetry,
+    readonly diskSpace: FullDiskRetry,
     readonly directory: string,
     readonly segmentBytes: number,
     readonly segments: SegmentFile[],
@@ -46,7 +46,7 @@ export class LogFiles {
     let bytes = 0;
     let segment = this.segments.at(-1) ?? (await this.#roll());
     const flush = async () => {
-      if (bytes > 0) await this.room.retryWhileFull(() => segment.file.writeAt(segment.end - bytes, parts));
+      if (bytes > 0) await this.diskSpace.retryWhileFull(() => segment.file.writeAt(segment.end - bytes, parts));
       parts = [];
       bytes = 0;
     };
@@ -75,12 +75,12 @@ export class LogFiles {
     await this.sync();
     const first = this.last.index + 1;
     const path = `${this.directory}/${segmentName(first)}`;
-    const file = await this.room.retryWhileFull(() => this.world.disk.open(path, { create: true }));
+    const file = await this.diskSpace.retryWhileFull(() => this.world.disk.open(path, { create: true }));
     const segment: SegmentFile = { first, path, file, positions: [], end: SEGMENT_HEAD_BYTES };
     this.segments.push(segment);
     this.#dirty.add(segment);
     this.#newNames = true;
-    await this.room.retryWhileFull(() => {
+    await this.diskSpace.retryWhileFull(() => {
       file.truncate(0);
       file.writeAt(0, [encodeSegmentHead({ first, previousTerm: this.last.term, chain: this.chain })]);
     });
@@ -107,7 +107,7 @@ export class LogFiles {
     if (keep === 0 && this.segments.length > 1) await this.#remove(segment);
     else {
       const { file } = segment;
-      await this.room.retryWhileFull(() => file.truncate(at));
+      await this.diskSpace.retryWhileFull(() => file.truncate(at));
       segment.end = at;
       segment.positions.length = keep;
       this.#dirty.add(segment);

@@ -6,7 +6,7 @@ import type { World } from "../../../platform/world/world.js";
 import type { Restored } from "../core/state.js";
 import { IdentityError, openIdentity, writeIdentity, type Identity } from "./identity.js";
 import { encodeMembership } from "../members.js";
-import { NO_RETRY, type FullDiskRetry } from "./quorum-room.js";
+import { NO_RETRY, type FullDiskRetry } from "./quorum-disk-space.js";
 import { RaftStore, setDirectoryAside, VoteLost, writeFirstVote } from "./raft-store.js";
 import type { Membership } from "../types.js";
 
@@ -21,7 +21,7 @@ export interface DiskOptions {
   readonly nodeId: NodeId;
   readonly segmentBytes: number;
   /** Retries writes on a full disk. If omitted, a full disk is an error. */
-  readonly room?: FullDiskRetry;
+  readonly diskSpace?: FullDiskRetry;
 }
 
 /** How long to wait for the lock, since the previous process may still be exiting. */
@@ -44,7 +44,7 @@ export async function openDisk(
   world: World,
   place: DiskOptions,
 ): Promise<OpenedDisk | { readonly identity: Identity; readonly store: null }> {
-  return (place.room ?? NO_RETRY).afresh(() => openAsFound(world, place));
+  return (place.diskSpace ?? NO_RETRY).afresh(() => openAsFound(world, place));
 }
 
 async function openAsFound(world: World, place: DiskOptions): ReturnType<typeof openDisk> {
@@ -93,18 +93,18 @@ export async function adoptCluster(
   founders: Membership | null,
 ): Promise<OpenedDisk> {
   const logDirectory = `${place.directory}/log`;
-  const { room = NO_RETRY } = place;
-  await room.retryWhileFull(() =>
+  const { diskSpace = NO_RETRY } = place;
+  await diskSpace.retryWhileFull(() =>
     writeFirstVote(world, logDirectory, { term: founders === null ? 0 : 1, votedFor: null }),
   );
   if (founders !== null) {
-    const { store } = await room.afresh(() => RaftStore.open(world, { ...place, logDirectory }));
+    const { store } = await diskSpace.afresh(() => RaftStore.open(world, { ...place, logDirectory }));
     await store.write([
       { do: "append", entries: [{ index: 1, term: 1, kind: "members", payload: encodeMembership(founders) }] },
     ]);
     store.close();
   }
   const adopted = { ...identity, clusterId };
-  await room.retryWhileFull(() => writeIdentity(world, place.directory, adopted));
-  return room.afresh(() => openLog(world, place, adopted));
+  await diskSpace.retryWhileFull(() => writeIdentity(world, place.directory, adopted));
+  return diskSpace.afresh(() => openLog(world, place, adopted));
 }

@@ -1,6 +1,6 @@
 /**
  * The quorum's storage. Writes are made durable in groups, one group at a time, and snapshots are separate files. A
- * failed fsync rejects the promise, whose owner halts the process. On a full disk, writes wait (quorum-room.ts).
+ * failed fsync rejects the promise, whose owner halts the process. On a full disk, writes wait (quorum-disk-space.ts).
  *
  *     <directory>/meta.properties                 cluster, node and directory ids (identity.ts)
  *     <directory>/.ballast                        space reserved for the log on a full disk
@@ -20,7 +20,7 @@ import type { Restored } from "../core/state.js";
 import { LogFiles } from "./log-files.js";
 import { recoverLog, type RecoveredLog } from "./log-recovery.js";
 import { DurableIndex } from "./durable-index.js";
-import { NO_RETRY, type FullDiskRetry } from "./quorum-room.js";
+import { NO_RETRY, type FullDiskRetry } from "./quorum-disk-space.js";
 import { SnapshotFiles } from "./snapshot-files.js";
 import { sealed, unsealed } from "./store-format.js";
 import { NO_MEMBERS, ORIGIN, type HardState, type LogPoint, type Snapshot } from "../types.js";
@@ -36,7 +36,7 @@ export class RaftStore {
   private constructor(
     readonly world: World,
     readonly logDirectory: string,
-    private readonly room: FullDiskRetry,
+    private readonly diskSpace: FullDiskRetry,
     readonly snapshots: SnapshotFiles,
     private readonly log: LogFiles,
     private readonly durable: DurableIndex,
@@ -47,10 +47,10 @@ export class RaftStore {
   /** @throws VoteLost; @returns the recovered state, all of it durable */
   static async open(
     world: World,
-    place: { readonly logDirectory: string; readonly segmentBytes: number; readonly room?: FullDiskRetry },
+    place: { readonly logDirectory: string; readonly segmentBytes: number; readonly diskSpace?: FullDiskRetry },
   ): Promise<{ readonly store: RaftStore; readonly restored: Restored }> {
     const { disk, logger } = world;
-    const { logDirectory, segmentBytes, room = NO_RETRY } = place;
+    const { logDirectory, segmentBytes, diskSpace = NO_RETRY } = place;
     await makeDirectoryDurably(disk, logDirectory);
     const hard = await readVote(world, logDirectory);
     let corrupt = await disk.exists(`${logDirectory}/repairing`);
@@ -89,11 +89,11 @@ export class RaftStore {
         await disk.syncDirectory(logDirectory);
       }
     }
-    const log = new LogFiles(world, room, logDirectory, segmentBytes, read.segments, endOf(read), read.chain);
+    const log = new LogFiles(world, diskSpace, logDirectory, segmentBytes, read.segments, endOf(read), read.chain);
     if (!fit.kept) await log.reset(fit.base);
     const entries = new Entries(fit.base, { index: snapshot?.index ?? 0, members: snapshot?.members ?? NO_MEMBERS });
     for (const entry of fit.entries) entries.append(entry);
-    const store = new RaftStore(world, logDirectory, room, snapshots, log, marker, hard, corrupt);
+    const store = new RaftStore(world, logDirectory, diskSpace, snapshots, log, marker, hard, corrupt);
     return {
       store,
       restored: {
@@ -113,7 +113,7 @@ export class RaftStore {
     if (saved !== undefined) await this.#save(saved.state);
     for (const write of writes) await this.#carryOut(write);
     await this.log.sync();
-    await this.room.retryWhileFull(() => this.durable.set(this.log.lastIndex));
+    await this.diskSpace.retryWhileFull(() => this.durable.set(this.log.lastIndex));
   }
 
   async #carryOut(write: Write): Promise<void> {
@@ -123,10 +123,10 @@ export class RaftStore {
       case "append":
         return this.log.append(write.entries);
       case "truncate":
-        await this.room.retryWhileFull(() => this.durable.lower(write.from - 1));
+        await this.diskSpace.retryWhileFull(() => this.durable.lower(write.from - 1));
         return this.log.truncate(write.from, write.term);
       case "reset":
-        await this.room.retryWhileFull(() => this.durable.lower(0));
+        await this.diskSpace.retryWhileFull(() => this.durable.lower(0));
         return this.log.reset(write.to);
       case "compact":
         return this.log.compact(write.to.index);
@@ -140,7 +140,7 @@ export class RaftStore {
     if (state.term === this.hard.term)
       assert(this.hard.votedFor === null || this.hard.votedFor === state.votedFor, "one vote a term");
     this.hard = state;
-    await this.room.retryWhileFull(() => writeVote(this.world, this.logDirectory, state));
+    await this.diskSpace.retryWhileFull(() => writeVote(this.world, this.logDirectory, state));
   }
 
   /** Resolves once the disk has completed a write that changes nothing. */

@@ -85,11 +85,11 @@ export class SnapshotFiles {
   async write(point: LogPoint, members: Membership, blocks: Iterator<Uint8Array>): Promise<Snapshot | null> {
     if (this.#closed) return null;
     const temporary = `${this.#path(point)}.tmp`;
-    return this.#ifRoom(temporary, () => this.#write(temporary, point, members, blocks));
+    return this.#unlessDiskFull(temporary, () => this.#write(temporary, point, members, blocks));
   }
 
   /** Runs `work`. If the disk is full, removes the temporary file and returns null. */
-  async #ifRoom(temporary: string, work: () => Promise<Snapshot>): Promise<Snapshot | null> {
+  async #unlessDiskFull(temporary: string, work: () => Promise<Snapshot>): Promise<Snapshot | null> {
     try {
       return await work();
     } catch (error) {
@@ -194,7 +194,9 @@ export class SnapshotFiles {
       await this.world.disk.unlink(this.#incomingPath);
       return null;
     }
-    return this.#ifRoom(this.#incomingPath, () => this.#keep(file, this.#incomingPath, point).then(() => snapshot));
+    return this.#unlessDiskFull(this.#incomingPath, () =>
+      this.#keep(file, this.#incomingPath, point).then(() => snapshot),
+    );
   }
 
   /** The snapshot's blocks. @throws if one is corrupt */

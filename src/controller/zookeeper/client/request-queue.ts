@@ -42,7 +42,7 @@ export class RequestQueue {
     return this.#unsent - this.#first;
   }
 
-  hasRoomFor(bytes: number): boolean {
+  hasCapacityFor(bytes: number): boolean {
     return this.size < QUEUED_MAX && this.#bytes + bytes <= QUEUED_MAX_BYTES;
   }
 

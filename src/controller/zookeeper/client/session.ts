@@ -208,7 +208,7 @@ export class Session {
       );
       return onReply({ ok: false, zxid: 0n, error: "bad-arguments" });
     }
-    if (!this.#queue.hasRoomFor(frame.length)) return onReply({ ok: false, zxid: 0n, error: "throttled" });
+    if (!this.#queue.hasCapacityFor(frame.length)) return onReply({ ok: false, zxid: 0n, error: "throttled" });
     this.#lastXid = xid;
     this.counters.requests++;
     this.#queue.add({ xid, frame, onReply, sentMs: -Infinity });

@@ -28,14 +28,14 @@ export class Watches {
 
 function inParts(paths: readonly string[]): readonly (readonly string[])[] {
   const parts: string[][] = [];
-  let room = 0;
+  let remaining = 0;
   for (const path of paths) {
-    if (parts.length === 0 || path.length > room) {
+    if (parts.length === 0 || path.length > remaining) {
       parts.push([]);
-      room = PART_MAX_CHARACTERS;
+      remaining = PART_MAX_CHARACTERS;
     }
     parts.at(-1)?.push(path);
-    room -= path.length;
+    remaining -= path.length;
   }
   return parts;
 }

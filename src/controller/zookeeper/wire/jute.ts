@@ -14,19 +14,19 @@ export class JuteWriter {
   #length = 0;
 
   bool(value: boolean): this {
-    this.#room(1);
+    this.#ensureCapacity(1);
     this.#length = this.#bytes.writeUInt8(value ? 1 : 0, this.#length);
     return this;
   }
 
   int(value: number): this {
-    this.#room(4);
+    this.#ensureCapacity(4);
     this.#length = this.#bytes.writeInt32BE(value, this.#length);
     return this;
   }
 
   long(value: bigint): this {
-    this.#room(8);
+    this.#ensureCapacity(8);
     this.#length = this.#bytes.writeBigInt64BE(value, this.#length);
     return this;
   }
@@ -34,7 +34,7 @@ export class JuteWriter {
   buffer(value: Uint8Array | null): this {
     if (value === null) return this.int(-1);
     this.int(value.length);
-    this.#room(value.length);
+    this.#ensureCapacity(value.length);
     this.#bytes.set(value, this.#length);
     this.#length += value.length;
     return this;
@@ -43,7 +43,7 @@ export class JuteWriter {
   text(value: string): this {
     const bytes = Buffer.byteLength(value);
     this.int(bytes);
-    this.#room(bytes);
+    this.#ensureCapacity(bytes);
     this.#length += this.#bytes.write(value, this.#length, "utf8");
     return this;
   }
@@ -66,7 +66,7 @@ export class JuteWriter {
     return this.#bytes.subarray(0, this.#length);
   }
 
-  #room(bytes: number): void {
+  #ensureCapacity(bytes: number): void {
     if (this.#length + bytes <= this.#bytes.length) return;
     const larger = Buffer.allocUnsafe(Math.max(2 * this.#bytes.length, this.#length + bytes));
     this.#bytes.copy(larger, 0, 0, this.#length);

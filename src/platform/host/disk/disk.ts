@@ -41,7 +41,7 @@ export class HostDisk implements Disk {
   readonly ballastBytes = 1024 * 1024;
   readonly #root: DiskRoot;
   readonly #traffic: DiskTraffic;
-  readonly #room: FileDescriptors;
+  readonly #descriptors: FileDescriptors;
   #ignoresCase: boolean | null = null;
 
   /**
@@ -56,11 +56,11 @@ export class HostDisk implements Disk {
   ) {
     this.#root = { rules: path, directory: path.resolve(root) };
     this.#traffic = new DiskTraffic(life, syncClass);
-    this.#room = new FileDescriptors(life, onWait);
+    this.#descriptors = new FileDescriptors(life, onWait);
   }
 
   get openFilesMax(): number {
-    return this.#room.openFilesMax;
+    return this.#descriptors.openFilesMax;
   }
 
   get ignoresCase(): boolean {
@@ -68,15 +68,15 @@ export class HostDisk implements Disk {
   }
 
   onCrowded(closeSome: () => void): void {
-    this.#room.onCrowded(closeSome);
+    this.#descriptors.onCrowded(closeSome);
   }
 
   retryCrowded<T>(step: () => Promise<T>): Promise<T> {
-    return this.life.living(() => this.#room.soon(step));
+    return this.life.living(() => this.#descriptors.soon(step));
   }
 
   giveWay(): void {
-    this.#room.giveWay();
+    this.#descriptors.giveWay();
   }
 
   get silentMs(): number {
@@ -95,7 +95,7 @@ export class HostDisk implements Disk {
     let fd = -1;
     try {
       const flags = (options.readOnly === true ? O_RDONLY : O_RDWR) | (options.create === true ? O_CREAT : 0);
-      fd = this.#room.open(() => loopTime.inDiskCall(() => fs.openSync(full, flags, FILE_MODE)));
+      fd = this.#descriptors.open(() => loopTime.inDiskCall(() => fs.openSync(full, flags, FILE_MODE)));
       if (!fs.fstatSync(fd).isFile()) throw new DiskFault("failed", full, "not a file");
       return new HostFile(this.life, this.#traffic, withSlashes(this.#root, full), fd);
     } catch (error) {
@@ -252,7 +252,9 @@ export class HostDisk implements Disk {
 
   #run<T>(name: string, work: (full: string) => Promise<T>, kind: DiskWork = "other"): Promise<T> {
     // Waiting for a descriptor takes no thread, and does not count as a hung disk.
-    return this.life.living(() => this.#room.soon(() => this.#traffic.run(kind, name, () => work(this.#at(name)))));
+    return this.life.living(() =>
+      this.#descriptors.soon(() => this.#traffic.run(kind, name, () => work(this.#at(name)))),
+    );
   }
 
   #at(name: string): string {

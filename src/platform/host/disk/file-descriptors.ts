@@ -114,7 +114,7 @@ export class FileDescriptors {
     } catch (error) {
       if (!isCrowded(error)) throw error;
     }
-    this.#makeRoom();
+    this.#freeDescriptors();
     return act();
   }
 
@@ -129,7 +129,7 @@ export class FileDescriptors {
       }
       this.life.check();
       if (tries >= TRIES) this.onWait?.();
-      if (this.#made === made) this.#makeRoom(); // otherwise another caller has freed some meanwhile
+      if (this.#made === made) this.#freeDescriptors(); // otherwise another caller has freed some meanwhile
       await sleep(RETRY_MS[tries] ?? RETRY_MAX_MS);
       this.life.check();
     }
@@ -143,7 +143,7 @@ export class FileDescriptors {
     if (this.#limit !== null) closeNewestClient(this.#limit / 4);
   }
 
-  #makeRoom(): void {
+  #freeDescriptors(): void {
     this.#made++;
     this.#useSpare();
     this.giveWay();

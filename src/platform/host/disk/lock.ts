@@ -24,7 +24,7 @@ export interface HeldLock {
 
 const TRIES = 5; // an attempt fails if another process takes or releases the lock concurrently
 const NO_SOCKETS_HERE = new Set(["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL", "EROFS", "EACCES"]);
-const NO_ROOM = new Set(["ENOSPC", "EDQUOT"]);
+const NO_SPACE = new Set(["ENOSPC", "EDQUOT"]);
 
 /** @returns null if the lock is taken */
 export async function lockFile(file: string): Promise<HeldLock | null> {
@@ -40,7 +40,7 @@ export async function lockFile(file: string): Promise<HeldLock | null> {
     const short = `/proc/self/fd/${directory}/${path.basename(file)}`;
     const second = await lockByPath(file, short).catch(async (error: unknown) => {
       if (NO_SOCKETS_HERE.has(errorCode(error))) return "unsupported" as const;
-      if (NO_ROOM.has(errorCode(error))) return (await isListening(short)) ? null : ("unsupported" as const);
+      if (NO_SPACE.has(errorCode(error))) return (await isListening(short)) ? null : ("unsupported" as const);
       first.release();
       throw error;
     });

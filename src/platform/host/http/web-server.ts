@@ -278,8 +278,8 @@ class WebConnections {
   #send(socket: net.Socket, response: http.ServerResponse, made: WebResponse): void {
     this.#asking.delete(socket);
     if (socket.destroyed) return;
-    const hasRoom = Buffer.byteLength(made.body) <= Math.max(UNSENT.smallBytes, UNSENT.allMaxBytes - this.#unsentBytes);
-    const { status, headers, body } = hasRoom ? made : this.busy;
+    const fits = Buffer.byteLength(made.body) <= Math.max(UNSENT.smallBytes, UNSENT.allMaxBytes - this.#unsentBytes);
+    const { status, headers, body } = fits ? made : this.busy;
     const bytes = Buffer.byteLength(body);
     const release = () => {
       this.#unsentBytes -= bytes;

@@ -109,7 +109,7 @@ export class HostNetwork implements Network {
   }
 
   #accept(accepted: net.Socket, options: ListenOptions, onConnection: (connection: Connection) => void): void {
-    if (descriptorOf(accepted) >= this.#end && !this.#makesRoom()) {
+    if (descriptorOf(accepted) >= this.#end && !this.#tryFreeDescriptor()) {
       accepted.destroy();
       return this.onCrowded();
     }
@@ -136,7 +136,7 @@ export class HostNetwork implements Network {
     removeClient(socket);
   }
 
-  #makesRoom(): boolean {
+  #tryFreeDescriptor(): boolean {
     this.options.giveWay?.();
     return nextDescriptor() < this.#end;
   }

@@ -35,10 +35,10 @@ export class PoolGate {
   }
 
   #admits(kind: PoolWork): boolean {
-    return this.#waiting[kind].length === 0 && this.#hasRoom(kind);
+    return this.#waiting[kind].length === 0 && this.#hasCapacity(kind);
   }
 
-  #hasRoom(kind: PoolWork): boolean {
+  #hasCapacity(kind: PoolWork): boolean {
     return this.#all < this.#allMax && (kind === "other" || this.#syncs < this.#syncMax);
   }
 
@@ -50,7 +50,7 @@ export class PoolGate {
   /** Syncs first, since acknowledgements wait for them. */
   #wake(): void {
     for (const kind of ["sync", "other"] as const) {
-      while (this.#waiting[kind].length > 0 && this.#hasRoom(kind)) {
+      while (this.#waiting[kind].length > 0 && this.#hasCapacity(kind)) {
         this.#take(kind);
         this.#waiting[kind].shift()?.();
       }

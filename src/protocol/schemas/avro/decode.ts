@@ -53,7 +53,7 @@ class Decoder {
   }
 
   #value(type: AvroType): string {
-    this.#checkRoomFor(1);
+    this.#checkValueLimit(1);
     this.#values++;
     switch (type.kind) {
       case "null":
@@ -171,7 +171,7 @@ class Decoder {
   #blockCount(): number {
     const count = Number(this.#reader.varlong());
     if (count < 0) this.#length();
-    this.#checkRoomFor(Math.abs(count));
+    this.#checkValueLimit(Math.abs(count));
     return Math.abs(count);
   }
 
@@ -197,7 +197,7 @@ class Decoder {
     return Number(length);
   }
 
-  #checkRoomFor(values: number): void {
+  #checkValueLimit(values: number): void {
     if (this.#values + values > this.#maxValues)
       throw this.#error(`more than ${this.#maxValues} values, the limit for a record of this size`);
   }

@@ -5,7 +5,7 @@ import { startController, type ControllerRole } from "../../../node/controller-r
 import { jobs } from "../../../node/jobs.js";
 import { processConfig, type ProcessConfig } from "../../../node/process-config.js";
 import { readSettings } from "../../../node/settings.js";
-import type { Reserve } from "../../../broker/log/directory/room.js";
+import type { Reserve } from "../../../broker/log/directory/disk-space.js";
 import { DISK_BYTES } from "../../sim-host/machine-disk.js";
 import type { Machine, SimProcess } from "../../sim-host/machine.js";
 import type { SimWorld } from "../../sim-host/world.js";

@@ -6,7 +6,7 @@ import type { FaultInjector } from "./fault-injector.js";
 import * as logDirs from "./log-dir-faults.js";
 import * as links from "./link-faults.js";
 import * as nodes from "./node-faults.js";
-import * as room from "./room-faults.js";
+import * as diskSpace from "./disk-space-faults.js";
 import * as stalls from "./stall-faults.js";
 
 export const NAMES_SILENT = "names-silent";
@@ -24,9 +24,9 @@ export const FAULT_INJECTORS: ReadonlyMap<string, FaultInjector> = new Map<strin
   ["disk-slow", disks.diskSlow],
   ["disk-calls-slow", disks.diskCallsSlow],
   ["disk-stalled", disks.diskStalled],
-  ["disk-full", room.diskFull],
-  ["disk-filled", room.diskFilled],
-  ["disk-small", room.diskSmall],
+  ["disk-full", diskSpace.diskFull],
+  ["disk-filled", diskSpace.diskFilled],
+  ["disk-small", diskSpace.diskSmall],
   ["writes-fail", disks.writesFail],
   ["sync-fails", disks.syncFails],
   ["one-sync-fails", disks.oneSyncFails],
@@ -67,7 +67,7 @@ export const ZOOKEEPER_KINDS: readonly string[] = [...FAULT_INJECTORS.keys()].fi
 );
 
 /** Disk space faults. Plans with these faults also get topics that allow early deletion when space is low. */
-export const ROOM_KINDS: readonly string[] = ["disk-filled", "disk-small"];
+export const DISK_SPACE_KINDS: readonly string[] = ["disk-filled", "disk-small"];
 /** Log directory faults. Plans with these faults get several directories in `log.dirs`. */
 export const LOG_DIR_KINDS: readonly string[] = ["folder-fails", "folder-lost", "kill-while-moving"];
 /** Stall faults, which are generated in addition to the other faults of a plan. */
@@ -75,7 +75,12 @@ export const STALL_KINDS: readonly string[] = ["directory-stalled", "suspend", "
 /** Long-lasting faults, which only the focused plans of draw-narrow.ts include. */
 export const DEGRADED_KINDS: readonly string[] = ["disk-degraded", "port-blocked"];
 /** Faults that fill or disable a volume, and do not affect the rest of the node. */
-export const VOLUME_KINDS: ReadonlySet<string> = new Set(["disk-full", ...ROOM_KINDS, "folder-fails", "folder-lost"]);
+export const VOLUME_KINDS: ReadonlySet<string> = new Set([
+  "disk-full",
+  ...DISK_SPACE_KINDS,
+  "folder-fails",
+  "folder-lost",
+]);
 
 /**
  * The kinds from which random plans choose by default. This excludes the negative control and the groups that are
@@ -84,5 +89,5 @@ export const VOLUME_KINDS: ReadonlySet<string> = new Set(["disk-full", ...ROOM_K
 export const SWARM_KINDS: readonly string[] = [...FAULT_INJECTORS.keys()].filter(
   (name) =>
     name !== "lying-disk" &&
-    ![...ZOOKEEPER_KINDS, ...ROOM_KINDS, ...LOG_DIR_KINDS, ...STALL_KINDS, ...DEGRADED_KINDS].includes(name),
+    ![...ZOOKEEPER_KINDS, ...DISK_SPACE_KINDS, ...LOG_DIR_KINDS, ...STALL_KINDS, ...DEGRADED_KINDS].includes(name),
 );

@@ -78,16 +78,16 @@ export const writesReturn: Invariant = {
   name: "writes-return",
   source: "the reserve of a disk, `kontiki.disk.reserve.percent`",
   says: "If a controller is active, writes are no longer rejected for lack of disk space once the partition's replicas have had enough free space for one second.",
-  watch(run, { clients, room, metadata }, violate) {
-    if (!room.isActive) return;
+  watch(run, { clients, diskSpace, metadata }, violate) {
+    if (!diskSpace.isActive) return;
     const askedMs = new WeakMap<object, number>();
     clients.onProduce.on(({ call }) => void askedMs.set(call, run.sim.nowMs));
     clients.onRejected.on((rejected) => {
       const { node, error, call, partition } = rejected;
       if (error !== "KAFKA_STORAGE_ERROR") return;
       const nodes = [node, ...(metadata.topic(rejected)?.partition(partition)?.replicas ?? [])];
-      if (nodes.some((id) => run.isCorrupt(id) || room.of(id).some(({ hasRoom }) => !hasRoom))) return;
-      const afterMs = (askedMs.get(call) ?? 0) - Math.max(room.changedMs(nodes), room.steadySinceMs());
+      if (nodes.some((id) => run.isCorrupt(id) || diskSpace.of(id).some(({ hasSpace }) => !hasSpace))) return;
+      const afterMs = (askedMs.get(call) ?? 0) - Math.max(diskSpace.changedMs(nodes), diskSpace.steadySinceMs());
       if (afterMs > RETURN_MS)
         violate(
           `node ${node} refuses records of ${metadata.topic(rejected)?.name ?? rejected.topic}-${partition} with ${error}, but the disks of all replicas have had room for ${Math.round(afterMs)} ms`,
@@ -113,8 +113,8 @@ export const servedElsewhere: Invariant = {
   name: "served-elsewhere",
   source: "KIP-112; KIP-858",
   says: "A replica on a full or failed disk does not block writes to its partition if `min.insync.replicas` other replicas have free disk space and all committed records.",
-  watch(run, { clients, room, metadata, logs }, violate) {
-    if (!room.isActive) return;
+  watch(run, { clients, diskSpace, metadata, logs }, violate) {
+    if (!diskSpace.isActive) return;
     const setting = (name: BrokerNumberName) => run.cluster.nodes[0]?.config.settings.number(name) ?? 0;
     const boundMs = 2 * setting("controller.quorum.election.timeout.ms") + SLACK_MS;
     let watched = new Map<PartitionFacts, Watch>();
@@ -123,7 +123,8 @@ export const servedElsewhere: Invariant = {
     const ableOf = (facts: PartitionFacts, { replicas }: PartitionImage) =>
       replicas.filter((id) => {
         const replica = logs.replicaOf(id, facts);
-        if (replica === null || run.isCorrupt(id) || room.at(id, replica.directory)?.hasRoom !== true) return false;
+        if (replica === null || run.isCorrupt(id) || diskSpace.at(id, replica.directory)?.hasSpace !== true)
+          return false;
         return (facts.nonDurable ? replica.end : replica.durableEnd) >= facts.committedEnd;
       });
     /** As in Kafka, a transactional batch gets NOT_ENOUGH_REPLICAS while its coordinator cannot write. */
@@ -140,7 +141,7 @@ export const servedElsewhere: Invariant = {
       const watch = watched.get(facts);
       const state = metadata.image.topicById(facts.topicId)?.partition(facts.partition) ?? null;
       if (watch === undefined || state === null || atMs < watch.sinceMs) return;
-      if (Math.max(room.steadySinceMs(), room.changedMs(state.replicas)) > watch.sinceMs) return;
+      if (Math.max(diskSpace.steadySinceMs(), diskSpace.changedMs(state.replicas)) > watch.sinceMs) return;
       watch.troubleMs ??= atMs;
       if (atMs - watch.troubleMs > boundMs)
         violate(
@@ -159,7 +160,7 @@ export const servedElsewhere: Invariant = {
     return {
       scan() {
         const { nowMs } = run.sim;
-        const steadyMs = room.steadySinceMs();
+        const steadyMs = diskSpace.steadySinceMs();
         const before = watched;
         watched = new Map();
         if (steadyMs >= nowMs) return;
@@ -169,7 +170,8 @@ export const servedElsewhere: Invariant = {
             continue;
           if (ableOf(facts, state).length < minIsrOf(run.cluster, metadata.image, topic, state)) continue;
           const known = before.get(facts);
-          const isSame = known !== undefined && known.sinceMs >= Math.max(steadyMs, room.changedMs(state.replicas));
+          const isSame =
+            known !== undefined && known.sinceMs >= Math.max(steadyMs, diskSpace.changedMs(state.replicas));
           const watch = isSame ? known : { sinceMs: nowMs, troubleMs: null, waitedAt: null };
           watched.set(facts, watch);
           const end = state.leader === null ? Infinity : (logs.replicaOf(state.leader, facts)?.end ?? 0);
@@ -190,14 +192,14 @@ export const leadersSettle: Invariant = {
   name: "leaders-settle",
   source: "Kafka's preferred leaders, which are elected only when they can serve",
   says: "While free disk space is unchanged, a partition with N replicas changes its leader at most N + 1 times.",
-  watch(run, { room, metadata }, violate) {
-    if (!room.isActive) return;
+  watch(run, { diskSpace, metadata }, violate) {
+    if (!diskSpace.isActive) return;
     const changes = new Map<string, readonly { readonly atMs: number; readonly leader: number }[]>();
     metadata.onRow.on(({ topic, before, change, members }) => {
       const key = `${before.topicId}/${before.index}`;
       if (members.replicas.join() !== before.replicas.join()) return void changes.delete(key);
       if (change.leader === null || change.leader === before.leader) return;
-      const sinceMs = Math.max(room.steadySinceMs(), room.changedMs(before.replicas));
+      const sinceMs = Math.max(diskSpace.steadySinceMs(), diskSpace.changedMs(before.replicas));
       const since = [...(changes.get(key) ?? []), { atMs: run.sim.nowMs, leader: change.leader }].filter(
         ({ atMs }) => atMs > sinceMs,
       );
@@ -224,7 +226,7 @@ export const pressureSpares: Invariant = {
   name: "pressure-spares",
   source: "`kontiki.retention.under.pressure`",
   says: "Records are deleted before their retention expires only if they are committed and free disk space is near the reserve. Early deletion never applies to internal topics, compacted topics, or topics configured with `keep`.",
-  watch(run, { room, brokers }, violate) {
+  watch(run, { diskSpace, brokers }, violate) {
     const { topics, settings } = run.plan;
     if (BROKER_RETENTION.some((name) => name in settings)) return;
     const planned = new Map(topics.map(({ name, configs }) => [name, configs]));
@@ -238,7 +240,7 @@ export const pressureSpares: Invariant = {
       if (!deletes(configs)) return "its topic says keep";
       if (start > facts.committedEnd && !facts.nonDurable && !facts.unclean)
         return `only offsets below ${facts.committedEnd} are committed`;
-      const calmMs = Math.max(room.calmSinceMs(node), room.at(node, directory)?.nearMs ?? 0);
+      const calmMs = Math.max(diskSpace.calmSinceMs(node), diskSpace.at(node, directory)?.nearMs ?? 0);
       return isNew && run.sim.nowMs - calmMs > DECIDED_MS ? "its disk has ample room" : null;
     };
     /**

@@ -6,7 +6,7 @@ import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import { DATA } from "../cluster/node.js";
 import { logUniform } from "../faults/fault-injector.js";
-import { LOG_DIR_KINDS, ROOM_KINDS } from "../faults/fault-injectors.js";
+import { LOG_DIR_KINDS, DISK_SPACE_KINDS } from "../faults/fault-injectors.js";
 import type { ClientPlan, Plan, TopicPlan } from "./plan.js";
 
 export interface DrawnDisks {
@@ -39,10 +39,10 @@ export function drawDisks(
     const draws = seeded.fork(kinds.join());
     return draws.chance(probability) ? draws.shuffled(kinds).slice(draws.below(kinds.length)) : [];
   };
-  const ofRoom = some(ROOM_KINDS, FILLED);
+  const diskSpaceKinds = some(DISK_SPACE_KINDS, FILLED);
   const logDirKinds = some(LOG_DIR_KINDS, plan.nodes >= 3 ? SEVERAL_LOG_DIRS : 0);
-  const kinds = [...ofRoom, ...logDirKinds];
-  const pressure = ofRoom.length > 0 ? drawPressure(seeded.fork("pressure"), plan.topics) : plan.topics;
+  const kinds = [...diskSpaceKinds, ...logDirKinds];
+  const pressure = diskSpaceKinds.length > 0 ? drawPressure(seeded.fork("pressure"), plan.topics) : plan.topics;
   const logDirs = {
     "log.dirs": seeded.fork("layout").pick(LAYOUTS),
     ...(plan.hasQuorum && { "metadata.log.dir": DATA }),
@@ -52,7 +52,7 @@ export function drawDisks(
     isAlone: kinds.length > 0 && seeded.fork("alone").chance(ALONE),
     settings: logDirKinds.length > 0 ? logDirs : {},
     topics: logDirKinds.includes("folder-lost") ? pressure.map(durable) : pressure,
-    ballastBytes: ofRoom.length > 0 && seeded.fork("ballast").chance(0.6) ? BALLAST_BYTES : 0,
+    ballastBytes: diskSpaceKinds.length > 0 && seeded.fork("ballast").chance(0.6) ? BALLAST_BYTES : 0,
     clients: (topics) =>
       logDirKinds.includes("kill-while-moving") || (logDirKinds.length > 0 && seeded.fork("moves").chance(0.4))
         ? [drawMover(seeded.fork("mover"), topics, logDirs["log.dirs"].split(","))]

@@ -27,7 +27,7 @@ import { MetadataProbe } from "./metadata-probe.js";
 import { isHello, isPreVote } from "./raft-message.js";
 import { RaftProbe } from "./raft-probe.js";
 import { RaftNode } from "./raft-node.js";
-import { RoomProbe } from "./room-probe.js";
+import { DiskSpaceProbe } from "./disk-space-probe.js";
 import { isJournal } from "./journal-probe.js";
 import { Listeners } from "./listeners.js";
 import { ShareProbe } from "./share-probe.js";
@@ -40,7 +40,10 @@ interface Watched {
   readonly quorumDirectory: string;
 }
 
-export type Probes = ReturnType<typeof bareProbes> & { readonly room: RoomProbe; readonly injected: InjectedFaults };
+export type Probes = ReturnType<typeof bareProbes> & {
+  readonly diskSpace: DiskSpaceProbe;
+  readonly injected: InjectedFaults;
+};
 
 /** Probes without an observer, for tests that feed them directly. */
 export function bareProbes(coordination: "raft" | "zookeeper" = "raft") {
@@ -98,7 +101,7 @@ export class ProbeObserver implements Observer {
     const bare = bareProbes(run.plan.coordination);
     this.probes = {
       ...bare,
-      room: new RoomProbe(run, bare.raft),
+      diskSpace: new DiskSpaceProbe(run, bare.raft),
       injected: new InjectedFaults(run, bare.logs, bare.isNonDurable),
     };
     const { raft, logs, metadata, controllers } = this.probes;
@@ -155,7 +158,7 @@ export class ProbeObserver implements Observer {
   /** Called after each event: reads the state of controllers on ZooKeeper, and of brokers that have sent something. */
   afterEvent(): void {
     const { cluster } = this.run;
-    this.probes.room.look();
+    this.probes.diskSpace.look();
     if (cluster.ensemble.length > 0) this.probes.decisions.look(cluster.nodes);
     if (this.#touched.size === 0) return;
     for (const node of this.#touched) {

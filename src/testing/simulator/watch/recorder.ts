@@ -40,7 +40,7 @@ export class Recorder implements Watcher {
     const replaced = this.#frames.at(-1)?.atMs === atMs ? this.#frames.pop() : undefined;
     this.#frames.push({ atMs, moment, isRoutine: roles === this.#last.roles && replaced?.isRoutine !== false });
     this.#last = { whole, roles };
-    if (this.#frames.length > this.framesMax) this.#makeRoom();
+    if (this.#frames.length > this.framesMax) this.#dropFrames();
   }
 
   onFault(kind: string, machines: readonly string[], fromMs: number): (untilMs: number) => void {
@@ -78,7 +78,7 @@ export class Recorder implements Watcher {
    * Drops every second routine frame, and then the oldest frames if necessary. The newest frames are kept, because a
    * violation ends the run.
    */
-  #makeRoom(): void {
+  #dropFrames(): void {
     const frames = this.#frames;
     this.#frames = frames.filter(({ isRoutine }, i) => !isRoutine || i % 2 === 0 || i === frames.length - 1);
     this.#isThinned = true;

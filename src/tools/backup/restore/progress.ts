@@ -1,6 +1,6 @@
 /** Tracks a restore's progress, so that a failed or stopped restore can report the state of each topic. */
 import type { Clock, Timer } from "../../../platform/world/clock.js";
-import { Stopped } from "../../copy/room-gate.js";
+import { Stopped } from "../../copy/disk-space-gate.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { restoreAgain } from "./advice.js";
 import type { Placed } from "./types.js";

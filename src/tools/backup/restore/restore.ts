@@ -3,7 +3,7 @@
  * progress state, so the same command resumes after an interruption or continues with a newer backup.
  *
  *   checks    choose.ts ──▶ plan.ts, continuation.ts ──▶ files.ts
- *             ──▶ shape.ts ──▶ room.ts ──▶ confirmation (in-the-way.ts)
+ *             ──▶ shape.ts ──▶ disk-space.ts ──▶ confirmation (in-the-way.ts)
  *   changes   create topics without retention ──▶ log-restore.ts ──▶ enable retention ──▶ groups.ts
  *             ──▶ compare.ts ──▶ cluster.ts ──▶ remove the last `RESTORE_MARKER`
  */
@@ -13,7 +13,7 @@ import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { isDenied, UserError, Retriable } from "../../../client/cluster/errors.js";
 import { RESTORE_MARKER } from "../../cluster/restore-marker.js";
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
-import { RoomGate, Stopped } from "../../copy/room-gate.js";
+import { DiskSpaceGate, Stopped } from "../../copy/disk-space-gate.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../../../client/cluster/cluster-client.js";
 import { TargetLog } from "../../copy/target-log.js";
 import { checkTarget } from "../../copy/topics.js";
@@ -42,7 +42,7 @@ import { restoreLog } from "./log-restore.js";
 import { type Plan, planRestore } from "./plan.js";
 import { Progress, throwIfStopped, untilStopped } from "./progress.js";
 import { restoreResult, stateText } from "./report.js";
-import { pressedTopics, pressureNote, requireRoom } from "./room.js";
+import { pressedTopics, pressureNote, requireDiskSpace } from "./disk-space.js";
 import { isGrowing, newTopic, shape, type Shaped } from "./shape.js";
 import { addPartitions, configure, createTopic, deleteTopic } from "./topics.js";
 
@@ -112,8 +112,8 @@ async function checkAll(job: Job) {
 
 async function checkTopics({ side, pace, options }: Job, plan: Plan) {
   const { topics, notes } = await pace.during(shape(side, plan, options), "checking topics");
-  const aboutRoom = await pace.during(requireRoom(side, topics, options), "checking disk space");
-  return { topics, notes: [...plan.notes, ...notes, ...aboutRoom] };
+  const diskSpaceNotes = await pace.during(requireDiskSpace(side, topics, options), "checking disk space");
+  return { topics, notes: [...plan.notes, ...notes, ...diskSpaceNotes] };
 }
 
 async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>, progress: Progress) {
@@ -220,7 +220,7 @@ interface Work {
   readonly topicId: Uuid;
 }
 
-const targetOf = (side: ClusterClient, { topic, cut, topicId }: Work, lane: number, gate?: RoomGate) =>
+const targetOf = (side: ClusterClient, { topic, cut, topicId }: Work, lane: number, gate?: DiskSpaceGate) =>
   new TargetLog(side, { topic: topic.name, partition: cut.log.partition, topicId }, topic.origin, lane, gate);
 
 /** End offsets by `partitionKey`. */
@@ -228,7 +228,7 @@ type Ends = ReadonlyMap<string, { readonly offset: number }>;
 
 /** @returns the number of appended records by topic, and each partition's end offset */
 async function appendRecords({ side, store, pace, options }: Job, work: readonly Work[]) {
-  const gate = new RoomGate(
+  const gate = new DiskSpaceGate(
     side,
     { warn: pace.line.warn, isStopped: options.isStopped ?? (() => false) },
     aimAt(options.places),

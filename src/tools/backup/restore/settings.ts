@@ -2,7 +2,7 @@
 import { RESTORE_MARKER } from "../../cluster/restore-marker.js";
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { retentionOf, settingsFor } from "../../copy/settings.js";
-import { isDeletedEarly } from "../../disks/room.js";
+import { isDeletedEarly } from "../../disks/disk-space.js";
 import { durationText } from "../../../platform/format/durations.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import { type StoredTopic, sum } from "../manifest.js";

@@ -25,7 +25,7 @@ import { buildLog, canLink, type Building, type PlannedLog } from "./build-log.j
 import { fingerprintOf } from "./kafka-directory.js";
 import { readingOf } from "./read-batches.js";
 import { changedDirectory } from "./rejections.js";
-import { diskNeeds, lackOfRoom } from "./room.js";
+import { diskNeeds, diskSpaceRejections } from "./disk-space.js";
 import { unopenedFile } from "./segment-indexes.js";
 import { sideBySide } from "./side-by-side.js";
 import type { ScannedDirectory } from "./scan-directory.js";
@@ -63,7 +63,7 @@ export async function buildDirectory(
 
   const links = await hasLinks(disk, found, into);
   const { logs, notes } = plannedLogs(found, options, links);
-  rejectIfAny(await lackOfRoom(disk, into, await diskNeeds(disk, logs, into)));
+  rejectIfAny(await diskSpaceRejections(disk, into, await diskNeeds(disk, logs, into)));
 
   const counts = { linked: 0, copied: 0 };
   const all = logs.reduce((sum, { log }) => sum + log.survey.bytes, 0);

@@ -19,7 +19,7 @@ import { copyOfIndexes } from "./kafka-indexes.js";
 import type { FoundSegment } from "./log-walk.js";
 import { withMarkerSegment } from "./marker-segment.js";
 import { readBatches, type Reading } from "./read-batches.js";
-import { mayLink } from "./room.js";
+import { mayLink } from "./disk-space.js";
 import { indexFiles, SegmentIndexer, type IndexBytes } from "./segment-indexes.js";
 import type { FoundLog } from "./survey-log.js";
 

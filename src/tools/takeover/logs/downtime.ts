@@ -2,7 +2,7 @@
 import { counted } from "../../../platform/base/counted.js";
 import { durationText } from "../../../platform/format/durations.js";
 import { sizeText } from "../../../platform/format/sizes.js";
-import type { DiskNeeds } from "./room.js";
+import type { DiskNeeds } from "./disk-space.js";
 import type { FoundLog } from "./survey-log.js";
 
 /** These are rounded up from test/harness/foreign/takeover/measure.mjs. */

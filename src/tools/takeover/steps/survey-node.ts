@@ -9,7 +9,7 @@ import type { World } from "../../../platform/world/world.js";
 import { readKraft } from "../kraft/read-kraft.js";
 import { downtimeNote } from "../logs/downtime.js";
 import type { SurveyOptions } from "../logs/log-walk.js";
-import { expectedNeeds, spaceFindings } from "../logs/room.js";
+import { expectedNeeds, spaceFindings } from "../logs/disk-space.js";
 import { rejectionsAcross, scanDirectory, type ScannedDirectory } from "../logs/scan-directory.js";
 import { brokersWithReplicas } from "../plan/metadata-copy.js";
 import { surveySettings } from "../plan/survey-settings.js";

@@ -24,10 +24,10 @@ test("requests are sent in order, and draining returns all requests without a re
 test("the queue is limited by request count and by bytes", () => {
   const queue = new RequestQueue();
   queue.add(request(1, QUEUED_MAX_BYTES - 10));
-  expect([queue.hasRoomFor(10), queue.hasRoomFor(11)]).toEqual([true, false]);
+  expect([queue.hasCapacityFor(10), queue.hasCapacityFor(11)]).toEqual([true, false]);
   queue.send(0);
   queue.complete(1);
-  expect(queue.hasRoomFor(QUEUED_MAX_BYTES)).toBe(true);
+  expect(queue.hasCapacityFor(QUEUED_MAX_BYTES)).toBe(true);
   for (let xid = 2; xid <= QUEUED_MAX + 1; xid++) queue.add(request(xid, 0));
-  expect(queue.hasRoomFor(0)).toBe(false);
+  expect(queue.hasCapacityFor(0)).toBe(false);
 });

@@ -977,10 +977,10 @@ describe("volumes", () => {
   const refusal = { node: 1, topic: "t", topicId: "", partition: 0, error: "KAFKA_STORAGE_ERROR" } as const;
   const leaveFree = (stage: Stage, node: number, bytes: number) => {
     stage.run.cluster.node(node).machine.disk.volume("/data").leaveFree(bytes);
-    stage.probes.room.look();
+    stage.probes.diskSpace.look();
   };
   const pass = async (stage: Stage, ms: number) => {
-    stage.sim.at(stage.sim.nowMs + ms, () => stage.probes.room.look());
+    stage.sim.at(stage.sim.nowMs + ms, () => stage.probes.diskSpace.look());
     await stage.sim.run(stage.sim.nowMs + ms + 1);
   };
   const refuse = (stage: Stage) => {
@@ -1000,7 +1000,7 @@ describe("volumes", () => {
         faults: [{ kind: "disk-filled", atMs: 0, forMs: 1e6, nodes: all, with: {} }],
       },
     );
-    stage.probes.room.steadySinceMs = () => -1;
+    stage.probes.diskSpace.steadySinceMs = () => -1;
     stage.metadata(...BROKERS, MADE);
     for (const node of all) stage.append(node, [{ offset: 0 }]);
     stage.mark(1, { epoch: 0, highWatermark: 1, isr: all });

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { encodePartitionMetadata } from "../../../../src/broker/log/files/file-names.js";
 import { buildDirectory } from "../../../../src/tools/takeover/logs/build-directory.js";
 import { downtimeNote } from "../../../../src/tools/takeover/logs/downtime.js";
-import { checkSpace, expectedNeeds, lackOfRoom } from "../../../../src/tools/takeover/logs/room.js";
+import { checkSpace, expectedNeeds, diskSpaceRejections } from "../../../../src/tools/takeover/logs/disk-space.js";
 import { readAll } from "../../../broker/log/world.js";
 import { batchAt, batches, checkpoint, DIRECTORY_ID, KAFKA, logName, OURS, Stage, stoppedAt } from "./stage.js";
 
@@ -39,7 +39,9 @@ test("the survey already knows if there is no room for what must be copied", asy
   const stage = new Stage({ [logName(0)]: batchAt(0, {}, 100_000) }, { capacityBytes: 350_000 });
   const found = await stage.survey();
   const needs = await stage.run(() => expectedNeeds(stage.world.disk, found, OURS));
-  expect(await stage.run(() => lackOfRoom(stage.world.disk, OURS, needs))).toMatchObject([{ code: "no-room" }]);
+  expect(await stage.run(() => diskSpaceRejections(stage.world.disk, OURS, needs))).toMatchObject([
+    { code: "no-room" },
+  ]);
 });
 
 test("the survey knows which segments cannot be linked, and the estimate counts their copy", async () => {

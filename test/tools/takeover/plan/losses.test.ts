@@ -1,7 +1,7 @@
 /** No plan loses a record that Kafka would have served, unless that loss is accepted by name. */
 import { describe, expect, test } from "vitest";
 import { isWarning } from "../../../../src/cli/takeover/words.js";
-import { checkSpace } from "../../../../src/tools/takeover/logs/room.js";
+import { checkSpace } from "../../../../src/tools/takeover/logs/disk-space.js";
 import { decideLosses, lostRecords } from "../../../../src/tools/takeover/losses.js";
 import type { KafkaPartition, Kept, LogSurvey, NodeSurvey, Values } from "../../../../src/tools/takeover/types.js";
 import {

@@ -39,9 +39,9 @@ export function distributionPlot(row: Row): Markup {
  */
 function name({ arm, most }: Figures, at: Point, top: number): Markup {
   const label = `${ARM_NAMES[arm]}, at most ${measuredDurationText(most)}`;
-  const hasRoom = at.x - textWidth(label) > 0;
-  const place = { x: at.x + (hasRoom ? -6 : 6), y: at.y + 3 };
-  return markup`${line({ x: at.x, y: at.y - 6 }, { x: at.x, y: top }, "leader")}${text(place, hasRoom ? "name end" : "name", label)}`;
+  const fitsOnLeft = at.x - textWidth(label) > 0;
+  const place = { x: at.x + (fitsOnLeft ? -6 : 6), y: at.y + 3 };
+  return markup`${line({ x: at.x, y: at.y - 6 }, { x: at.x, y: top }, "leader")}${text(place, fitsOnLeft ? "name end" : "name", label)}`;
 }
 
 function steps({ arm, samples }: Figures, x: Scale, share: Scale): Markup {

@@ -19,9 +19,9 @@ import {
   nearBytesOf,
   reserveBytesOf,
   type Reserve,
-  type Room,
-  type RoomLevel,
-} from "./room.js";
+  type DiskSpaceState,
+  type SpaceLevel,
+} from "./disk-space.js";
 
 const POLL_MS = { near: 1000, reserve: 200, none: 200 } as const;
 /** A write triggers a measurement if the last one is older than this. */
@@ -31,8 +31,8 @@ const STRIDE_MAX_BYTES = 64 * 1024 * 1024;
 /** Matches the names of bulk data files: segments, their copies, and the journal. */
 const BULK = /(\.log(\.tmp)?|-journal(-2)?|\.cleaned|\.damaged[.\w]*)$/;
 
-export class RoomWatch implements Room {
-  level: RoomLevel = "ample";
+export class DiskSpaceMonitor implements DiskSpaceState {
+  level: SpaceLevel = "ample";
   freeBytes = 0;
   totalBytes = 0;
   reserveBytes = 0;

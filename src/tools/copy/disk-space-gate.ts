@@ -1,16 +1,16 @@
 /**
- * Admits the appends of a copy or restore only while every replica's disk has enough space (disks/room.ts), so that
+ * Admits the appends of a copy or restore only while every replica's disk has enough space (disks/disk-space.ts), so that
  * they neither reach the disk reserve nor cause records to be deleted. Between two polls of the disks, the gate counts
  * the admitted bytes. Writes by other producers are noticed only at the next poll.
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Clock } from "../../platform/world/clock.js";
 import { nullOnError, UserError, Retriable } from "../../client/cluster/errors.js";
-import { roomOf, shortText, type TargetDisk } from "../disks/room.js";
+import { usableBytesOf, shortText, type TargetDisk } from "../disks/disk-space.js";
 import { durationText } from "../../platform/format/durations.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { surveyDisks } from "./disk-survey.js";
-import { NoRoom } from "./requests.js";
+import { NoDiskSpace } from "./requests.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 
 const LOOK_EVERY_MS = 5_000;
@@ -27,10 +27,10 @@ export class Stopped extends UserError {}
 interface Watched {
   readonly disk: TargetDisk;
   /** The usable space at the last poll, minus the appends that were in flight then or admitted since. */
-  roomBytes: number;
+  availableBytes: number;
 }
 
-export class RoomGate {
+export class DiskSpaceGate {
   readonly #clock: Clock;
   #byPartition: ReadonlyMap<string, readonly Watched[]> = new Map();
   #lookedMs = -Infinity;
@@ -56,7 +56,7 @@ export class RoomGate {
     for (;;) {
       this.throwIfStopped();
       const admitted = await this.admit(where, bytes);
-      if (!(admitted instanceof NoRoom)) return append().finally(admitted);
+      if (!(admitted instanceof NoDiskSpace)) return append().finally(admitted);
       if (this.#clock.nowMs() >= untilMs)
         throw new UserError(`no progress for ${durationText(TIMEOUT_MS)}: ${admitted.message}`);
       this.announce(admitted);
@@ -65,25 +65,25 @@ export class RoomGate {
   }
 
   /** Reserves disk space without waiting. @returns a callback to run when the append finishes, or an error */
-  async admit(where: TopicPartition, bytes: number): Promise<(() => void) | NoRoom> {
+  async admit(where: TopicPartition, bytes: number): Promise<(() => void) | NoDiskSpace> {
     const key = partitionKey(where);
     await this.#refresh(key, bytes);
     const rejection = this.#rejection(key, bytes);
     if (rejection !== null) return rejection;
-    for (const one of this.#byPartition.get(key) ?? []) one.roomBytes -= bytes;
+    for (const one of this.#byPartition.get(key) ?? []) one.availableBytes -= bytes;
     const passed = { key, bytes, isDone: false };
     this.#passed.add(passed);
     return () => void (passed.isDone = true);
   }
 
   /** Checks without reserving. @returns null if there is enough disk space */
-  async check(where: TopicPartition, bytes: number): Promise<NoRoom | null> {
+  async check(where: TopicPartition, bytes: number): Promise<NoDiskSpace | null> {
     await this.#refresh(partitionKey(where), bytes);
     return this.#rejection(partitionKey(where), bytes);
   }
 
   /** Warns once per disk that the command is waiting for space. */
-  announce({ disk, message }: NoRoom): void {
+  announce({ disk, message }: NoDiskSpace): void {
     if (!this.#announced.has(disk)) this.user.warn(`waiting for disk space: ${message}`);
     this.#announced.add(disk);
   }
@@ -93,15 +93,15 @@ export class RoomGate {
   }
 
   #shortOf(key: string, bytes: number): Watched | undefined {
-    return this.#byPartition.get(key)?.find(({ roomBytes }) => roomBytes < bytes);
+    return this.#byPartition.get(key)?.find(({ availableBytes }) => availableBytes < bytes);
   }
 
-  #rejection(key: string, bytes: number): NoRoom | null {
+  #rejection(key: string, bytes: number): NoDiskSpace | null {
     const short = this.#shortOf(key, bytes);
     if (short === undefined) return null;
-    const { disk, roomBytes } = short;
-    const now = { ...disk, freeBytes: disk.freeBytes - (roomOf(disk) - roomBytes) };
-    return new NoRoom(`${disk.broker} ${disk.folder}`, shortText(now, bytes, this.aim));
+    const { disk, availableBytes } = short;
+    const now = { ...disk, freeBytes: disk.freeBytes - (usableBytesOf(disk) - availableBytes) };
+    return new NoDiskSpace(`${disk.broker} ${disk.folder}`, shortText(now, bytes, this.aim));
   }
 
   async #refresh(key: string, bytes: number): Promise<void> {
@@ -118,7 +118,7 @@ export class RoomGate {
     const known = new Set([...this.#byPartition.values()].flat().filter(({ disk }) => silent.includes(disk.broker)));
     const seen = ("disks" in survey ? survey.disks : []).map((disk): Watched => {
       const unseen = [...this.#passed].reduce((sum, { key, bytes }) => sum + (disk.replicas.has(key) ? bytes : 0), 0);
-      return { disk, roomBytes: roomOf(disk) - unseen };
+      return { disk, availableBytes: usableBytesOf(disk) - unseen };
     });
     const replicas = [...known, ...seen].flatMap((one) =>
       Array.from(one.disk.replicas.keys(), (key) => ({ key, one })),

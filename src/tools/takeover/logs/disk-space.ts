@@ -1,5 +1,5 @@
 /** Decides which segments are hard-linked, and checks that there is enough disk space for the rest. */
-import { DEFAULT_RESERVE, reserveBytesOf } from "../../../broker/log/directory/room.js";
+import { DEFAULT_RESERVE, reserveBytesOf } from "../../../broker/log/directory/disk-space.js";
 import { ENTRY_BYTES } from "../../../broker/log/producers/transactions.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import { parentDirectory } from "../../../platform/world/atomic-file.js";
@@ -77,7 +77,7 @@ export function expectedNeeds(disk: Disk, found: ScannedDirectory, into: string)
   return diskNeeds(disk, logs, into);
 }
 
-export async function lackOfRoom(disk: Disk, into: string, needs: DiskNeeds): Promise<readonly Rejection[]> {
+export async function diskSpaceRejections(disk: Disk, into: string, needs: DiskNeeds): Promise<readonly Rejection[]> {
   return (await spaceFindings(disk, [{ into, needs }])).refusals;
 }
 

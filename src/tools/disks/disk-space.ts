@@ -52,7 +52,7 @@ export interface Incoming extends TopicPartition {
   readonly isAtRisk: boolean;
 }
 
-export type RoomVerdict =
+export type DiskSpaceResult =
   | { readonly is: "enough" }
   /** The command continues, and prints `text` as a note. */
   | { readonly is: "unknown"; readonly text: string }
@@ -71,7 +71,7 @@ export function isDeletedEarly(settings: Settings): boolean {
 }
 
 /** Returns the bytes that may still be written to the disk. Negative if the disk is over its limit. */
-export function roomOf({ freeBytes, reserveBytes, atRisk }: TargetDisk): number {
+export function usableBytesOf({ freeBytes, reserveBytes, atRisk }: TargetDisk): number {
   return freeBytes - (atRisk?.length === 0 ? Math.ceil(reserveBytes * (1 + MARGIN)) : nearBytesOf(reserveBytes));
 }
 
@@ -81,12 +81,12 @@ export function roomOf({ freeBytes, reserveBytes, atRisk }: TargetDisk): number 
  *
  * @param replaced topics that are deleted first, which frees their disk space
  */
-export function roomFor(
+export function checkDiskSpace(
   survey: Survey,
   incoming: readonly Incoming[],
   replaced: readonly string[] = [],
   aim = unchangedCommand,
-): RoomVerdict {
+): DiskSpaceResult {
   const wanted = incoming.filter(({ bytes }) => bytes > 0);
   if (wanted.length === 0) return { is: "enough" };
   if ("unknown" in survey) return { is: "unknown", text: `free disk space was not checked: ${survey.unknown}` };
@@ -97,18 +97,18 @@ export function roomFor(
   for (const found of disks) {
     const own = [...found.replicas.keys()].flatMap((key) => byKey.get(key) ?? []);
     const [disk, bytes] = [withRisksOf(own, found), sum(own, (one) => one.bytes)];
-    if (bytes > 0 && bytes > roomOf(disk)) return { is: "short", text: shortText(disk, bytes, aim) };
+    if (bytes > 0 && bytes > usableBytesOf(disk)) return { is: "short", text: shortText(disk, bytes, aim) };
     if (!disk.isCordoned) left.push({ ...disk, freeBytes: disk.freeBytes - bytes });
   }
   const unplaced = wanted.filter((one) => !placed.has(partitionKey(one)));
-  return unplaced.length === 0 ? { is: "enough" } : roomForUnplaced(left, unplaced, aim);
+  return unplaced.length === 0 ? { is: "enough" } : checkSpaceForUnplaced(left, unplaced, aim);
 }
 
-function roomForUnplaced(
+function checkSpaceForUnplaced(
   found: readonly TargetDisk[],
   unplaced: readonly Incoming[],
   aim: CommandFormatter,
-): RoomVerdict {
+): DiskSpaceResult {
   // The disks that will host early-deletion topics are known only if all new topics are of that kind, or there is a
   // single disk.
   const disks =
@@ -116,15 +116,15 @@ function roomForUnplaced(
       ? found.map((one) => withRisksOf(unplaced, one))
       : found;
   const brokers = [...groupBy(disks, ({ broker }) => broker).values()].map((own) =>
-    own.map((one) => Math.max(0, roomOf(one))),
+    own.map((one) => Math.max(0, usableBytesOf(one))),
   );
   const replicasOf = (one: Incoming) => Math.min(one.replicas, Math.max(1, brokers.length));
   const [once, all] = [sum(unplaced, (one) => one.bytes), sum(unplaced, (one) => one.bytes * replicasOf(one))];
   // A broker hosts at most one replica of each partition.
-  const usable = sum(brokers, (rooms) => Math.min(once, sum(rooms, Number)));
+  const usable = sum(brokers, (capacities) => Math.min(once, sum(capacities, Number)));
   const [only] = disks;
   if (all > usable && only !== undefined && disks.length === 1) return { is: "short", text: shortText(only, all, aim) };
-  const names = someNames(disks.map((one) => `${one.folder} of broker ${one.broker} has ${roomText(one)}`));
+  const names = someNames(disks.map((one) => `${one.folder} of broker ${one.broker} has ${usableSpaceText(one)}`));
   const short = (what: string) =>
     ({
       is: "short",
@@ -132,7 +132,7 @@ function roomForUnplaced(
     }) as const;
   if (all > usable) return short(`${sizeText(once)}, which is ${sizeText(all)} with all replicas`);
   const fits = (one: Incoming) =>
-    brokers.filter((rooms) => rooms.some((room) => room >= one.bytes)).length >= replicasOf(one);
+    brokers.filter((capacities) => capacities.some((capacity) => capacity >= one.bytes)).length >= replicasOf(one);
   const large = unplaced.find((one) => !fits(one));
   if (large === undefined) return { is: "enough" };
   return short(`${counted(replicasOf(large), "replica")} of ${partitionKey(large)} with ${sizeText(large.bytes)}`);
@@ -140,12 +140,12 @@ function roomForUnplaced(
 
 /** Builds the out-of-space message: the disk, the limit that applies, and how to free space. */
 export function shortText(disk: TargetDisk, bytes: number, aim = unchangedCommand): string {
-  return `not enough disk space for ${sizeText(bytes)}: disk ${disk.folder} of broker ${disk.broker} has ${roomText(disk)}${remedy([disk], aim)}`;
+  return `not enough disk space for ${sizeText(bytes)}: disk ${disk.folder} of broker ${disk.broker} has ${usableSpaceText(disk)}${remedy([disk], aim)}`;
 }
 
-function roomText(disk: TargetDisk): string {
+function usableSpaceText(disk: TargetDisk): string {
   const limit = disk.atRisk?.length === 0 ? "it reaches its reserve" : "records are deleted early to free space";
-  return `${sizeText(Math.max(0, roomOf(disk)))} left before ${limit}`;
+  return `${sizeText(Math.max(0, usableBytesOf(disk)))} left before ${limit}`;
 }
 
 function remedy(disks: readonly TargetDisk[], aim: CommandFormatter): string {

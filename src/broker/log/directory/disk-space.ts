@@ -1,5 +1,5 @@
 /**
- * Classifies a log directory's free disk space into levels. No I/O: room-watch.ts takes the measurements.
+ * Classifies a log directory's free disk space into levels. No I/O: disk-space-monitor.ts takes the measurements.
  *
  *   free   ──── ample ────┤ 2 × reserve ├──── near ────┤ reserve ├──── reserve ────┤ reserve / 4 ├──── none ──── 0
  *
@@ -7,10 +7,10 @@
  *   reserve   writes to user topics are rejected, but internal topics continue
  *   none      internal topics are rejected too; only the metadata log and small files can be written
  */
-export type RoomLevel = "ample" | "near" | "reserve" | "none";
+export type SpaceLevel = "ample" | "near" | "reserve" | "none";
 
-export interface Room {
-  readonly level: RoomLevel;
+export interface DiskSpaceState {
+  readonly level: SpaceLevel;
   /** The free space at the last measurement, minus the bytes appended since. */
   readonly freeBytes: number;
   readonly totalBytes: number;
@@ -54,18 +54,18 @@ export function nearBytesOf(reserveBytes: number): number {
   return Math.ceil(reserveBytes * (LEVELS[2].below + MARGIN));
 }
 
-export function levelOf(room: Pick<Room, "level" | "freeBytes" | "reserveBytes">): RoomLevel {
+export function levelOf(space: Pick<DiskSpaceState, "level" | "freeBytes" | "reserveBytes">): SpaceLevel {
   let isOrWasWorse = false;
   for (const { level, below } of LEVELS) {
-    isOrWasWorse ||= level === room.level;
-    if (room.freeBytes < room.reserveBytes * (below + (isOrWasWorse ? MARGIN : 0))) return level;
+    isOrWasWorse ||= level === space.level;
+    if (space.freeBytes < space.reserveBytes * (below + (isOrWasWorse ? MARGIN : 0))) return level;
   }
   return "ample";
 }
 
 /** The bytes that can be written before the level worsens, or Infinity at the worst level. */
-export function bytesToNextLevel(room: Pick<Room, "level" | "freeBytes" | "reserveBytes">): number {
-  const at = room.level === "ample" ? LEVELS.length : LEVELS.findIndex(({ level }) => level === room.level);
+export function bytesToNextLevel(space: Pick<DiskSpaceState, "level" | "freeBytes" | "reserveBytes">): number {
+  const at = space.level === "ample" ? LEVELS.length : LEVELS.findIndex(({ level }) => level === space.level);
   const next = LEVELS[at - 1];
-  return next === undefined ? Infinity : room.freeBytes - room.reserveBytes * next.below;
+  return next === undefined ? Infinity : space.freeBytes - space.reserveBytes * next.below;
 }

@@ -14,7 +14,7 @@ const RETURNED_SHARE = 1 / 4;
 /** The size of a trial deletion as a fraction of the reserve: enough to be measurable despite other writers. */
 const TRIAL_SHARE = 1 / 8;
 
-export class FreedRoom {
+export class FreedSpace {
   #settling = { capacityBytes: 0, untilMs: -Infinity };
   /** Set until the space from the last deletions appears. `capacityBytes` is the capacity that would confirm it. */
   #awaited: { readonly capacityBytes: number; readonly isDue: boolean } | null = null;

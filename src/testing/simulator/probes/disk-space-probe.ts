@@ -2,7 +2,7 @@
  * Tracks when each simulated volume last ran out of space or regained it, and how long the nodes have been free of
  * other faults.
  */
-import { nearBytesOf, reserveBytesOf } from "../../../broker/log/directory/room.js";
+import { nearBytesOf, reserveBytesOf } from "../../../broker/log/directory/disk-space.js";
 import type { SimNode } from "../cluster/node.js";
 import { controllerAmong } from "../controllers.js";
 import { VOLUME_KINDS } from "../faults/fault-injectors.js";
@@ -10,10 +10,10 @@ import type { Run } from "../run.js";
 import type { RaftProbe } from "./raft-probe.js";
 
 /** A full volume counts as recovered once its free space exceeds this multiple of the reserve. */
-const ROOM_AGAIN = 9 / 8;
+const RECOVERY_FACTOR = 9 / 8;
 /**
  * A node may underestimate its free space by this much. It counts batches before they are written, and notices freed
- * space only at its next measurement, which follows this many appended bytes (log/directory/room-watch.ts).
+ * space only at its next measurement, which follows this many appended bytes (log/directory/disk-space-monitor.ts).
  */
 const IN_FLIGHT_BYTES = 64 * 1024;
 /** The free space needed for the metadata log, and for recreating a ballast file. */
@@ -22,15 +22,15 @@ const METADATA_BYTES = 64 * 1024;
 const AFTERMATH_MS = 10_000;
 const STARTED_MS = 5_000;
 
-export interface VolumeRoom {
+export interface VolumeSpace {
   /** Whether the volume works and its free space exceeds the reserve. */
-  hasRoom: boolean;
+  hasSpace: boolean;
   /**
    * Whether the node may have considered itself below the reserve, and has not since had enough free space to accept
    * writes again.
    */
   mayReject: boolean;
-  /** When `hasRoom` last changed, or when the node's own estimate may last have disagreed with it. */
+  /** When `hasSpace` last changed, or when the node's own estimate may last have disagreed with it. */
   sinceMs: number;
   /** When free space was last near or below the reserve. */
   nearMs: number;
@@ -38,18 +38,18 @@ export interface VolumeRoom {
   exhaustedMs: number;
 }
 
-interface NodeRoom {
+interface NodeSpace {
   readonly node: SimNode;
   /** In the order of `node.volumes`. */
-  readonly volumes: readonly VolumeRoom[];
+  readonly volumes: readonly VolumeSpace[];
   process: object | null;
   startedMs: number;
 }
 
-export class RoomProbe {
+export class DiskSpaceProbe {
   /** Whether the plan has volume faults. Otherwise, all volumes always have enough space. */
   readonly isActive: boolean;
-  readonly #nodes: readonly NodeRoom[];
+  readonly #nodes: readonly NodeSpace[];
 
   /** The number of terms that had a leader, and the time of the latest election. */
   #elected = { count: 0, atMs: 0 };
@@ -62,7 +62,7 @@ export class RoomProbe {
     this.#nodes = run.cluster.nodes.map((node) => ({
       node,
       volumes: node.volumes.map(() => ({
-        hasRoom: true,
+        hasSpace: true,
         mayReject: false,
         sinceMs: 0,
         nearMs: -Infinity,
@@ -82,29 +82,29 @@ export class RoomProbe {
       const { node, volumes } = known;
       if (!node.isUp || known.process !== node.current) known.startedMs = nowMs;
       known.process = node.current;
-      volumes.forEach((room, i) => {
+      volumes.forEach((space, i) => {
         const volume = node.machine.disk.volume(node.volumes[i] ?? "");
         const freeBytes = node.machine.disk.freeBytes(volume);
         const reserveBytes = reserveBytesOf(volume.capacityBytes, node.reserve);
-        if (freeBytes < nearBytesOf(reserveBytes)) room.nearMs = nowMs;
-        if (freeBytes < METADATA_BYTES) room.exhaustedMs = nowMs;
-        const leastBytes = room.hasRoom ? reserveBytes : reserveBytes * ROOM_AGAIN;
-        const hasRoom = !volume.failed && freeBytes > Math.max(leastBytes, METADATA_BYTES);
-        room.mayReject = freeBytes <= reserveBytes * (room.mayReject ? ROOM_AGAIN : 1) + IN_FLIGHT_BYTES;
-        const isInDoubt = !volume.failed && freeBytes > reserveBytes && room.mayReject;
-        if (hasRoom !== room.hasRoom || isInDoubt) room.sinceMs = nowMs;
-        room.hasRoom = hasRoom;
+        if (freeBytes < nearBytesOf(reserveBytes)) space.nearMs = nowMs;
+        if (freeBytes < METADATA_BYTES) space.exhaustedMs = nowMs;
+        const leastBytes = space.hasSpace ? reserveBytes : reserveBytes * RECOVERY_FACTOR;
+        const hasSpace = !volume.failed && freeBytes > Math.max(leastBytes, METADATA_BYTES);
+        space.mayReject = freeBytes <= reserveBytes * (space.mayReject ? RECOVERY_FACTOR : 1) + IN_FLIGHT_BYTES;
+        const isInDoubt = !volume.failed && freeBytes > reserveBytes && space.mayReject;
+        if (hasSpace !== space.hasSpace || isInDoubt) space.sinceMs = nowMs;
+        space.hasSpace = hasSpace;
       });
     }
   }
 
   /** Returns the state of each of the node's volumes. The first volume holds the metadata log. */
-  of(id: number): readonly Readonly<VolumeRoom>[] {
+  of(id: number): readonly Readonly<VolumeSpace>[] {
     return this.#nodes[id - 1]?.volumes ?? [];
   }
 
   /** Returns the state of the volume that holds this path. */
-  at(id: number, path: string): Readonly<VolumeRoom> | undefined {
+  at(id: number, path: string): Readonly<VolumeSpace> | undefined {
     const { machine, volumes } = this.run.cluster.node(id);
     return this.of(id)[volumes.findIndex((one) => machine.disk.volume(one) === machine.disk.volume(path))];
   }

@@ -1,13 +1,13 @@
-/** Decides which writes a replica accepts at each disk space level (log/directory/room.ts). */
+/** Decides which writes a replica accepts at each disk space level (log/directory/disk-space.ts). */
 import type { NodeId } from "../../../platform/base/ids.js";
-import type { Room } from "../../log/directory/room.js";
+import type { DiskSpaceState } from "../../log/directory/disk-space.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
 import type { Replica } from "../replica.js";
 
-type Log = { readonly topic: string; readonly room: Pick<Room, "level"> };
+type Log = { readonly topic: string; readonly space: Pick<DiskSpaceState, "level"> };
 
 /** Whether the log has disk space for new records. Internal topics may use most of the reserve. */
-export function hasRoom({ topic, room: { level } }: Log): boolean {
+export function hasSpace({ topic, space: { level } }: Log): boolean {
   return level === "ample" || level === "near" || (level === "reserve" && isInternalTopic(topic));
 }
 
@@ -15,16 +15,16 @@ export function hasRoom({ topic, room: { level } }: Log): boolean {
  * Whether the log has disk space for writes that may use the reserve because others wait for them: transaction markers,
  * and replicated records while this replica is in the ISR or the ELR.
  */
-export function hasReserve({ room }: Log): boolean {
-  return room.level !== "none";
+export function hasReserve({ space }: Log): boolean {
+  return space.level !== "none";
 }
 
 /** The broker whose full disk keeps producers from writing to this leader; null if there is none. */
 export function fullBroker({ log, role, fullFollower }: Replica): NodeId | null {
-  return role.name === "leader" && !hasRoom(log) ? role.view.self : fullFollower;
+  return role.name === "leader" && !hasSpace(log) ? role.view.self : fullFollower;
 }
 
 /** The error message that producers receive when a broker's disk is full. */
-export function noRoom(broker: NodeId): string {
+export function diskFullMessage(broker: NodeId): string {
   return `free disk space on broker ${broker} is below the reserve (kontiki.disk.reserve.percent): writes resume when space is freed. Run "kontiki status" to see whether topics or other files use the space`;
 }

@@ -1,5 +1,5 @@
 /** Faults that exhaust disk space. They must never cause a process to exit. */
-import { reserveBytesOf } from "../../../broker/log/directory/room.js";
+import { reserveBytesOf } from "../../../broker/log/directory/disk-space.js";
 import type { SimNode } from "../cluster/node.js";
 import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode, someNodes } from "./fault-injector.js";
 import { stop } from "./node-faults.js";

@@ -7,7 +7,7 @@ import { override } from "../../../platform/base/override.js";
 import { Ballast } from "../../../platform/world/ballast.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import { isExhausted, type DiskFile } from "../../../platform/world/disk.js";
-import { untilRoom, withBallast } from "../../../platform/world/full-disk.js";
+import { retryWhileExhausted, withBallast } from "../../../platform/world/full-disk.js";
 import type { World } from "../../../platform/world/world.js";
 
 const REFILL_MS = 1000;
@@ -25,7 +25,7 @@ export interface FullDiskRetry {
 /** Never retries. Used by commands that work on the disk of a stopped node. */
 export const NO_RETRY: FullDiskRetry = { retryWhileFull: async (step) => step(), afresh: (step) => step() };
 
-export class QuorumRoom implements FullDiskRetry {
+export class QuorumDiskSpace implements FullDiskRetry {
   /** A `World` whose disk can use the ballast. All of the quorum's writes go through it. */
   readonly world: World;
   #ballast: Ballast | null = null;
@@ -61,7 +61,7 @@ export class QuorumRoom implements FullDiskRetry {
   async retryWhileFull<T>(step: () => T | Promise<T>): Promise<T> {
     const { clock, logger } = this.host;
     let hasWaited = false;
-    const result = await untilRoom(clock, step, ({ code, message }, first) => {
+    const result = await retryWhileExhausted(clock, step, ({ code, message }, first) => {
       if (first) logger.error({ detail: message }, code === "full" ? WAITS_FOR_SPACE : WAITS_FOR_DESCRIPTOR);
       hasWaited ||= code === "full";
       return !this.#closed;

@@ -9,7 +9,7 @@
  *   1/4 of the reserve    writes to internal topics stop
  *   1/16 of the reserve   all compaction stops
  */
-import type { Room } from "../directory/room.js";
+import type { DiskSpaceState } from "../directory/disk-space.js";
 import type { LogSettings } from "../types.js";
 
 /** Fractions of the disk space reserve. */
@@ -22,18 +22,18 @@ const SEGMENTS_MAX = 2 ** 18;
 /** The size at which a log's segment is closed, and up to which compaction merges segments. */
 export function segmentLimitBytes(
   { segmentBytes, cleanupCompact }: Pick<LogSettings, "segmentBytes" | "cleanupCompact">,
-  room: Pick<Room, "reserveBytes" | "totalBytes">,
+  space: Pick<DiskSpaceState, "reserveBytes" | "totalBytes">,
 ): number {
-  if (!cleanupCompact || room.reserveBytes === 0) return segmentBytes;
-  return Math.min(segmentBytes, Math.max(room.reserveBytes * SEGMENT_SHARE, room.totalBytes / SEGMENTS_MAX));
+  if (!cleanupCompact || space.reserveBytes === 0) return segmentBytes;
+  return Math.min(segmentBytes, Math.max(space.reserveBytes * SEGMENT_SHARE, space.totalBytes / SEGMENTS_MAX));
 }
 
 /**
  * Whether a new segment of `bytes` may keep growing. An oversized segment, such as one written before compaction was
  * enabled, must leave half of the reserve for internal topics.
  */
-export function hasRoomToCompact(
-  { freeBytes, reserveBytes }: Pick<Room, "freeBytes" | "reserveBytes">,
+export function hasSpaceToCompact(
+  { freeBytes, reserveBytes }: Pick<DiskSpaceState, "freeBytes" | "reserveBytes">,
   bytes: number,
 ): boolean {
   return freeBytes >= reserveBytes * (bytes <= reserveBytes * ALLOWED_SHARE ? LAST_SHARE : 1 / 2);

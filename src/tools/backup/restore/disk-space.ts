@@ -4,9 +4,9 @@
  * records, so it stays disabled for the restored topics.
  */
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
-import { checkRoom, surveyDisks } from "../../copy/disk-survey.js";
+import { checkTargetDiskSpace, surveyDisks } from "../../copy/disk-survey.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
-import { type Incoming, nearBytesOf } from "../../disks/room.js";
+import { type Incoming, nearBytesOf } from "../../disks/disk-space.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { sum } from "../manifest.js";
@@ -24,7 +24,7 @@ function bytesToRestore({ log, from, end }: Pick<PlannedCut, "log" | "from" | "e
 }
 
 /** @returns notes. @throws UserError */
-export async function requireRoom(
+export async function requireDiskSpace(
   side: ClusterClient,
   topics: readonly Shaped[],
   options: Placed,
@@ -38,7 +38,7 @@ export async function requireRoom(
         return { ...where, bytes: bytesToRestore(cut), replicas: topic.replicas, isAtRisk: isAtRisk(topic) };
       }),
     );
-    return checkRoom(side, incoming, replaced, aimAt(options.places));
+    return checkTargetDiskSpace(side, incoming, replaced, aimAt(options.places));
   };
   const verdict = await check(() => false);
   if (verdict.is === "short")
