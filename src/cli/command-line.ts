@@ -7,14 +7,7 @@ import type { KafkaClient } from "../client/cluster/kafka-client.js";
 import { isDenied, rejectionIn, traceOf, UsageError } from "../client/cluster/errors.js";
 import { containerBroker } from "./connect/container-broker.js";
 import { duration } from "./options.js";
-import {
-  addresses,
-  byteCount,
-  INT16_MOST,
-  INT32_MOST,
-  type Reader,
-  wholeNumber,
-} from "../tools/common/input-values.js";
+import { addresses, byteCount, INT16_MAX, INT32_MAX, type Reader, wholeNumber } from "../tools/common/input-values.js";
 import { note } from "./output/note.js";
 import { aimSuggestions } from "./output/suggestions.js";
 import { filterMessage, setMessageFilter } from "../platform/host/process/message-filter.js";
@@ -45,10 +38,10 @@ export function parsed<T>(read: Reader<T>): Reader<T> {
 export const offering = <Parse extends (text: string) => unknown>(words: readonly string[] | undefined, parse: Parse) =>
   Object.assign(parse, { words });
 
-export const integerBetween = (least: number, most: number) => parsed((text) => wholeNumber(text, [least, most]));
-export const count = integerBetween(1, INT32_MOST);
-export const replicaCount = integerBetween(1, INT16_MOST);
-export const numberFromZero = integerBetween(0, INT32_MOST); // for partition numbers and node ids
+export const integerBetween = (min: number, max: number) => parsed((text) => wholeNumber(text, [min, max]));
+export const count = integerBetween(1, INT32_MAX);
+export const replicaCount = integerBetween(1, INT16_MAX);
+export const numberFromZero = integerBetween(0, INT32_MAX); // for partition numbers and node ids
 
 /** For an option that may be repeated. */
 export const repeated =

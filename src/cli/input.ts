@@ -11,14 +11,14 @@ export function openInput(): ReturnType<typeof standardInput> {
   return input;
 }
 
-/** Reads all of standard input. @throws UsageError if it exceeds `mostBytes`, since it may be endless */
-export async function readInput(mostBytes: number): Promise<Uint8Array> {
+/** Reads all of standard input. @throws UsageError if it exceeds `maxBytes`, since it may be endless */
+export async function readInput(maxBytes: number): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of openInput().bytes) {
     chunks.push(chunk);
     bytes += chunk.length;
-    if (bytes > mostBytes) throw new UsageError(tooLargeText("the input", mostBytes));
+    if (bytes > maxBytes) throw new UsageError(tooLargeText("the input", maxBytes));
   }
   return Buffer.concat(chunks);
 }

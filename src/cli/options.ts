@@ -3,7 +3,7 @@ import { UsageError } from "../client/cluster/errors.js";
 import { parseDuration } from "../platform/format/durations.js";
 import { type Moment, parseTime, timeOf, withDay } from "../platform/format/times.js";
 import { wallMs } from "../platform/host/disk/input-file.js";
-import { INT32_MOST, startAt, type StartAt } from "../tools/common/input-values.js";
+import { INT32_MAX, startAt, type StartAt } from "../tools/common/input-values.js";
 
 export { subjectAndVersion } from "../tools/common/subject-values.js";
 
@@ -11,7 +11,7 @@ export { subjectAndVersion } from "../tools/common/subject-values.js";
 function timerDuration(text: string, bareUnit: "ms" | "s"): number {
   const ms = parseDuration(text, { bareUnit, isUnderAMonth: true });
   if (ms === null) throw new UsageError("must be a duration, such as 90s, 5m or 1h30m");
-  if (ms > INT32_MOST) throw new UsageError("must be a duration of at most 24 days");
+  if (ms > INT32_MAX) throw new UsageError("must be a duration of at most 24 days");
   return ms;
 }
 

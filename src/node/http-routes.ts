@@ -18,7 +18,7 @@ import { mayStopText, type StopRequest, type StopRequests, type NodeShutdown } f
 
 /** The maximum number of concurrent scrapes, each of which holds a copy of all metric values. Other scrapes wait. */
 const SCRAPERS_MAX = 3;
-const WAIT_MOST_MS = 24 * 3_600_000;
+const WAIT_MAX_MS = 24 * 3_600_000;
 /** The default of controller.quorum.fetch.timeout.ms in Kafka. */
 const BEHIND_MAX_MS = 2_000;
 
@@ -98,7 +98,7 @@ export async function serveRoutes(
 
 function stopRequest(words: URLSearchParams): StopRequest {
   const waitMs = Number(words.get("waitMs") ?? "0");
-  return { waitMs: waitMs >= 0 && waitMs <= WAIT_MOST_MS ? waitMs : 0, end: words.get("end") === "true" };
+  return { waitMs: waitMs >= 0 && waitMs <= WAIT_MAX_MS ? waitMs : 0, end: words.get("end") === "true" };
 }
 
 interface Readiness {

@@ -8,7 +8,7 @@ import type { NodeConfig } from "./config.js";
 /**
  * Kafka accepts a heartbeat interval of 0 or less, which without this minimum would send heartbeats in a tight loop.
  */
-const HEARTBEAT_LEAST_MS = 10;
+const HEARTBEAT_MIN_MS = 10;
 
 /** The returned session is inactive until it is started. */
 export function quorumCoordination(
@@ -18,7 +18,7 @@ export function quorumCoordination(
   return quorumSession(world, {
     nodeId,
     controllers: voters,
-    heartbeatMs: boundedDelayMs(settings.number("broker.heartbeat.interval.ms"), HEARTBEAT_LEAST_MS),
+    heartbeatMs: boundedDelayMs(settings.number("broker.heartbeat.interval.ms"), HEARTBEAT_MIN_MS),
     leaseMs: settings.number("broker.session.timeout.ms"),
   });
 }

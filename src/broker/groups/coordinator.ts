@@ -66,7 +66,7 @@ import { StreamsGroupService } from "./streams/service.js";
 const LOAD_BYTES = 1024 * 1024;
 /** A classic group is one record with all its members and their assignments: ten thousand take some 2 MiB. */
 const GROUP_MAX_BYTES = 16 * 1024 * 1024;
-const EXPIRY_INTERVAL_LEAST_MS = 10;
+const EXPIRY_INTERVAL_MIN_MS = 10;
 
 export interface ReadOptions {
   readonly requireStable: boolean;
@@ -152,7 +152,7 @@ export class GroupCoordinator {
     });
     const expiry = {
       retentionMs: settings.number("offsets.retention.minutes") * 60_000,
-      intervalMs: boundedDelayMs(settings.number("offsets.retention.check.interval.ms"), EXPIRY_INTERVAL_LEAST_MS),
+      intervalMs: boundedDelayMs(settings.number("offsets.retention.check.interval.ms"), EXPIRY_INTERVAL_MIN_MS),
     };
     world.own(
       expirePeriodically(this.#runtime, expiry, () => this.#closed),

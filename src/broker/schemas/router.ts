@@ -26,7 +26,7 @@ import { partitionsFault, schemasTopic } from "./topic.js";
 
 /** No attempt starts after this time. Failover after a power loss takes much less. */
 const RETRY_TIMEOUT_MS = 20_000;
-const RETRY_MS = { first: 10, most: 250 };
+const RETRY_MS = { first: 10, max: 250 };
 const CONFIRM_MS = 5_000;
 /** How long one attempt waits for the leader to load the topic. */
 const CATCH_UP_MS = 2_000;
@@ -117,7 +117,7 @@ export class RegistryRouter implements SchemaRegistry {
     const { clock } = this.world;
     const untilMs = clock.nowMs() + RETRY_TIMEOUT_MS;
     let mayHaveRun = false;
-    for (let pauseMs = RETRY_MS.first; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS.most)) {
+    for (let pauseMs = RETRY_MS.first; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS.max)) {
       const attempt = await this.#attempt(call, caller);
       if ("status" in attempt) return attempt;
       mayHaveRun ||= attempt.mayHaveRun && call.method !== "GET";

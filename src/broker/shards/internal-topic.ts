@@ -7,7 +7,7 @@ import type { World } from "../../platform/world/world.js";
 import { topicNotCreated } from "../../platform/base/wire-phrases.js";
 
 const CREATE_DEADLINE_MS = 30_000;
-const SEGMENT_LEAST_BYTES = 1024 * 1024;
+const SEGMENT_MIN_BYTES = 1024 * 1024;
 
 export interface InternalTopic {
   readonly name: string;
@@ -59,7 +59,7 @@ export class InternalTopicCreation {
       // The broker setting has a minimum of 1, but segment.bytes has a minimum of 1 MiB. Smaller values, which tests
       // use, need Kafka's internal setting.
       {
-        name: segmentBytes < SEGMENT_LEAST_BYTES ? "internal.segment.bytes" : "segment.bytes",
+        name: segmentBytes < SEGMENT_MIN_BYTES ? "internal.segment.bytes" : "segment.bytes",
         value: String(segmentBytes),
       },
       ...(minInSync === undefined

@@ -27,7 +27,7 @@ export interface CoordinatorLinks {
 
 /** Transactions younger than this are assumed to be ongoing, and are not checked. */
 const OPEN_LONG_MS = 60_000;
-const INTERVAL_LEAST_MS = 10;
+const INTERVAL_MIN_MS = 10;
 const CONFIRM_MS = 5_000;
 /** The maximum number of transactions to check in one round. */
 const PRODUCERS_MAX = 1_000;
@@ -106,7 +106,7 @@ export class HangingTransactions {
     const { settings } = this.parts;
     const intervalMs = boundedDelayMs(
       settings.number("transaction.abort.timed.out.transaction.cleanup.interval.ms"),
-      INTERVAL_LEAST_MS,
+      INTERVAL_MIN_MS,
     );
     const checkDelayMs = Math.min(OPEN_LONG_MS, settings.number("transaction.max.timeout.ms"));
     while (!this.#closed) {

@@ -10,7 +10,7 @@ import type { TransactionShard } from "./transaction-shard.js";
 /** Expiry waits for its tombstones to be committed after this many: each takes memory until then. */
 const UNCOMMITTED_MAX = 2_000;
 const EARLY_EXPIRY_INTERVAL_MS = 30_000;
-const INTERVAL_LEAST_MS = 10;
+const INTERVAL_MIN_MS = 10;
 /**
  * The maximum delay of the first check. Restarts must not keep postponing the hourly check, but producers need time to
  * return after an outage.
@@ -29,7 +29,7 @@ export class Housekeeping {
     settings: SettingsReader<"number">,
     readonly abort: (transactionalId: string) => Promise<void>,
   ) {
-    const every = (name: BrokerNumberName) => boundedDelayMs(settings.number(name), INTERVAL_LEAST_MS);
+    const every = (name: BrokerNumberName) => boundedDelayMs(settings.number(name), INTERVAL_MIN_MS);
     this.#expirationMs = settings.number("transactional.id.expiration.ms");
     const abortMs = every("transaction.abort.timed.out.transaction.cleanup.interval.ms");
     const expireMs = every("transaction.remove.expired.transaction.cleanup.interval.ms");

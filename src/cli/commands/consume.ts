@@ -1,7 +1,7 @@
 /** `kontiki consume`. */
 import { UsageError } from "../../client/cluster/errors.js";
 import { commaList, numberRanges } from "../../platform/format/lists.js";
-import { INT32_MOST, oneOf, wholeNumber } from "../../tools/common/input-values.js";
+import { INT32_MAX, oneOf, wholeNumber } from "../../tools/common/input-values.js";
 import { lineFormat, TOKENS } from "../../tools/records/line-format.js";
 import type { From } from "../../tools/records/read-topics.js";
 import { type Command, integerBetween, offering, Option, parsed } from "../command-line.js";
@@ -10,15 +10,15 @@ import { registryOptions } from "./registry-options.js";
 import type { Given } from "../runs/consume.js";
 
 /** Limits reads relative to the log end, because those records or their offsets are held in memory. */
-const LAST_MOST = 1_000_000;
+const LAST_MAX = 1_000_000;
 
 /** Parses a start position, including kcat's forms `end`, `s@1798761599000` and `-10`. @throws UsageError */
 function from(given: string): From {
   const text = given.trim();
   if (!/^-\d+$/.test(text)) return place(text === "end" ? "latest" : text.replace(/^s@/, "@"));
   const fromEnd = -Number(text);
-  if (fromEnd > LAST_MOST)
-    throw new UsageError(`can start at most ${LAST_MOST} records before the end; specify an offset or a time`);
+  if (fromEnd > LAST_MAX)
+    throw new UsageError(`can start at most ${LAST_MAX} records before the end; specify an offset or a time`);
   return fromEnd === 0 ? "latest" : { fromEnd };
 }
 
@@ -32,7 +32,7 @@ function until(text: string): Given["until"] {
 
 /** @throws UsageError */
 function partitions(text: string): readonly number[] {
-  const numbers = /\d\s*[,-]/.test(text) ? numberRanges(text) : [wholeNumber(text, [0, INT32_MOST])];
+  const numbers = /\d\s*[,-]/.test(text) ? numberRanges(text) : [wholeNumber(text, [0, INT32_MAX])];
   if (numbers === null) throw new UsageError("must be partition numbers, such as 0 or 0,3-5");
   return numbers;
 }
@@ -57,7 +57,7 @@ export function consumeCommand(program: Command): void {
     )
     .addOption(
       new Option("--last <count>", "Start with this many of the newest records of each topic, across all partitions")
-        .argParser(integerBetween(1, LAST_MOST))
+        .argParser(integerBetween(1, LAST_MAX))
         .conflicts(["from", "fromBeginning"]),
     )
     .addOption(

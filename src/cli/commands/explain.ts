@@ -4,7 +4,7 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { Command } from "../command-line.js";
 import type { ClusterOptions } from "../run-command.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { INT32_MOST } from "../../tools/common/input-values.js";
+import { INT32_MAX } from "../../tools/common/input-values.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 
 const EXIT_CODES =
@@ -55,7 +55,7 @@ async function explained(client: KafkaClient, subject: Subject, bootstrap: strin
 /** Parses `orders 3`, `orders-3` or `orders:3`. @throws UsageError */
 export function partitionIn(first: string, second: string | undefined): TopicPartition {
   const [, topic, index = ""] = second === undefined ? (/^(.+)[-:](\d+)$/.exec(first) ?? []) : ["", first, second];
-  if (topic !== undefined && /^\d+$/.test(index) && Number(index) <= INT32_MOST)
+  if (topic !== undefined && /^\d+$/.test(index) && Number(index) <= INT32_MAX)
     return { topic, partition: Number(index) };
   throw new UsageError(
     `${[first, second].join(" ").trim()}: specify a topic and a partition number, such as "orders 3"; "kontiki status --all" lists the unhealthy partitions`,

@@ -1,6 +1,6 @@
 /** `kontiki produce`. */
 import { UsageError } from "../../client/cluster/errors.js";
-import { INT32_MOST, oneOf, wholeNumber } from "../../tools/common/input-values.js";
+import { INT32_MAX, oneOf, wholeNumber } from "../../tools/common/input-values.js";
 import { type Command, Option, parsed, repeatable, repeated } from "../command-line.js";
 import { moment, separator, subjectAndVersion } from "../options.js";
 import { registryOptions } from "./registry-options.js";
@@ -129,5 +129,5 @@ function header(text: string): { readonly key: string; readonly value: Uint8Arra
 function partition(text: string): number | "auto" | "keep" {
   const word = text.trim().toLowerCase();
   if (word === "auto" || word === "keep") return word;
-  return word === "-1" ? "auto" : wholeNumber(text, [0, INT32_MOST]);
+  return word === "-1" ? "auto" : wholeNumber(text, [0, INT32_MAX]);
 }

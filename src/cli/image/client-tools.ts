@@ -10,7 +10,7 @@ import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import * as topics from "../../tools/cluster/topics.js";
 import { type ClusterOptions, reachOf, runUnconnected, inWorld } from "../run-command.js";
-import { addresses, INT32_MOST, wholeNumber } from "../../tools/common/input-values.js";
+import { addresses, INT32_MAX, wholeNumber } from "../../tools/common/input-values.js";
 import { confirmationOnTerminal } from "../output/confirm.js";
 import { openClientFile } from "../connect/client-options.js";
 import { containerBroker } from "../connect/container-broker.js";
@@ -50,7 +50,7 @@ function onBroker(line: ToolArguments, run: (client: KafkaClient) => Promise<str
   );
 }
 
-const positive = (text: string | undefined) => (text === undefined ? -1 : wholeNumber(text, [1, INT32_MOST]));
+const positive = (text: string | undefined) => (text === undefined ? -1 : wholeNumber(text, [1, INT32_MAX]));
 
 export function kafkaTopics(given: readonly string[]): Promise<void> {
   const line = read(given, {
@@ -112,9 +112,9 @@ export function cub(given: readonly string[]): Promise<void> {
   return onBroker(line, (client) => describeBrokers(client, positive(brokers)), positive(seconds) * 1_000);
 }
 
-async function describeBrokers(client: KafkaClient, least: number): Promise<string> {
+async function describeBrokers(client: KafkaClient, min: number): Promise<string> {
   const { brokers, clusterId } = await client.metadata([]);
-  if (brokers.length < least) throw new Retriable(`${brokers.length} of ${least} brokers are up`);
+  if (brokers.length < min) throw new Retriable(`${brokers.length} of ${min} brokers are up`);
   const lines = brokers.map((one) => `${addressText(one)} (id: ${one.nodeId} rack: ${one.rack})`);
   return [`Cluster ID: ${clusterId}`, ...lines].join("\n");
 }

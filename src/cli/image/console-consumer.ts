@@ -1,6 +1,6 @@
 /** Translates the options of kafka-console-consumer.sh and reproduces its default output format, without I/O. */
 import { UsageError } from "../../client/cluster/errors.js";
-import { INT32_MOST, oneOf, wholeNumber } from "../../tools/common/input-values.js";
+import { INT32_MAX, oneOf, wholeNumber } from "../../tools/common/input-values.js";
 import type { LineFormat, Printed } from "../../tools/records/line-format.js";
 import type { Given } from "../runs/consume.js";
 import { isTrue } from "./script-words.js";
@@ -44,8 +44,8 @@ export function consumerOptions(
     start = "latest";
   }
   const level = line.one("isolation-level") ?? setting("isolation.level");
-  const number = (name: string, least: number, most = Number.MAX_SAFE_INTEGER) =>
-    named(name, () => wholeNumber(line.required(name), [least, most]));
+  const number = (name: string, min: number, max = Number.MAX_SAFE_INTEGER) =>
+    named(name, () => wholeNumber(line.required(name), [min, max]));
   const formatter = line.properties(FORMATTER_OPTIONS, FORMATTER_PROPERTIES);
   return {
     from: start === "earliest" ? "beginning" : start === "latest" ? start : number("offset", 0),
@@ -57,9 +57,9 @@ export function consumerOptions(
     isLevelNamed: level !== undefined,
     format: formatOf(formatter),
     ...(group !== undefined && { group }),
-    ...(line.has("partition") && { partition: number("partition", 0, INT32_MOST) }),
+    ...(line.has("partition") && { partition: number("partition", 0, INT32_MAX) }),
     ...(line.has("max-messages") && { max: number("max-messages", 1) }),
-    ...(line.has("timeout-ms") && { idleMs: number("timeout-ms", 0, INT32_MOST) }),
+    ...(line.has("timeout-ms") && { idleMs: number("timeout-ms", 0, INT32_MAX) }),
   };
 }
 

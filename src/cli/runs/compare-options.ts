@@ -51,10 +51,10 @@ export function compareOptions(given: CompareGiven): CompareOptions {
   };
 }
 
-function readRounds(text: string): Pick<CompareOptions, "leastRounds" | "rounds"> {
-  const [, least = "0", most = least] = /^(\d{1,4})(?:-(\d{1,4}))?$/.exec(text) ?? [];
-  const [leastRounds, rounds] = [Number(least), Number(most)];
-  if (leastRounds >= 1 && rounds >= leastRounds) return { leastRounds, rounds };
+function readRounds(text: string): Pick<CompareOptions, "minRounds" | "rounds"> {
+  const [, min = "0", max = min] = /^(\d{1,4})(?:-(\d{1,4}))?$/.exec(text) ?? [];
+  const [minRounds, rounds] = [Number(min), Number(max)];
+  if (minRounds >= 1 && rounds >= minRounds) return { minRounds, rounds };
   throw new UsageError(`--rounds: must be a number, or a range such as ${ROUNDS.full}`);
 }
 

@@ -9,7 +9,7 @@ import { UserError, UsageError } from "../../client/cluster/errors.js";
 import { withProgress } from "../output/live-line.js";
 import { show, withWorld } from "../run-command.js";
 
-const SESSION_LEAST_MS = 1_000;
+const SESSION_MIN_MS = 1_000;
 const DUPLICATE_SIGNAL_MS = 1_000;
 
 export async function oldConsumerLab({ json, ...options }: GroupsOptions & { readonly json: boolean }): Promise<void> {
@@ -17,7 +17,7 @@ export async function oldConsumerLab({ json, ...options }: GroupsOptions & { rea
     throw new UsageError(
       "--partitions: must be more than --members, so that the member that joins later is assigned a partition",
     );
-  if (options.sessionMs < SESSION_LEAST_MS) throw new UsageError("--session: must be at least 1s");
+  if (options.sessionMs < SESSION_MIN_MS) throw new UsageError("--session: must be at least 1s");
   const stopped = new Promise<never>((_, reject) => {
     let stoppedMs = Infinity;
     onStopSignal(() => {

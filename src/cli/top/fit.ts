@@ -77,14 +77,15 @@ export function tableLines(
     const isText = cells.every((cell) => typeof cell === "string");
     return { title, cells, isText, width: Math.max(title.length, ...cells.map((cell) => width(cellText(cell)))) };
   });
-  const total = (most = Infinity) => kept.reduce((sum, one) => sum + Math.min(one.width, most) + 2, -2);
+  const total = (maxWidth = Infinity) => kept.reduce((sum, one) => sum + Math.min(one.width, maxWidth) + 2, -2);
   for (const title of spare) {
     const at = kept.findIndex((one) => one.title === title);
     if (at >= 0 && total(LONG) > columns) kept.splice(at, 1);
   }
-  let most = Math.min(columns, Math.max(...kept.map((one) => one.width)));
-  while (most > CUT_MIN && total(most) > columns) most--;
-  const shown = (cell: Cell | undefined, isText: boolean) => (isText ? cut(cellText(cell ?? ""), most) : (cell ?? ""));
+  let maxWidth = Math.min(columns, Math.max(...kept.map((one) => one.width)));
+  while (maxWidth > CUT_MIN && total(maxWidth) > columns) maxWidth--;
+  const shown = (cell: Cell | undefined, isText: boolean) =>
+    isText ? cut(cellText(cell ?? ""), maxWidth) : (cell ?? "");
   const text = table(
     kept.map(({ title }) => title),
     rows.map((_, i) => kept.map(({ cells, isText }) => shown(cells[i], isText))),

@@ -51,11 +51,11 @@ export function frame(
     scrolling = { pageRows: height, lastCursor: Math.max(0, all.length - height) };
     body = all.slice(Math.min(selection.cursor, scrolling.lastCursor));
   } else {
-    const least = TABLE_LINES + Math.min(3, selection.table.rows.length);
+    const minTableLines = TABLE_LINES + Math.min(3, selection.table.rows.length);
     const wanted = selection.tables.reduce((sum, { rows }) => sum + TABLE_LINES + Math.min(3, rows.length), 0);
     const words = [...top, ...(page === null ? [] : headLines({ ...page, graphs: [] }, columns))];
     // If space is short, drop the graphs in favor of the tables. Keep the text, because it contains advice.
-    const shownHead = (head.length + wanted > height ? words : head).slice(0, Math.max(1, height - least));
+    const shownHead = (head.length + wanted > height ? words : head).slice(0, Math.max(1, height - minTableLines));
     const shares = sharesOf(selection, height - shownHead.length);
     body = [
       ...shownHead,

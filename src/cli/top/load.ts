@@ -37,7 +37,7 @@ export interface Loaded {
 }
 
 export function requestOf({ here: { place, table, cursor, search, sort, reverse }, span }: State): Request {
-  const limit = PAGE_ROWS.most;
+  const limit = PAGE_ROWS.max;
   const isPaged = place.kind !== "explain" && (table === null || table === "partitions" || table === place.kind);
   return { place, span, search, sort, reverse, limit, offset: isPaged ? cursor - (cursor % limit) : 0 };
 }

@@ -67,7 +67,7 @@ async function apiVersions(
 
 /** The version range that a broker supports for each API. */
 export class SupportedVersions {
-  readonly #ranges: ReadonlyMap<number, readonly [least: number, most: number]>;
+  readonly #ranges: ReadonlyMap<number, readonly [min: number, max: number]>;
 
   constructor(apiKeys: ApiVersionsResponse["apiKeys"]) {
     this.#ranges = new Map(apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, [minVersion, maxVersion]]));
@@ -81,12 +81,12 @@ export class SupportedVersions {
   /**
    * Returns the highest version that both sides support, or null.
    *
-   * @param most the highest version that the caller supports; defaults to the highest declared version
+   * @param max the highest version that the caller supports; defaults to the highest declared version
    */
-  newest({ key, versions }: Pick<Message<unknown, unknown>, "key" | "versions">, most = versions[1]): number | null {
+  newest({ key, versions }: Pick<Message<unknown, unknown>, "key" | "versions">, max = versions[1]): number | null {
     const range = this.#ranges.get(key);
     if (range === undefined) return null;
-    const version = Math.min(range[1], most);
+    const version = Math.min(range[1], max);
     return version >= Math.max(range[0], versions[0]) ? version : null;
   }
 }

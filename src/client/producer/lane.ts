@@ -41,7 +41,7 @@ export class Lane<Entry extends { readonly record: NewRecord }> {
   /** How many times the in-flight batch has been sent. */
   #attempts = 0;
   /** The maximum number of records per batch. It is halved when a batch is split, and doubled after each success. */
-  #most = Infinity;
+  #maxRecords = Infinity;
 
   constructor(
     readonly partition: number,
@@ -79,7 +79,7 @@ export class Lane<Entry extends { readonly record: NewRecord }> {
       let count = 0;
       for (const { record } of this.#waiting) {
         bytes += maxBytesOf(record);
-        if (count > 0 && (bytes > maxBytes || count >= this.#most)) break;
+        if (count > 0 && (bytes > maxBytes || count >= this.#maxRecords)) break;
         count++;
       }
       assert(count > 0, "a batch is built only while records wait");
@@ -96,7 +96,7 @@ export class Lane<Entry extends { readonly record: NewRecord }> {
   acknowledged(): readonly Entry[] {
     const entries = this.#land();
     this.#sequence = (this.#sequence + entries.length) & 0x7fffffff; // Wraps to 0 after the largest int32.
-    this.#most *= 2;
+    this.#maxRecords *= 2;
     return entries;
   }
 
@@ -117,7 +117,7 @@ export class Lane<Entry extends { readonly record: NewRecord }> {
     const entries = this.#land();
     const reasons = new Map(wrong.map((one) => [one.index, one.message ?? message]));
     const isAtFault = (i: number) => entries.length === 1 || reasons.has(i);
-    if (!entries.some((_, i) => isAtFault(i))) this.#most = Math.max(1, Math.floor(entries.length / 2));
+    if (!entries.some((_, i) => isAtFault(i))) this.#maxRecords = Math.max(1, Math.floor(entries.length / 2));
     // If the topic's limits changed between attempts, the first attempt may be in the log. A new epoch prevents other
     // records from being dropped as its duplicate.
     else if (isRepeated) this.#nextEpoch();

@@ -118,9 +118,9 @@ export function rejectUnknownOptions(of: string, given: unknown, known: string):
   throw wrong(`${of} has no option ${other}${near || `; it has ${names.join(", ")}`}`);
 }
 
-export function whole(name: string, value: number, least: number, most: number): number {
-  if (value === most || (Number.isInteger(value) && value >= least && value <= Math.min(most, INT32_MAX))) return value;
-  throw wrong(`${name} must be a whole number from ${least} to ${Math.min(most, INT32_MAX)}, not ${String(value)}`);
+export function whole(name: string, value: number, min: number, max: number): number {
+  if (value === max || (Number.isInteger(value) && value >= min && value <= Math.min(max, INT32_MAX))) return value;
+  throw wrong(`${name} must be a whole number from ${min} to ${Math.min(max, INT32_MAX)}, not ${String(value)}`);
 }
 
 function addressesOf(brokers: string | readonly string[]): readonly Remote[] {

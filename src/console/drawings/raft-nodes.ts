@@ -18,7 +18,7 @@ import {
 } from "./svg.js";
 import { absences, capital, idsOf, named } from "./words.js";
 
-const LEAST_WIDTH = 340;
+const MIN_WIDTH = 340;
 /** Space above and below the ring for the looped arrow of a node that votes for itself. */
 const MARGIN = RADIUS + 36;
 /** The sideways offset of an arrow from the line between two nodes, so that opposite arrows do not overlap. */
@@ -68,7 +68,7 @@ function ring(count: number): { places: readonly Point[]; width: number; height:
     const angle = (2 * Math.PI * i) / count - (count === 2 ? Math.PI / 2 : 0);
     return { x: radius * Math.sin(angle), y: -radius * Math.cos(angle) };
   });
-  const width = Math.max(LEAST_WIDTH, ...around.map(({ x }) => 2 * (x + RADIUS + 8)));
+  const width = Math.max(MIN_WIDTH, ...around.map(({ x }) => 2 * (x + RADIUS + 8)));
   const [top, bottom] = [Math.min(0, ...around.map(({ y }) => y)), Math.max(0, ...around.map(({ y }) => y))];
   const places = around.map(({ x, y }) => ({ x: x + width / 2, y: y - top + MARGIN }));
   return { places, width, height: bottom - top + 2 * MARGIN };
@@ -107,8 +107,8 @@ function ownVote({ x, y }: Point, isBelow: boolean, kind: string): Shapes {
   return [
     shape("g", { class: `arrow ${kind}` }, shape("path", { d, class: "shaft" }), head),
     text(
-      { x: x + (x > LEAST_WIDTH / 2 + 1 ? -22 : 24), y: out(22) + 4 },
-      x > LEAST_WIDTH / 2 + 1 ? "faint end" : "faint",
+      { x: x + (x > MIN_WIDTH / 2 + 1 ? -22 : 24), y: out(22) + 4 },
+      x > MIN_WIDTH / 2 + 1 ? "faint end" : "faint",
       "own vote",
     ),
   ];

@@ -13,10 +13,10 @@ export interface Ends {
 }
 
 /** Returns a linear scale that starts at 0. */
-export function linear(most: number, place: Ends): Scale {
-  assert(most >= 0, "a linear scale is not negative");
-  const step = roundStep(most / 4);
-  const count = Math.max(1, Math.ceil(most / step - 1e-9));
+export function linear(max: number, place: Ends): Scale {
+  assert(max >= 0, "a linear scale is not negative");
+  const step = roundStep(max / 4);
+  const count = Math.max(1, Math.ceil(max / step - 1e-9));
   const top = step * count;
   return {
     at: (value) => place.from + ((place.to - place.from) * value) / top,
@@ -25,10 +25,10 @@ export function linear(most: number, place: Ends): Scale {
 }
 
 /** Rounds up to 1, 2 or 5 times a power of ten. */
-export function roundStep(least: number): number {
-  if (least <= 0) return 1;
-  const power = 10 ** Math.floor(Math.log10(least));
-  const factor = [1, 2, 5, 10].find((one) => one * power >= least * (1 - 1e-9)) ?? 10;
+export function roundStep(min: number): number {
+  if (min <= 0) return 1;
+  const power = 10 ** Math.floor(Math.log10(min));
+  const factor = [1, 2, 5, 10].find((one) => one * power >= min * (1 - 1e-9)) ?? 10;
   return factor * power;
 }
 
@@ -41,23 +41,19 @@ export function logarithmic(values: readonly number[], place: Ends): Scale {
   const tens = ladder.filter((rung) => Number.isInteger(Math.round(Math.log10(rung) * 1e6) / 1e6));
   return {
     at: (value) => place.from + perFactor * Math.log(Math.max(value, bottom) / bottom),
-    ticks: ladder.length <= MOST_TICKS ? ladder : tens,
+    ticks: ladder.length <= MAX_TICKS ? ladder : tens,
   };
 }
-const MOST_TICKS = 8;
+const MAX_TICKS = 8;
 
 /** Returns the part of the series 1, 2, 5, 10, 20, ... that covers the given range, with at least two values. */
-function rungs(least: number, most: number): readonly number[] {
-  if (!(least > 0 && Number.isFinite(least))) return [1, 10];
+function rungs(min: number, max: number): readonly number[] {
+  if (!(min > 0 && Number.isFinite(min))) return [1, 10];
   const ladder: number[] = [];
-  for (
-    let power = Math.floor(Math.log10(least));
-    ladder.length < 2 || (ladder[ladder.length - 1] ?? 0) < most;
-    power++
-  ) {
+  for (let power = Math.floor(Math.log10(min)); ladder.length < 2 || (ladder[ladder.length - 1] ?? 0) < max; power++) {
     for (const factor of [1, 2, 5]) ladder.push(Number(`${factor}e${power}`));
   }
-  const first = ladder.findLastIndex((rung) => rung <= least);
-  const last = ladder.findIndex((rung) => rung >= most);
+  const first = ladder.findLastIndex((rung) => rung <= min);
+  const last = ladder.findIndex((rung) => rung >= max);
   return ladder.slice(Math.max(0, first), Math.max(first + 1, last) + 1);
 }

@@ -51,7 +51,7 @@ export class Query {
       ...(sort !== null && { sort }),
       reverse: this.flag("reverse"),
       offset: this.integer("offset") ?? 0,
-      limit: this.integer("limit", 1, PAGE_ROWS.most) ?? PAGE_ROWS.usual,
+      limit: this.integer("limit", 1, PAGE_ROWS.max) ?? PAGE_ROWS.usual,
     };
   }
 }

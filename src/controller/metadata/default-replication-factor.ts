@@ -37,6 +37,6 @@ export interface DefaultFactor {
 }
 
 export function tooFewBrokers({ setting, factor, live }: DefaultFactor): string {
-  const [are, most] = live === 1 ? ["1 broker is", "1"] : [`${live} brokers are`, `${live} or less`];
-  return `${setting} is ${factor}, but only ${are} alive: set it to ${most} on every node and restart the nodes, or start more brokers`;
+  const [are, max] = live === 1 ? ["1 broker is", "1"] : [`${live} brokers are`, `${live} or less`];
+  return `${setting} is ${factor}, but only ${are} alive: set it to ${max} on every node and restart the nodes, or start more brokers`;
 }

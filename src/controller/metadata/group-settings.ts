@@ -20,8 +20,8 @@ export interface GroupSetting extends LayeredSetting {
   /** The name of the broker setting that provides the default. */
   readonly broker?: BrokerNumberName;
   /** The names of the broker settings that bound the group's value. */
-  readonly least?: BrokerNumberName;
-  readonly most?: BrokerNumberName;
+  readonly minSetting?: BrokerNumberName;
+  readonly maxSetting?: BrokerNumberName;
 }
 
 type Kind = "consumer" | "share" | "streams";
@@ -31,7 +31,11 @@ function ofBroker<K extends Kind, Name extends string>(kind: K, name: Name) {
 }
 
 function bounded<K extends Kind, Name extends string>(kind: K, name: Name) {
-  return { ...ofBroker(kind, name), least: `group.${kind}.min.${name}`, most: `group.${kind}.max.${name}` } as const;
+  return {
+    ...ofBroker(kind, name),
+    minSetting: `group.${kind}.min.${name}`,
+    maxSetting: `group.${kind}.max.${name}`,
+  } as const;
 }
 
 /** `earliest`, `latest`, or `by_duration:` with an ISO 8601 duration. */
@@ -58,7 +62,7 @@ const TABLE = [
   { ...bounded("streams", "assignment.interval.ms"), type: "int", default: "1000", min: 0 },
   { ...bounded("streams", "heartbeat.interval.ms"), type: "int", default: "5000", min: 1 },
   { ...ofBroker("streams", "initial.rebalance.delay.ms"), type: "int", default: "3000", min: 0 },
-  { ...ofBroker("streams", "num.standby.replicas"), most: "group.streams.max.standby.replicas", type: "int", default: "0", min: 0 },
+  { ...ofBroker("streams", "num.standby.replicas"), maxSetting: "group.streams.max.standby.replicas", type: "int", default: "0", min: 0 },
   { ...bounded("streams", "session.timeout.ms"), type: "int", default: "45000", min: 1 },
 ] as const satisfies readonly GroupSetting[];
 
@@ -101,9 +105,9 @@ export function wrongGroupSetting(
   if (name === DEAD_LETTER_TOPIC) return wrongDeadLetterTopic(reading.text);
   const number = Number(reading.text);
   const bound = (limit: BrokerNumberName | undefined) => (limit === undefined ? null : broker(limit));
-  const [least, most] = [bound(setting.least), bound(setting.most)];
-  if (least !== null && number < Number(least)) return `must be at least ${least}, the broker's ${setting.least}`;
-  if (most !== null && number > Number(most)) return `must be at most ${most}, the broker's ${setting.most}`;
+  const [min, max] = [bound(setting.minSetting), bound(setting.maxSetting)];
+  if (min !== null && number < Number(min)) return `must be at least ${min}, the broker's ${setting.minSetting}`;
+  if (max !== null && number > Number(max)) return `must be at most ${max}, the broker's ${setting.maxSetting}`;
   return null;
 }
 
@@ -133,7 +137,7 @@ export function groupNumber(
 ): number | null {
   const [setting, text] = [groupSetting(name), own.get(name)];
   if (setting === null || text === undefined) return null;
-  const { least, most } = setting;
-  const raised = least === undefined ? Number(text) : Math.max(Number(text), broker(least));
-  return most === undefined ? raised : Math.min(raised, broker(most));
+  const { minSetting, maxSetting } = setting;
+  const raised = minSetting === undefined ? Number(text) : Math.max(Number(text), broker(minSetting));
+  return maxSetting === undefined ? raised : Math.min(raised, broker(maxSetting));
 }

@@ -332,8 +332,8 @@ export interface RowFacts {
 
 const NONE: readonly NodeId[] = [];
 
-function widest(rows: readonly Pick<PartitionState, "replicas">[], least: number): number {
-  const width = rows.reduce((most, { replicas }) => Math.max(most, replicas.length), least);
+function widest(rows: readonly Pick<PartitionState, "replicas">[], minWidth: number): number {
+  const width = rows.reduce((max, { replicas }) => Math.max(max, replicas.length), minWidth);
   assert(width <= REPLICAS_MAX, `a partition has at most ${REPLICAS_MAX} replicas`);
   return width;
 }

@@ -93,17 +93,17 @@ export function adjustedDefaults(
   isGiven: (name: BrokerSettingName) => boolean,
 ): readonly (readonly [string, number])[] {
   const found: (readonly [string, number])[] = [];
-  const least = (name: BrokerSettingName, limit: number) => {
+  const capDefault = (name: BrokerSettingName, limit: number) => {
     if (!isGiven(name) && value(name) > limit) found.push([name, Math.max(1, Math.floor(limit))]);
   };
-  least("broker.heartbeat.interval.ms", value("broker.session.timeout.ms") / 4);
-  least(
+  capDefault("broker.heartbeat.interval.ms", value("broker.session.timeout.ms") / 4);
+  capDefault(
     "replica.fetch.wait.max.ms",
     Math.max(KAFKA_FETCH_WAIT_MS, Math.min(value("replica.lag.time.max.ms") / 2, value("replica.socket.timeout.ms"))),
   );
   // Many configurations predate share groups and have fewer than three brokers, so the share state topic could
   // otherwise never be created.
-  least("share.coordinator.state.topic.replication.factor", value("offsets.topic.replication.factor"));
-  least("share.coordinator.state.topic.min.isr", value("transaction.state.log.min.isr"));
+  capDefault("share.coordinator.state.topic.replication.factor", value("offsets.topic.replication.factor"));
+  capDefault("share.coordinator.state.topic.min.isr", value("transaction.state.log.min.isr"));
   return found;
 }

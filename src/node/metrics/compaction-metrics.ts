@@ -33,7 +33,7 @@ export function observeCompaction(meter: Meter, compaction: ReplicaCompaction, o
     logs.reduce((sum, { cleanBytes, dirtyBytes, heldBytes }) => sum + cleanBytes + dirtyBytes + heldBytes, 0),
   );
   manager("max_dirty_percent", "Uncompacted percentage of the dirtiest log.", (scrape) =>
-    Math.round(100 * scrape.share(standings).reduce((most, one) => Math.max(most, dirtyRatio(one)), 0)),
+    Math.round(100 * scrape.share(standings).reduce((max, one) => Math.max(max, dirtyRatio(one)), 0)),
   );
   manager("time_since_last_run_ms", "Milliseconds since the last compaction ended, or since the node started.", () =>
     Math.round(options.clock.nowMs() - compaction.lastEndedMs),

@@ -4,6 +4,6 @@
  */
 const LONGEST_MS = 2 ** 31 - 1;
 
-export function boundedDelayMs(ms: number, leastMs = 0): number {
-  return Math.min(LONGEST_MS, Math.max(leastMs, ms));
+export function boundedDelayMs(ms: number, minMs = 0): number {
+  return Math.min(LONGEST_MS, Math.max(minMs, ms));
 }

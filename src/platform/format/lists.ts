@@ -27,8 +27,8 @@ export function listed(names: readonly (string | number)[]): string {
 }
 
 /** `a, b`, `a, b and 7 more`. */
-export function someNames(names: readonly string[], most = 5): string {
-  return names.slice(0, most).join(", ") + (names.length > most ? ` and ${names.length - most} more` : "");
+export function someNames(names: readonly string[], max = 5): string {
+  return names.slice(0, max).join(", ") + (names.length > max ? ` and ${names.length - max} more` : "");
 }
 
 /** `broker 3`, `brokers 3, 4`. */

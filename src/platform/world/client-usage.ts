@@ -101,6 +101,6 @@ function count(counters: Map<string, Counter>, key: string, client: MemoryClient
   if (counter.client.clientId !== client.clientId) counter.client = { ...counter.client, clientId: pattern };
   if (counter.client.host !== client.host) counter.client = { ...counter.client, host: "*" };
   if (counters.size <= COUNTERS_MAX) return;
-  const least = Math.min(...Array.from(counters.values(), (one) => one.bytes));
-  for (const [other, one] of counters) if ((one.bytes -= least) <= 0) counters.delete(other);
+  const min = Math.min(...Array.from(counters.values(), (one) => one.bytes));
+  for (const [other, one] of counters) if ((one.bytes -= min) <= 0) counters.delete(other);
 }

@@ -13,7 +13,7 @@ const MAGIC = 0x184d2204;
 const BLOCK_BYTES = 64 * 1024;
 const SIZE_BYTES = 4;
 /** The maximum compression ratio: each byte of a match length adds at most 255 output bytes. */
-const EXPANSION_MOST = 255;
+const EXPANSION_MAX = 255;
 
 export interface Lz4Blocks {
   /** Returns null if the result would not be smaller. */
@@ -42,7 +42,7 @@ export const nativeLz4 = lazy((): Lz4Blocks | null => {
       },
       decompress: (block, limit, over) => {
         const sized = Buffer.allocUnsafe(SIZE_BYTES + block.length);
-        sized.writeUInt32LE(Math.min(limit, block.length * EXPANSION_MOST));
+        sized.writeUInt32LE(Math.min(limit, block.length * EXPANSION_MAX));
         sized.set(block, SIZE_BYTES);
         try {
           return native.uncompressSync(sized);

@@ -114,13 +114,13 @@ export class RecordCursor {
     return this.valueBytes < 0 ? null : this.section.subarray(this.valueAt, this.valueAt + this.valueBytes);
   }
 
-  /** @param most the maximum number of headers to return */
-  headers(most = Infinity): readonly RecordHeader[] {
+  /** @param maxCount the maximum number of headers to return */
+  headers(maxCount = Infinity): readonly RecordHeader[] {
     if (this.headerCount === 0) return NO_HEADERS;
     const headers: RecordHeader[] = [];
     const after = this.#at;
     this.#at = this.headersAt;
-    for (let i = 0; i < this.headerCount && i < most; i++) {
+    for (let i = 0; i < this.headerCount && i < maxCount; i++) {
       const keyBytes = this.#varint();
       const key = asBuffer(this.section).toString("utf8", this.#at, this.#at + keyBytes);
       this.#at += keyBytes;
@@ -157,10 +157,10 @@ export class RecordCursor {
     }
   }
 
-  #skip(bytes: number, least: -1 | 0): void {
+  #skip(bytes: number, min: -1 | 0): void {
     if (bytes > this.section.length - this.#at) this.#fail("incomplete record");
     if (bytes > 0) this.#at += bytes;
-    else if (bytes < least) this.#fail(least === 0 ? "a header without a key" : "a length below -1");
+    else if (bytes < min) this.#fail(min === 0 ? "a header without a key" : "a length below -1");
   }
 
   /** Reads a 32-bit zigzag varint. Excess bits in the fifth byte are ignored, as in Java. */

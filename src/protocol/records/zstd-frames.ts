@@ -20,7 +20,7 @@ export interface ZstdFrame {
   /** The content size in the frame header, or null if it is absent, as with streaming compressors. */
   readonly claimed: number | null;
   /** An upper bound on the decompressed size, computed from the block headers. */
-  readonly most: number;
+  readonly maxBytes: number;
   /** How far back a match may reach. */
   readonly window: number;
 }
@@ -45,7 +45,7 @@ export function zstdFrames(bytes: Uint8Array): readonly ZstdFrame[] {
     }
     if (magic !== MAGIC) throw new CodecError("corrupt", "no zstd frame");
     const frame = readFrame(b, at);
-    if (frame.claimed !== null && frame.claimed > frame.most)
+    if (frame.claimed !== null && frame.claimed > frame.maxBytes)
       throw new CodecError("corrupt", "zstd frame claims more than its blocks can contain");
     frames.push(frame);
     at = frame.end;
@@ -66,7 +66,7 @@ function readFrame(b: Buffer, start: number): ZstdFrame {
   if (!single && window > WINDOW_MAX_BYTES) throw new CodecError("corrupt", "zstd window is too large");
   const blockMax = Math.min(BLOCK_MAX_BYTES, window);
   at += sizeBytes;
-  let most = 0;
+  let maxBytes = 0;
   for (let last = false; !last;) {
     need(b, at, 3);
     const head = b.readUIntLE(at, 3);
@@ -75,7 +75,7 @@ function readFrame(b: Buffer, start: number): ZstdFrame {
     const kind = (head >> 1) & 3; // 0 raw, 1 one byte repeated, 2 compressed
     const size = head >> 3;
     if (kind === 3) throw new CodecError("corrupt", "invalid type of zstd block");
-    most += kind === 2 ? blockMax : size;
+    maxBytes += kind === 2 ? blockMax : size;
     const stored = kind === 1 ? 1 : size;
     need(b, at, stored);
     at += stored;
@@ -84,7 +84,7 @@ function readFrame(b: Buffer, start: number): ZstdFrame {
     need(b, at, 4);
     at += 4;
   }
-  return { at: start, end: at, claimed, most, window };
+  return { at: start, end: at, claimed, maxBytes, window };
 }
 
 function readSize(b: Buffer, at: number, bytes: number): number | null {

@@ -108,16 +108,16 @@ export function zstdDecompress(
   scratch?: Scratch,
 ): Uint8Array {
   const frames = zstdFrames(bytes);
-  const least = frames.reduce((sum, frame) => sum + (frame.claimed ?? 0), 0);
-  const most = frames.reduce((sum, frame) => sum + (frame.claimed ?? frame.most), 0);
+  const lowerBound = frames.reduce((sum, frame) => sum + (frame.claimed ?? 0), 0);
+  const upperBound = frames.reduce((sum, frame) => sum + (frame.claimed ?? frame.maxBytes), 0);
   // The upper bound may be too high by one block, because the last block need not be full.
-  if (least > maxBytes || (most > maxBytes + BLOCK_MAX_BYTES && !zstd.stops)) throw tooLarge(maxBytes);
+  if (lowerBound > maxBytes || (upperBound > maxBytes + BLOCK_MAX_BYTES && !zstd.stops)) throw tooLarge(maxBytes);
   const out: Uint8Array[] = [];
   let total = 0;
   for (const frame of frames) {
     const left = maxBytes - total;
     // With a chunk one byte larger than the output, the decoder need not concatenate chunks.
-    const chunkSize = scratch && Math.max(unpooledBytes(), Math.min(left, frame.claimed ?? frame.most) + 1);
+    const chunkSize = scratch && Math.max(unpooledBytes(), Math.min(left, frame.claimed ?? frame.maxBytes) + 1);
     const plain = decodeFrame(asBuffer(bytes).subarray(frame.at, frame.end), frame, { left, chunkSize }, zstd);
     total += plain.length;
     if (total > maxBytes) throw tooLarge(maxBytes);
@@ -138,7 +138,7 @@ export function zstdDecodeReusing(bytes: Uint8Array, maxBytes: number, decoder: 
   const [frame] = zstdFrames(bytes);
   if (frame?.at !== 0 || frame.end !== bytes.length) return null;
   // A reused context may keep more history than a frame's window, and accept a match that a consumer cannot resolve.
-  const bound = frame.claimed ?? frame.most;
+  const bound = frame.claimed ?? frame.maxBytes;
   if (bound > Math.min(frame.window, maxBytes)) return null;
   const output = reusedMemory(bound);
   const length = output.length < bound ? null : decoder(bytes, output);
@@ -151,7 +151,7 @@ function decodeFrame(
   { left, chunkSize }: { readonly left: number; readonly chunkSize: number | undefined },
   zstd: Zstd,
 ): Uint8Array {
-  const bound = zstd.stops ? Math.min(left, frame.claimed ?? left) : (frame.claimed ?? frame.most);
+  const bound = zstd.stops ? Math.min(left, frame.claimed ?? left) : (frame.claimed ?? frame.maxBytes);
   try {
     const plain = zstd.decompress(bytes, bound, chunkSize);
     if (frame.claimed !== null && plain.length !== frame.claimed)

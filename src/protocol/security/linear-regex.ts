@@ -185,20 +185,20 @@ export class LinearRegex {
     const lazy = this.#take("?");
     if (/^[*+?{]/.test(this.#pattern.slice(this.#at)))
       throw new SyntaxError("possessive quantifiers, and repetitions of repetitions, are not supported");
-    const [least = 0, most = Infinity] = countOf(quantifier);
-    if (most < least) throw new SyntaxError(`invalid number of repetitions: ${quantifier}`);
+    const [min = 0, max = Infinity] = countOf(quantifier);
+    if (max < min) throw new SyntaxError(`invalid number of repetitions: ${quantifier}`);
     const body = this.#steps.splice(begin);
-    for (let i = 0; i < least; i++) this.#copy(body, begin);
+    for (let i = 0; i < min; i++) this.#copy(body, begin);
     const fork = (inside: number, after: number): Step =>
       lazy ? { is: "fork", first: after, second: inside } : { is: "fork", first: inside, second: after };
-    if (most === Infinity) {
+    if (max === Infinity) {
       const again = this.#steps.length;
       this.#add(fork(again + 1, again + body.length + 2));
       this.#copy(body, begin);
       this.#add({ is: "jump", to: again });
     } else {
-      const end = this.#steps.length + (most - least) * (body.length + 1);
-      for (let i = least; i < most; i++) {
+      const end = this.#steps.length + (max - min) * (body.length + 1);
+      for (let i = min; i < max; i++) {
         this.#add(fork(this.#steps.length + 1, end));
         this.#copy(body, begin);
       }
@@ -286,8 +286,8 @@ function moved(step: Step, by: number): Step {
 function countOf(quantifier: string): readonly number[] {
   if (quantifier === "?") return [0, 1];
   if (quantifier === "*" || quantifier === "+") return [quantifier === "+" ? 1 : 0];
-  const [least = "", most] = quantifier.slice(1, -1).split(",");
-  return most === "" ? [Number(least)] : [Number(least), Number(most ?? least)];
+  const [min = "", max] = quantifier.slice(1, -1).split(",");
+  return max === "" ? [Number(min)] : [Number(min), Number(max ?? min)];
 }
 
 function isAt(edge: "begin" | "end" | "word" | "no-word", text: readonly string[], at: number): boolean {

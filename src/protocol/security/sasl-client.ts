@@ -54,7 +54,7 @@ export function beginSasl(login: SaslLogin, nonce: string): SaslExchange {
  * More than any real server asks for, and less than a second of work. Without a limit, an impostor could keep a client
  * busy for hours.
  */
-const ITERATIONS_MOST = 1_000_000;
+const ITERATIONS_MAX = 1_000_000;
 
 function scram(mechanism: ScramMechanism, user: string, password: string, nonce: string): SaslExchange {
   const firstBare = `n=${escapeName(user)},r=${nonce}`;
@@ -68,7 +68,7 @@ function scram(mechanism: ScramMechanism, user: string, password: string, nonce:
       const [whole = "", salt = "", iterations] = [fields.get("r"), fields.get("s"), Number(fields.get("i"))];
       if (!whole.startsWith(nonce) || whole.length === nonce.length)
         throw new SaslClientError("the server's SCRAM nonce does not match this authentication attempt");
-      if (!(iterations >= ITERATIONS.min && iterations <= ITERATIONS_MOST))
+      if (!(iterations >= ITERATIONS.min && iterations <= ITERATIONS_MAX))
         throw new SaslClientError(`iteration count ${fields.get("i") ?? "missing"} is not safe`);
       const salted = saltPassword(mechanism, password, { salt: Buffer.from(salt, "base64"), iterations });
       const withoutProof = `c=biws,r=${whole}`;

@@ -7,7 +7,7 @@ import type { Reader } from "./reader.js";
 /** An expression that reads a value from `r`, and the value's minimum encoded size, which bounds array lengths. */
 interface Reading {
   readonly code: string;
-  readonly least: number;
+  readonly minBytes: number;
   readonly heavy: boolean;
 }
 
@@ -37,12 +37,12 @@ function readStruct(
 ): Reading & { readonly name: string } {
   const members: string[] = []; // in declaration order, so that objects have the same shape in all versions
   const tags: string[] = [];
-  let least = 0;
+  let minBytes = 0;
   for (const [name, field] of Object.entries(fields)) {
     const reading = has(field, version) ? readField(made, field, version, `${path} ${name}`) : null;
     if (reading !== null && !isTagged(field, version)) {
       members.push(`${memberName(name)}: ${reading.code}`);
-      least += reading.least;
+      minBytes += reading.minBytes;
       continue;
     }
     members.push(`${memberName(name)}: ${made.value(field.fallback)}`);
@@ -50,7 +50,7 @@ function readStruct(
   }
   const readTagged = `const tags = r.uvarint(); if (tags !== 0) ${made.value(readTags)}(r, tags, (tag) => { switch (tag) { ${tags.join(" ")} default: return false; } });`;
   const name = made.add("r", `const v = { ${members.join(", ")} }; ${version.flexible ? readTagged : ""} return v;`);
-  return { name, code: `${name}(r)`, least: least + (version.flexible ? 1 : 0), heavy: true };
+  return { name, code: `${name}(r)`, minBytes: minBytes + (version.flexible ? 1 : 0), heavy: true };
 }
 
 function readField(made: GeneratedCode, field: AnyField, version: Version, path: string): Reading {
@@ -73,15 +73,15 @@ function readField(made: GeneratedCode, field: AnyField, version: Version, path:
       return mayBeNull
         ? {
             code: `(${isTagged(field, version) ? "r.uvarint() === 0" : "r.int8() < 0"} ? null : ${inner.code})`,
-            least: 1,
+            minBytes: 1,
             heavy: true,
           }
         : inner;
     }
     case "bool":
-      return { code: "r.int8() !== 0", least: 1, heavy: false };
+      return { code: "r.int8() !== 0", minBytes: 1, heavy: false };
     default:
-      return { code: `r.${kind.is}()`, least: BYTES[kind.is], heavy: false };
+      return { code: `r.${kind.is}()`, minBytes: BYTES[kind.is], heavy: false };
   }
 }
 
@@ -94,13 +94,13 @@ function readArray(
   const loop = `const list = []; for (let i = 0; i < count; i++) list.push(${of.code}); return list;`;
   const name = made.add(
     "r",
-    `const count = ${count}; if (count < 0) return ${whenNull}; r.judgeCount(count, ${of.least}, ${of.heavy}); ${loop}`,
+    `const count = ${count}; if (count < 0) return ${whenNull}; r.judgeCount(count, ${of.minBytes}, ${of.heavy}); ${loop}`,
   );
-  return { code: `${name}(r)`, least: flexible ? 1 : 4, heavy: true };
+  return { code: `${name}(r)`, minBytes: flexible ? 1 : 4, heavy: true };
 }
 
 function readBy(made: GeneratedCode, codec: Codec): Reading {
-  return { code: `${made.value(codec)}.read(r)`, least: codec.least, heavy: true };
+  return { code: `${made.value(codec)}.read(r)`, minBytes: codec.minBytes, heavy: true };
 }
 
 /** @param read reads and stores a tag's value, or returns false if the tag is unknown */

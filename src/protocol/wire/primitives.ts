@@ -11,7 +11,7 @@ export interface Codec {
    * The minimum encoded size of a value, which is at least 1 except for an empty struct. Used to validate array lengths
    * before allocating.
    */
-  readonly least: number;
+  readonly minBytes: number;
 }
 
 export interface Version {
@@ -32,7 +32,7 @@ export function isTagged(field: AnyField, { number, flexible }: Version): boolea
 export function stringCodec({ flexible }: Version, mayBeNull: boolean, path: string): Codec {
   const isNull = (value: unknown) => value === null && rejectNull(mayBeNull, path);
   return {
-    least: flexible ? 1 : 2,
+    minBytes: flexible ? 1 : 2,
     read(reader) {
       const count = flexible ? reader.uvarint() - 1 : reader.int16();
       return count < 0 ? readNull(mayBeNull, path) : reader.string(count);
@@ -47,7 +47,7 @@ export function stringCodec({ flexible }: Version, mayBeNull: boolean, path: str
 export function byteCodec({ flexible }: Version, mayBeNull: boolean, path: string): Codec {
   const length = (writer: Writer, count: number) => (flexible ? writer.uvarint(count + 1) : writer.int32(count));
   return {
-    least: flexible ? 1 : 4,
+    minBytes: flexible ? 1 : 4,
     read(reader) {
       const count = flexible ? reader.uvarint() - 1 : reader.int32();
       return count < 0 ? readNull(mayBeNull, path) : reader.view(count);

@@ -121,11 +121,11 @@ export class Reader {
 
   /**
    * Validates an array's length before anything is allocated for it.
-   * @param least the minimum encoded size of an element
+   * @param minBytes the minimum encoded size of an element
    * @param heavy whether each element is decoded into an object
    */
-  judgeCount(count: number, least: number, heavy: boolean): void {
-    if (count * least > this.remaining)
+  judgeCount(count: number, minBytes: number, heavy: boolean): void {
+    if (count * minBytes > this.remaining)
       throw new ProtocolError(`${count} elements cannot fit into ${this.remaining} bytes`);
     if (heavy) this.#elementsLeft -= count;
     else this.#numbersLeft -= count;

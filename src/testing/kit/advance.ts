@@ -14,12 +14,12 @@ const LAST_WORK_MS = 50;
  * While the cluster is partitioned or unsettled, the nodes' internal heartbeats and timeouts advance too. They run long
  * enough for an isolated follower to leave the ISR, up to a fixed maximum.
  */
-const TROUBLE = { lagTimes: 1.6, mostMs: 120_000 };
+const TROUBLE = { lagTimes: 1.6, maxMs: 120_000 };
 
 export async function advance(nodes: Nodes, ms: number): Promise<void> {
   const { clock, wire } = nodes;
   const lagMs = nodes.all[0]?.config.settings.number("replica.lag.time.max.ms") ?? 0;
-  const troubleMs = Math.min(TROUBLE.lagTimes * lagMs, TROUBLE.mostMs);
+  const troubleMs = Math.min(TROUBLE.lagTimes * lagMs, TROUBLE.maxMs);
   const isAlive = (group: string, member: string, sessionMs: number) => wire.isAlive(group, member, sessionMs);
   for (let passedMs = 0; passedMs < ms;) {
     const byMs = Math.min(ms - passedMs, Math.ceil(Math.max(1, clock.waitMs(), passedMs * STEP_SHARE)));

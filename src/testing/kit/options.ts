@@ -83,9 +83,9 @@ export function checkNames(what: string, given: object, known: readonly string[]
     if (!known.includes(name)) throw new TypeError(`${what}: unknown option ${name}${alternatives(name, known)}`);
 }
 
-export function checkWhole(what: string, given: number, least: number, most: number): void {
-  if (!Number.isInteger(given) || given < least || given > most)
-    throw new RangeError(`${what}: ${shown(given)} is not a whole number from ${least} to ${most}`);
+export function checkWhole(what: string, given: number, min: number, max: number): void {
+  if (!Number.isInteger(given) || given < min || given > max)
+    throw new RangeError(`${what}: ${shown(given)} is not a whole number from ${min} to ${max}`);
 }
 
 export function checkOneOf(what: string, given: string | undefined, known: readonly string[]): void {

@@ -14,7 +14,7 @@ const SLIP_MS = 0.6;
 const SLEEP_MAX_MS = 500;
 /** The maximum time counted for a process pause, such as a breakpoint. Clients in this process were paused too. */
 const PAUSE_MAX_MS = 1_000;
-const TURNS = { first: 32, most: 512 };
+const TURNS = { first: 32, max: 512 };
 
 /** Timers that follow a clock other than the scheduler's. */
 export interface OtherTimers {
@@ -95,7 +95,7 @@ export class Runner {
     const turn = () => void (isIdle ||= !this.#step());
     for (let i = 0; i < count; i++) this.real.soon(turn);
     this.real.soon(() => {
-      if (this.#step()) this.#takeTurns(isIdle ? TURNS.first : Math.min(2 * count, TURNS.most));
+      if (this.#step()) this.#takeTurns(isIdle ? TURNS.first : Math.min(2 * count, TURNS.max));
       else this.#sleep();
     });
   }

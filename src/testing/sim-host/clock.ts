@@ -5,7 +5,7 @@ import { type Scheduler, SimEvent } from "./scheduler.js";
 
 export const ERA_MS = Date.UTC(2026, 0, 1); // the wall-clock time at which every simulation starts
 const YIELD_MS = 0.01; // A yield takes at least this long, so that a loop that yields advances time.
-const LEAST_MS = 0.0001; // The minimum timer delay. A loop that waits out a rounding error must still advance time.
+const MIN_MS = 0.0001; // The minimum timer delay. A loop that waits out a rounding error must still advance time.
 const NANOSECOND_MS = 1e-6;
 
 /**
@@ -153,7 +153,7 @@ export class SimClock implements Clock {
 
   #after(delayMs: number, fn: () => void): Timer {
     const { thread } = this.life;
-    const deadlineMs = this.machine.monotonicMs(thread.nowMs) + Math.max(LEAST_MS, delayMs);
+    const deadlineMs = this.machine.monotonicMs(thread.nowMs) + Math.max(MIN_MS, delayMs);
     let { resumes } = this.machine;
     const fire = () => {
       if (resumes !== this.machine.resumes) {

@@ -48,18 +48,18 @@ export class EventQueue<Event extends Timed> {
       const first = CHILDREN * at + 1;
       if (first >= count) break;
       const end = Math.min(first + CHILDREN, count);
-      let least = first;
+      let earliest = first;
       let child = events[first] as Event; // first < count
       for (let i = first + 1; i < end; i++) {
         const other = events[i] as Event;
         if (other.atMs < child.atMs || (other.atMs === child.atMs && other.order < child.order)) {
-          least = i;
+          earliest = i;
           child = other;
         }
       }
       if (atMs < child.atMs || (atMs === child.atMs && order < child.order)) break;
       events[at] = child;
-      at = least;
+      at = earliest;
     }
     events[at] = last;
     return top;

@@ -231,12 +231,12 @@ export class FileContent {
   #sizeAfter(seeded: SeededRandom, survival: Survival): number {
     if (this.size === this.durableSize || survival === "none") return this.durableSize;
     if (survival === "all") return this.size;
-    const [least, most] = [Math.min(this.size, this.durableSize), Math.max(this.size, this.durableSize)];
+    const [minSize, maxSize] = [Math.min(this.size, this.durableSize), Math.max(this.size, this.durableSize)];
     const choice = seeded.below(3);
     if (choice === 0) return this.durableSize;
     if (choice === 1) return this.size;
-    const pages = Math.floor(most / PAGE_BYTES) - Math.floor(least / PAGE_BYTES);
-    return pages === 0 ? this.size : (Math.floor(least / PAGE_BYTES) + 1 + seeded.below(pages)) * PAGE_BYTES;
+    const pages = Math.floor(maxSize / PAGE_BYTES) - Math.floor(minSize / PAGE_BYTES);
+    return pages === 0 ? this.size : (Math.floor(minSize / PAGE_BYTES) + 1 + seeded.below(pages)) * PAGE_BYTES;
   }
 
   /** Copies the durable content and the pages of pending syncs, so that they no longer share the cache's buffer. */

@@ -19,7 +19,7 @@ import { FrameSplitter } from "../../protocol/wire/frame.js";
 
 /** The size of the first batch of turns. It is small for the sake of short runs, and doubles with each batch. */
 const TURNS_FIRST = 64;
-const TURNS_MOST = 4096;
+const TURNS_MAX = 4096;
 const UNINITIALIZED = 0xa7; // fills new buffers, so that uninitialized memory is the same in every run
 const RELEASED = 0xd2; // fills buffers that were returned to a pool
 
@@ -91,7 +91,7 @@ export function takeTurns(step: () => boolean, { guarded, onStray, onPause }: Tu
       real.setImmediate(first);
       for (let i = 0; i < turns; i++) real.setImmediate(turn);
       real.setImmediate(last);
-      turns = Math.min(turns * 2, TURNS_MOST);
+      turns = Math.min(turns * 2, TURNS_MAX);
     };
     list();
   });

@@ -60,18 +60,18 @@ export class SeededRandom {
     return ((this.next() >>> 5) * 2 ** 26 + (this.next() >>> 6)) / 2 ** 53;
   }
 
-  /** Returns a uniformly distributed number from `least` (inclusive) to `most` (exclusive). */
-  between(least: number, most: number): number {
-    return least + (this.next() / 2 ** 32) * (most - least);
+  /** Returns a uniformly distributed number from `min` (inclusive) to `max` (exclusive). */
+  between(min: number, max: number): number {
+    return min + (this.next() / 2 ** 32) * (max - min);
   }
 
   /**
    * Returns a heavy-tailed value that models a latency. Half of the values are below `usual`, one in a hundred is about
-   * seven times as large, and none exceeds `most`.
+   * seven times as large, and none exceeds `max`.
    */
-  around(usual: number, most: number = usual * 20): number {
+  around(usual: number, max: number = usual * 20): number {
     const f = this.next() / 2 ** 32;
-    return Math.min(most, usual * (0.4 + 0.6 * f + (0.3 * f * f) / (1.02 - f)));
+    return Math.min(max, usual * (0.4 + 0.6 * f + (0.3 * f * f) / (1.02 - f)));
   }
 
   chance(probability: number): boolean {

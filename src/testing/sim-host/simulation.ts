@@ -63,14 +63,14 @@ export class Simulation {
   afterEvent: ((thread: Thread | null) => void) | null = null;
   readonly #machines = new Map<string, Machine>();
   readonly #guarded: boolean;
-  readonly #leastLevel: number;
+  readonly #minLevel: number;
   #running = false;
   #stray: { readonly error: unknown } | null = null;
 
   constructor(options: SimulationOptions) {
     this.seed = options.seed;
     this.#guarded = options.guarded ?? true;
-    this.#leastLevel = LEVELS.indexOf(options.logLevel ?? "info");
+    this.#minLevel = LEVELS.indexOf(options.logLevel ?? "info");
     this.trace = new Trace({ text: options.text ?? false });
     this.scheduler = new Scheduler(this.trace);
     this.seeded = SeededRandom.from(options.seed);
@@ -111,8 +111,7 @@ export class Simulation {
     let machine = this.#machines.get(name);
     if (machine === undefined) {
       const write: LogSink = (level, fields, message) => {
-        if (LEVELS.indexOf(level) >= this.#leastLevel)
-          this.say(name, () => `${level} ${message} ${fieldsText(fields)}`);
+        if (LEVELS.indexOf(level) >= this.#minLevel) this.say(name, () => `${level} ${message} ${fieldsText(fields)}`);
       };
       const log = this.trace.withText ? write : null;
       machine = new Machine(name, this.#around, this.seeded.fork(`machine ${name}`), options, log);

@@ -54,11 +54,11 @@ export function leakIn({ nodes, ensemble }: SimCluster, of: "others" | "removals
         // The cast is safe, because these are the keys of `AT_REST`.
         if ((what === "connections") !== (of === "connections")) continue;
         const role = world.slice(world.lastIndexOf("/") + 1);
-        const most =
+        const limit =
           bound(nodes.length, partitions, role) +
           (of === "others" && what === "timers" && role === "broker" ? waitingRemovals(node) : 0) +
           (ensemble.length > 0 ? (MORE_ON_ZOOKEEPER[what]?.(nodes.length) ?? 0) : 0);
-        if (counts[what] > most) return `${world} has ${counts[what]} ${what}, an idle one has at most ${most}`;
+        if (counts[what] > limit) return `${world} has ${counts[what]} ${what}, an idle one has at most ${limit}`;
       }
     }
   }

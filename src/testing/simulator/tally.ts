@@ -6,7 +6,7 @@ import { count } from "./maps.js";
 import type { RunResult, Violation } from "./run.js";
 
 /** The activity that a seed needs in order to count toward the goals. */
-const ENOUGH = { faultsMs: 60_000, acknowledged: 1_000, bites: 5, okLeast: 0.3, okMost: 0.99 };
+const ENOUGH = { faultsMs: 60_000, acknowledged: 1_000, bites: 5, okMin: 0.3, okMax: 0.99 };
 /** The minimum coverage for all seeds combined. */
 const TOGETHER = { bitesOfEachKind: 5, overlapped: 0.5 };
 
@@ -26,8 +26,8 @@ export function vacuousReason({ faultsMs, acknowledged, bites, requests }: RunRe
   if (faultsMs < ENOUGH.faultsMs) return "too little time under faults";
   if (acknowledgedCount(acknowledged) < ENOUGH.acknowledged) return "too few acknowledged records";
   if (bitten < ENOUGH.bites) return "too few faults that took effect";
-  if (share < ENOUGH.okLeast) return "too few successful requests";
-  if (share > ENOUGH.okMost) return "too few failed requests";
+  if (share < ENOUGH.okMin) return "too few successful requests";
+  if (share > ENOUGH.okMax) return "too few failed requests";
   return null;
 }
 

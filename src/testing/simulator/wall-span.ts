@@ -19,14 +19,14 @@ export function earliestPassedMs(
     segments.map((segment) => segment.sinceMs).filter((atMs) => atMs > sinceMs),
   );
   const times = [sinceMs, ...turns.sort((a, b) => a - b)];
-  let least = Infinity;
+  let minWallMs = Infinity;
   for (const [i, fromMs] of times.entries()) {
     const segments = clocks.map((clock) => segmentAt(clock.segments, fromMs));
     // Clocks only advance within a segment, so the minimum is at the segment's start.
-    least = Math.min(least, ...segments.map((segment) => shown(segment, fromMs)));
+    minWallMs = Math.min(minWallMs, ...segments.map((segment) => shown(segment, fromMs)));
     const passed = Math.min(
       ...segments.map(
-        (segment) => fromMs + Math.max(0, least + spanMs - ROUNDING_MS - shown(segment, fromMs)) / segment.rate,
+        (segment) => fromMs + Math.max(0, minWallMs + spanMs - ROUNDING_MS - shown(segment, fromMs)) / segment.rate,
       ),
     );
     if (passed < (times[i + 1] ?? Infinity)) return passed;

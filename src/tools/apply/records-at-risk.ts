@@ -59,7 +59,7 @@ export async function lossesOf(cluster: ClusterClient, risks: readonly Risk[]): 
         return old <= 0 ? [] : loss(`deletes records older than ${durationText(loses.ms)}: up to ${thousands(old)}`);
       }
       case "beyond": {
-        const largest = keys.reduce((most, key) => Math.max(most, at(sizes, key)), 0);
+        const largest = keys.reduce((max, key) => Math.max(max, at(sizes, key)), 0);
         if (Number.isNaN(largest)) return unknown();
         return largest <= loses.bytes ? [] : loss(`deletes records: a partition holds ${sizeText(largest)}`);
       }

@@ -198,7 +198,7 @@ async function topicsOf(side: ClusterClient, scope: Scope): Promise<Survey["topi
       );
     }
     if (errorCode !== 0) throw errorOf(`topic ${name}`, one, permissionFor(side, "Fetch", name));
-    const replicas = partitions.reduce((least, { replicaNodes }) => Math.min(least, replicaNodes.length), Infinity);
+    const replicas = partitions.reduce((min, { replicaNodes }) => Math.min(min, replicaNodes.length), Infinity);
     found.push({ name, id, partitions: partitions.length, replicas });
   }
   return found.sort((a, b) => (a.name < b.name ? -1 : 1));

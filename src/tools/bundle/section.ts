@@ -28,8 +28,8 @@ export interface Asking {
 }
 
 /** Truncates a list, and returns a line that reports the number of omitted rows. */
-export function bounded<T>(all: readonly T[], most: number): { rows: readonly T[]; more: readonly string[] } {
-  return { rows: all.slice(0, most), more: leftOut(all.length - most) };
+export function bounded<T>(all: readonly T[], max: number): { rows: readonly T[]; more: readonly string[] } {
+  return { rows: all.slice(0, max), more: leftOut(all.length - max) };
 }
 
 export const leftOut = (count: number): readonly string[] =>

@@ -129,13 +129,13 @@ function topicFindings(topic: WantedTopic, now: TopicState | undefined): readonl
       message: `topic ${name} has ${counted(count, "partition")}, and reducing the count to ${partitions} would lose records: set partitions: ${count}, or use a new topic`,
     });
   if (replicas === null) return findings;
-  const [least, most] = [now.replicas.reduce((a, b) => Math.min(a, b)), now.replicas.reduce((a, b) => Math.max(a, b))];
-  if (replicas < most)
+  const [min, max] = [now.replicas.reduce((a, b) => Math.min(a, b)), now.replicas.reduce((a, b) => Math.max(a, b))];
+  if (replicas < max)
     findings.push({
       line,
-      message: `topic ${name} has ${counted(most, "replica")}, and a cluster file cannot reduce the replication factor: set replicas: ${most}, or choose the replicas to keep with "kontiki topics move ${name} --to IDS --replicas ${replicas}"`,
+      message: `topic ${name} has ${counted(max, "replica")}, and a cluster file cannot reduce the replication factor: set replicas: ${max}, or choose the replicas to keep with "kontiki topics move ${name} --to IDS --replicas ${replicas}"`,
     });
-  else if (replicas > least) findings.push({ kind: "add-replicas", line, name, from: least, to: replicas });
+  else if (replicas > min) findings.push({ kind: "add-replicas", line, name, from: min, to: replicas });
   return findings;
 }
 

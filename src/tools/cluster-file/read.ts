@@ -106,8 +106,8 @@ export function topicOf(
   if (fault !== null) throw new Mistake(line, fault);
   if (isInternalTopic(name))
     throw new Mistake(line, "this is an internal topic: configure it through the broker settings");
-  const count = (entry: Entry | undefined, most: number) =>
-    collect("", () => (entry ? [countOf(entry, most)] : []))[0] ?? null;
+  const count = (entry: Entry | undefined, max: number) =>
+    collect("", () => (entry ? [countOf(entry, max)] : []))[0] ?? null;
   return {
     line,
     name,
@@ -127,10 +127,10 @@ function readGroup({ line, key: name, value }: Entry, collect: Collect): WantedG
 const settingsOf = (scope: Scope, entries: readonly Entry[], collect: Collect) =>
   entries.flatMap((entry) => collect("", () => [readSetting(scope, entry)]));
 
-function countOf(entry: Entry, most: number): number {
+function countOf(entry: Entry, max: number): number {
   const count = Number(wholeNumber(textOf(entry)));
-  if (count >= 1 && count <= most) return count;
-  throw new Mistake(entry.line, `${entry.key}: ${textOf(entry)} must be a whole number from 1 to ${most}`);
+  if (count >= 1 && count <= max) return count;
+  throw new Mistake(entry.line, `${entry.key}: ${textOf(entry)} must be a whole number from 1 to ${max}`);
 }
 
 export function checkUserName(line: number, name: string): void {

@@ -29,14 +29,14 @@ export function lossesByTopic(deleted: readonly DeletedEarly[]) {
     groupBy(deleted, ({ topic }) => topic),
     ([topic, ones]) => {
       const worst = Array.from(groupBy(ones, ({ partition }) => partition).values(), (replicas) =>
-        replicas.reduce((most, one) => (one.records > most.records ? one : most)),
+        replicas.reduce((largest, one) => (one.records > largest.records ? one : largest)),
       );
       return {
         topic,
         records: worst.reduce((sum, { records }) => sum + records, 0),
         bytes: worst.reduce((sum, { bytes }) => sum + bytes, 0),
         brokers: [...new Set(ones.map(({ broker }) => broker))].sort((a, b) => a - b),
-        lastAgeMs: ones.reduce((least, { lastAgeMs }) => Math.min(least, lastAgeMs), Infinity),
+        lastAgeMs: ones.reduce((min, { lastAgeMs }) => Math.min(min, lastAgeMs), Infinity),
       };
     },
   );

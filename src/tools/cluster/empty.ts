@@ -85,7 +85,7 @@ export async function planEmptying(client: KafkaClient, name: string, choice: Em
   const partitions = await withClusterClient(client, (cluster) =>
     retryFor(cluster.clock, SHORT, () => cutsOf(cluster, name, chosen, { offset: isTime ? null : before, sinceMs })),
   );
-  const end = partitions.reduce((most, one) => Math.max(most, one.end), 0);
+  const end = partitions.reduce((max, one) => Math.max(max, one.end), 0);
   // An offset beyond the log end is probably a typo or a date. Clamping it would delete all records.
   if (typeof before === "number" && before > end)
     throw new UserError(

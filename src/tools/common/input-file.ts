@@ -4,8 +4,8 @@ import { absolutePath } from "../../platform/host/process/process.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
 /** @param option the command-line option, for the error message @throws UsageError */
-export function readFileOf(option: string, path: string, mostBytes?: number): Uint8Array {
-  const found = readInputFile(absolutePath(path), mostBytes);
+export function readFileOf(option: string, path: string, maxBytes?: number): Uint8Array {
+  const found = readInputFile(absolutePath(path), maxBytes);
   if ("wrong" in found) throw new UsageError(`${option}: ${found.wrong}`);
   return found;
 }

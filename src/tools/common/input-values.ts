@@ -9,17 +9,17 @@ import { parseSize } from "../../platform/format/sizes.js";
 import { type Moment, parseTime } from "../../platform/format/times.js";
 import { readAddress } from "../../platform/world/address.js";
 
-export const INT32_MOST = 2 ** 31 - 1;
-export const INT16_MOST = 2 ** 15 - 1;
+export const INT32_MAX = 2 ** 31 - 1;
+export const INT16_MAX = 2 ** 15 - 1;
 
 /** @throws UsageError */
-export function wholeNumber(text: string, [least, most]: readonly [number, number]): number {
+export function wholeNumber(text: string, [min, max]: readonly [number, number]): number {
   const value = /^\d+$/.test(text.trim()) ? Number(text) : NaN;
-  if (value >= least && value <= most) return value;
+  if (value >= min && value <= max) return value;
   throw new UsageError(
-    most >= INT32_MOST
-      ? `must be a whole number of at least ${least}${value > most ? ` and at most ${most}` : ""}`
-      : `must be a whole number from ${least} to ${most}`,
+    max >= INT32_MAX
+      ? `must be a whole number of at least ${min}${value > max ? ` and at most ${max}` : ""}`
+      : `must be a whole number from ${min} to ${max}`,
   );
 }
 
@@ -36,12 +36,12 @@ export function oneOf<Word extends string>(...words: readonly Word[]): Reader<Wo
 /** Parses a command-line value. `words` are the candidates for shell completion. */
 export type Reader<T> = ((text: string) => T) & { readonly words?: readonly string[] | undefined };
 
-const NODES_MOST = 10_000;
+const NODES_MAX = 10_000;
 
 /** @throws UsageError */
 export function nodeIds(text: string): readonly number[] {
   const ids = numberRanges(text);
-  if (ids === null || ids.length > NODES_MOST) throw new UsageError("must be node ids, such as 1,2,3 or 0-2,100-105");
+  if (ids === null || ids.length > NODES_MAX) throw new UsageError("must be node ids, such as 1,2,3 or 0-2,100-105");
   return ids;
 }
 

@@ -14,7 +14,7 @@ import { errorOf, rejectionOf, permissionOn, permissionFor } from "../../client/
 
 /** A response may exceed this limit by one batch. */
 const RESPONSE_MAX_BYTES = 8 * 1024 * 1024;
-const PARTITION_LEAST_BYTES = 1024 * 1024;
+const PARTITION_MIN_BYTES = 1024 * 1024;
 const REPLICATION_MS = LEADER_REQUEST_MS - 5_000;
 /**
  * The max wait for fetches with minBytes=0, which wait only for slow reads. Before Kafka 3.8, a fetch's max wait also
@@ -38,7 +38,7 @@ export async function fetchCommitted(
   wanted: readonly (Place & { readonly offset: number })[],
   { maxWaitMs, maxBytes = RESPONSE_MAX_BYTES }: { readonly maxWaitMs: number; readonly maxBytes?: number },
 ): Promise<ReadonlyMap<string, Fetched>> {
-  const partitionMaxBytes = Math.min(maxBytes, Math.max(PARTITION_LEAST_BYTES, Math.floor(maxBytes / wanted.length)));
+  const partitionMaxBytes = Math.min(maxBytes, Math.max(PARTITION_MIN_BYTES, Math.floor(maxBytes / wanted.length)));
   const topics = [...groupBy(wanted, (one) => one.topic)].map(([topic, ones]) => ({
     topic,
     topicId: (ones[0] as Place).topicId, // `groupBy` returns no empty lists
@@ -167,7 +167,7 @@ async function appendOnce(client: KafkaClient, sent: readonly Sent[]): Promise<r
 }
 
 export const largestBatchBytes = (batches: Uint8Array): number =>
-  splitBatches(batches).spans.reduce((most, { bytes }) => Math.max(most, bytes), 0);
+  splitBatches(batches).spans.reduce((max, { bytes }) => Math.max(max, bytes), 0);
 
 function sizeAdvice({ aim }: KafkaClient, error: string, { topic, records }: Sent): string {
   if ((error !== "MESSAGE_TOO_LARGE" && error !== "RECORD_LIST_TOO_LARGE") || records === null) return "";

@@ -24,7 +24,7 @@ const OF_THE_SOURCE = /\.throttled\.replicas$|^remote\.|^local\.retention\./;
 const SUBJECT_STRATEGY = /^(confluent\.(?:key|value)\.)subject\.name\.strategy$/;
 
 /** Minimum values. Kafka before 4.0 and other implementations accept lower values, with nearly the same effect. */
-export const LEAST: ReadonlyMap<string, number> = new Map([
+export const MIN_VALUES: ReadonlyMap<string, number> = new Map([
   ["flush.messages", 1],
   ["max.compaction.lag.ms", 1],
   ["retention.ms", -1],
@@ -45,8 +45,8 @@ export function settingsFor(source: readonly SourceSetting[], defaults: Values) 
   const isKept = ({ name, value }: SourceSetting) =>
     value !== null && defaults.has(name) && !OF_THE_SOURCE.test(name) && !otherSubjects.includes(name);
   const raised = [...wanted].filter(isKept).flatMap((one) => {
-    const least = LEAST.get(one.name) ?? -Infinity;
-    return Number(one.value) < least ? { ...one, value: String(least), was: one.value } : [];
+    const min = MIN_VALUES.get(one.name) ?? -Infinity;
+    return Number(one.value) < min ? { ...one, value: String(min), was: one.value } : [];
   });
   const kept = [...wanted]
     .filter(isKept)

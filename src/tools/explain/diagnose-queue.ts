@@ -14,7 +14,7 @@ import { type GroupFacts, GRACE_PERIOD_MS, type Reading } from "./facts.js";
 import { ago, records, remedy, someLines, sumOf } from "./words.js";
 
 /** A single failed delivery is normal, and is handled by a retry. */
-const FAILURES_LEAST = 2;
+const FAILURES_MIN = 2;
 
 type Range = HeldRange & { readonly of: Reading };
 
@@ -98,7 +98,7 @@ function blockedLetters({ group }: GroupFacts, readings: readonly Reading[]): Fi
 }
 
 function failing({ group }: GroupFacts, ranges: readonly Range[]): Finding | null {
-  const failed = ranges.filter(({ failures }) => failures >= FAILURES_LEAST).sort((a, b) => b.failures - a.failures);
+  const failed = ranges.filter(({ failures }) => failures >= FAILURES_MIN).sort((a, b) => b.failures - a.failures);
   const [worst] = failed;
   if (worst === undefined) return null;
   return {

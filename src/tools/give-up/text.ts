@@ -42,14 +42,14 @@ function lossLines({ keep, lostFrom, damaged: corrupt, firstNewOffset, groups }:
         : `Lost: the corrupt records at offsets ${base} to ${next - 1}. Consumers skip them.`,
     );
   const reached = Math.max(0, ...(groups ?? []).map(({ committed }) => committed));
-  const least =
+  const formerEndText =
     reached > lostFrom
       ? ` The log had reached at least offset ${reached - 1}.`
       : " The former log end offset is unknown.";
   return [
     keep === null
-      ? `Lost: all records.${least}`
-      : `Lost: all records from offset ${lostFrom} onward. Broker ${keep} has the earlier records, and will become the leader.${least}`,
+      ? `Lost: all records.${formerEndText}`
+      : `Lost: all records from offset ${lostFrom} onward. Broker ${keep} has the earlier records, and will become the leader.${formerEndText}`,
     ...(firstNewOffset === null ? [] : [`New records begin at offset ${firstNewOffset}, where consumers resume.`]),
   ];
 }

@@ -1,7 +1,7 @@
 /** Sorts, filters and paginates the console's lists. */
 import type { ListQuery, Paged } from "../../protocol/reports/live.js";
 
-export const PAGE_ROWS = { usual: 50, most: 500 } as const;
+export const PAGE_ROWS = { usual: 50, max: 500 } as const;
 
 /** Rows sort in ascending key order. Null keys come last in both directions. */
 export type SortKey<Row> = (row: Row) => string | number | null;
@@ -16,7 +16,7 @@ export function pageOf<Row>(rows: readonly Row[], key: SortKey<Row>, query: List
   keyed.sort(({ key: a }, { key: b }) =>
     a === b ? 0 : a === null ? 1 : b === null ? -1 : a < b ? -direction : direction,
   );
-  const limit = Math.max(1, Math.min(query.limit ?? PAGE_ROWS.usual, PAGE_ROWS.most));
+  const limit = Math.max(1, Math.min(query.limit ?? PAGE_ROWS.usual, PAGE_ROWS.max));
   const wanted = query.offset ?? 0;
   const offset = wanted < rows.length ? wanted : Math.max(0, Math.ceil(rows.length / limit) - 1) * limit;
   return { rows: keyed.slice(offset, offset + limit).map(({ row }) => row), offset, limit, total: rows.length };

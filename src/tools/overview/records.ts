@@ -19,7 +19,7 @@ import { UsageError, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
 import { clusterTransport, hasRegistry } from "../../client/schemas/cluster-transport.js";
-import { INT32_MOST, startAt, wholeNumber } from "../common/input-values.js";
+import { INT32_MAX, startAt, wholeNumber } from "../common/input-values.js";
 import type { CodecCache } from "../schemas/codec-cache.js";
 import { typed } from "./forms.js";
 import { type Cursor, cursorText, type Place, readCursor } from "./records/cursor.js";
@@ -47,7 +47,7 @@ export interface StepOptions {
   /** Null starts at the position that the query specifies. */
   readonly cursor: string | null;
   /** The maximum number of records to return, from 1 to `RECORDS_MAX`. */
-  readonly most: number;
+  readonly maxRecords: number;
   /** The step's byte budget. Defaults to `STEP_BYTES` in merge.ts. */
   readonly stepBytes?: number;
   readonly turns?: StepTurns;
@@ -76,7 +76,7 @@ export async function recordsStep(
       const { at, bound } = cursor?.places[partition] ?? { at: first.get(partition) ?? 0, bound: -Infinity };
       places.set(partition, { at: within(extent, at), bound });
     }
-    const merge = new Merge(reader, direction, matches, options.most, options.stepBytes, schemas);
+    const merge = new Merge(reader, direction, matches, options.maxRecords, options.stepBytes, schemas);
     let behind = 0;
     for (const [partition, place] of await withBounds(reader, direction, places, extents)) {
       const { start = 0, end = 0 } = extents.get(partition) ?? {};
@@ -123,7 +123,7 @@ export async function newRecords(
       }
     }
     const extents = await extentsOf(reader, partitions);
-    const merge = new Merge(reader, "older", matches, options.most, options.stepBytes, schemas);
+    const merge = new Merge(reader, "older", matches, options.maxRecords, options.stepBytes, schemas);
     for (const [partition, extent] of extents) {
       const isAdded = partition >= cursor.places.length;
       const seen = cursor.places[partition]?.at ?? (isAdded ? extent.start : extent.end);
@@ -172,7 +172,7 @@ async function withReader<T>(
   codecs: CodecCache | undefined,
   run: (reader: TopicReader, partitions: readonly number[], newSchemas: () => ThroughSchemas | null) => Promise<T>,
 ): Promise<T> {
-  const one = typed("partition", query.partition, (text) => wholeNumber(text, [0, INT32_MOST]));
+  const one = typed("partition", query.partition, (text) => wholeNumber(text, [0, INT32_MAX]));
   await initCodecs();
   const leaders = new TopicLeaders(client, query.topic, "Fetch");
   const { reach, address, timeoutMs } = client;

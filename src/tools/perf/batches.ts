@@ -18,7 +18,7 @@ const WORDS = 256;
 
 export class Batches {
   /** The number of records in a full batch. */
-  readonly most: number;
+  readonly maxRecords: number;
   readonly #values: readonly Uint8Array[];
   /** Cached batches, keyed by record count. */
   readonly #kept = new Map<number, Uint8Array>();
@@ -30,9 +30,9 @@ export class Batches {
     readonly options: Pick<PerfOptions, "size" | "batchSize" | "compression">,
   ) {
     const { size, batchSize } = options;
-    this.most = Math.max(1, Math.floor(batchSize / (size + RECORD_OVERHEAD_BYTES)));
-    const text = randomText(world.random, this.most * size);
-    this.#values = Array.from({ length: this.most }, (_, i) => text.subarray(i * size, (i + 1) * size));
+    this.maxRecords = Math.max(1, Math.floor(batchSize / (size + RECORD_OVERHEAD_BYTES)));
+    const text = randomText(world.random, this.maxRecords * size);
+    this.#values = Array.from({ length: this.maxRecords }, (_, i) => text.subarray(i * size, (i + 1) * size));
   }
 
   /** Returns a cached batch, which the caller must not modify. */

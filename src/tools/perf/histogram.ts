@@ -5,7 +5,7 @@
 /** Each power of two has 2^BITS buckets. */
 const BITS = 7;
 /** About 71 minutes. Longer latencies are clamped, except in the reported maximum. */
-const MOST_US = 2 ** 32 - 1;
+const MAX_US = 2 ** 32 - 1;
 
 export interface Percentiles {
   readonly p50: number;
@@ -16,12 +16,12 @@ export interface Percentiles {
 }
 
 export class Histogram {
-  readonly #counts = new Float64Array(bucketOf(MOST_US) + 1);
+  readonly #counts = new Float64Array(bucketOf(MAX_US) + 1);
   #count = 0;
   #maxMs = 0;
 
   add(ms: number, times = 1): void {
-    const bucket = bucketOf(Math.min(Math.max(0, Math.ceil(ms * 1_000)), MOST_US));
+    const bucket = bucketOf(Math.min(Math.max(0, Math.ceil(ms * 1_000)), MAX_US));
     this.#counts[bucket] = (this.#counts[bucket] ?? 0) + times;
     this.#count += times;
     if (ms > this.#maxMs) this.#maxMs = ms;

@@ -86,13 +86,13 @@ export async function perf(client: KafkaClient, options: PerfOptions, around: Su
 /** Measures the minimum round-trip time over several small requests. */
 async function roundTrip(client: KafkaClient): Promise<number> {
   const { clock } = client.reach;
-  let leastMs = Infinity;
+  let minMs = Infinity;
   for (let i = 0; i < PINGS; i++) {
     const sentMs = clock.nowMs();
     await client.metadata([]);
-    leastMs = Math.min(leastMs, clock.nowMs() - sentMs);
+    minMs = Math.min(minMs, clock.nowMs() - sentMs);
   }
-  return leastMs;
+  return minMs;
 }
 
 class Run {

@@ -66,8 +66,8 @@ export function planOf(options: PerfOptions, freeBytes: number | null, produces:
   const isPaced = tests.includes("end-to-end");
   const limitBytes = limitOf(options, freeBytes);
   const recordBytes = size + RECORD_OVERHEAD_BYTES;
-  const pacedMostBytes = ((recordBytes + BATCH_OVERHEAD_BYTES) * countOf(paced)) / (1 - WARM_UP_SHARE);
-  const pacedBytes = !isPaced ? 0 : produces ? Math.min(limitBytes / 2, Math.ceil(pacedMostBytes) + 1) : limitBytes;
+  const pacedMaxBytes = ((recordBytes + BATCH_OVERHEAD_BYTES) * countOf(paced)) / (1 - WARM_UP_SHARE);
+  const pacedBytes = !isPaced ? 0 : produces ? Math.min(limitBytes / 2, Math.ceil(pacedMaxBytes) + 1) : limitBytes;
   const plan = {
     limitBytes,
     produce: withWarmUp(asked, options.warmUp, limitBytes - pacedBytes),
@@ -80,7 +80,7 @@ export function planOf(options: PerfOptions, freeBytes: number | null, produces:
   const short = writing.find((phase) => needs(phase) * recordBytes + BATCH_OVERHEAD_BYTES > phase.bytes);
   if (short === undefined) return plan;
   const enough = (needs(short) * recordBytes + BATCH_OVERHEAD_BYTES) * (1 + 2 * WARM_UP_SHARE);
-  const allowing = enough + (writing.length > 1 ? Math.min(enough, pacedMostBytes + 1) : 0);
+  const allowing = enough + (writing.length > 1 ? Math.min(enough, pacedMaxBytes + 1) : 0);
   const remedy =
     allowing > (freeBytes ?? Infinity)
       ? "use fewer or smaller records, because this test would fill the disk"

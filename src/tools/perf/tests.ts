@@ -143,7 +143,7 @@ async function producerOf({ leaders, options }: Bench) {
   const shape = {
     partitions: leaders.count,
     recordBytes: options.size + RECORD_OVERHEAD_BYTES,
-    batchRecords: batches.most,
+    batchRecords: batches.maxRecords,
   };
   return { links, batches, scheduleOf: (phase: Phase) => new Schedule(phase, shape, leaders.reach.clock.nowMs()) };
 }

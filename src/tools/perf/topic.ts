@@ -17,7 +17,7 @@ import type { Leaders } from "./leaders.js";
 import type { PerfOptions } from "./options.js";
 import { spareBytes } from "./plan.js";
 
-const PARTITIONS = { perBroker: 2, most: 24 };
+const PARTITIONS = { perBroker: 2, max: 24 };
 const REPLICAS = 3;
 /** If this process is killed, retention deletes the records about this long after the tests. */
 const RETENTION_MS = 3_600_000;
@@ -42,7 +42,7 @@ export async function chooseTopic(client: KafkaClient, options: PerfOptions): Pr
     return {
       name: named ?? `kontiki-perf-${toHex(client.reach.random.bytes(4))}`,
       isOwn: true,
-      partitions: options.partitions ?? Math.min(PARTITIONS.most, PARTITIONS.perBroker * brokers.length),
+      partitions: options.partitions ?? Math.min(PARTITIONS.max, PARTITIONS.perBroker * brokers.length),
       replicas: options.replicas ?? Math.min(REPLICAS, brokers.length),
     };
   const { partitions } = await accepted(client, named, `cannot run the test on topic ${named}`, topics[0], "Metadata");
@@ -101,13 +101,13 @@ export async function remove(leaders: Leaders, id?: Uuid): Promise<string | null
 /** Returns the usable space on the fullest online disk, or null if no broker reports it. */
 export async function freeBytes(client: KafkaClient): Promise<number | null> {
   if (!(await mayDescribeLogDirs(client))) return null;
-  const leastAt = async (broker: KafkaClient) => {
+  const minSpareBytesAt = async (broker: KafkaClient) => {
     const { dirs } = await describeLogDirs(broker, []);
     return Math.min(...dirs.filter(({ error }) => error === "NONE").map(spareBytes));
   };
   const look = async (cluster: ClusterClient) => {
     await cluster.lookUp([], 0);
-    return Promise.all(cluster.brokers.map((id) => nullOnError(cluster.atBroker(id, leastAt))));
+    return Promise.all(cluster.brokers.map((id) => nullOnError(cluster.atBroker(id, minSpareBytesAt))));
   };
   const found = await withClusterClient(client, look, { requestMs: ASK_MS });
   const known = found.filter((one) => one !== null && one >= 0 && one < Infinity).map(Number);

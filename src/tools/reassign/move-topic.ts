@@ -123,7 +123,7 @@ export function targetsOf(
   const brokers = [...new Set(to)];
   const held = new Map(brokers.map((id) => [id, 0]));
   const led = new Map(brokers.map((id) => [id, 0]));
-  const least = (counts: Map<number, number>, among: readonly number[]): number =>
+  const leastLoaded = (counts: Map<number, number>, among: readonly number[]): number =>
     among.reduce((best, id) => ((counts.get(id) ?? 0) < (counts.get(best) ?? 0) ? id : best));
   const count = (counts: Map<number, number>, id: number) => counts.set(id, (counts.get(id) ?? 0) + 1);
   return now.map((before) => {
@@ -138,11 +138,11 @@ export function targetsOf(
     while (chosen.length < Math.min(wanted, present.length)) chosen.push(...racks.bestFor(chosen, present).slice(0, 1));
     for (const id of chosen) count(held, id);
     while (chosen.length < wanted) {
-      const next = least(held, racks.bestFor(chosen, brokers));
+      const next = leastLoaded(held, racks.bestFor(chosen, brokers));
       chosen.push(next);
       count(held, next);
     }
-    const first = least(led, chosen);
+    const first = leastLoaded(led, chosen);
     count(led, first);
     return [first, ...chosen.filter((id) => id !== first)].map(nodeId);
   });
@@ -167,8 +167,8 @@ async function notMoved(cluster: ClusterClient, moves: readonly Move[]): Promise
 /** Warns if min.insync.replicas requires all replicas, because any broker failure then blocks acks=all producers. */
 export async function minIsrWarning(cluster: ClusterClient, name: string, replicas: number): Promise<string | null> {
   const values = await cluster.anyBroker((broker) => configValues(broker, "topic", [name], [MIN_ISR]));
-  const least = Number(values.get(name)?.get(MIN_ISR) ?? 1);
-  return least < replicas || least <= 1
+  const minIsr = Number(values.get(name)?.get(MIN_ISR) ?? 1);
+  return minIsr < replicas || minIsr <= 1
     ? null
-    : `${MIN_ISR} is ${least}: while one of these brokers is down, producers with acks=all cannot write`;
+    : `${MIN_ISR} is ${minIsr}: while one of these brokers is down, producers with acks=all cannot write`;
 }

@@ -133,7 +133,7 @@ function drainedBy(
       const free = candidates.filter(({ id }) => !replicas.includes(id));
       const unused = free.filter(({ id }) => racks.sharing(id, replicas) === 0);
       const open = (unused.length > 0 ? unused : free).filter((candidate) => loads.fits(candidate, one.bytes));
-      const next = least(open, (candidate) => [
+      const next = minBy(open, (candidate) => [
         racks.sharing(candidate.id, replicas),
         ...order(candidate, one.topic, loads),
       ]);
@@ -141,7 +141,7 @@ function drainedBy(
       replicas.push(next.id);
     }
     const [first = -1] = one.replicas;
-    const leader = leaving.has(first) ? least(replicas, (id) => [loads.led(id), id]) : first;
+    const leader = leaving.has(first) ? minBy(replicas, (id) => [loads.led(id), id]) : first;
     const next = leader === null ? replicas : [leader, ...replicas.filter((id) => id !== leader)];
     loads.move(one, next);
     moves.push({ ...one, before: one.replicas, replicas: next });
@@ -168,7 +168,7 @@ export function planMoreReplicas(
 }
 
 /** Returns the element with the lexicographically smallest key. */
-function least<T>(among: readonly T[], of: (one: T) => readonly number[]): T | null {
+function minBy<T>(among: readonly T[], of: (one: T) => readonly number[]): T | null {
   let best: { readonly one: T; readonly by: readonly number[] } | null = null;
   for (const one of among) {
     const by = of(one);
@@ -268,7 +268,7 @@ function replace(loads: Loads, one: Planned, from: number, to: number): void {
 function repairRacks({ now, candidates, loads, racks }: Plan): void {
   const ids = new Set(candidates.map(({ id }) => id));
   const next = ({ before: { topic, bytes }, replicas }: Planned) =>
-    least(
+    minBy(
       racks.repairs(replicas, candidates).filter(({ to }) => loads.fits(to, bytes)),
       ({ from, to }) => [
         racks.sharing(to.id, replicas) - racks.sharing(from, replicas),
@@ -298,7 +298,7 @@ function balanceReplicas({ now, candidates, loads, racks }: Plan): boolean {
       const one = some.find((each) => (each.replicas[0] === from.id) === leads && able(each)) ?? some.find(able);
       if (one !== undefined) movable.push(one);
     }
-    const chosen = least(movable, ({ before: { topic, bytes }, replicas }) => [
+    const chosen = minBy(movable, ({ before: { topic, bytes }, replicas }) => [
       more(topic),
       (replicas[0] === from.id) === leads ? 0 : 1,
       bytes,

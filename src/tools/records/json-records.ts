@@ -108,8 +108,8 @@ export function headersOf(given: unknown): NonNullable<RecordToWrite["headers"]>
   });
 }
 
-function numberOf(name: string, given: unknown, least: number): number | undefined {
+function numberOf(name: string, given: unknown, min: number): number | undefined {
   if (given === null || given === undefined) return undefined;
-  if (typeof given === "number" && Number.isSafeInteger(given + 1) && given >= least) return given;
-  throw new BadLine(`has a "${name}" that is not a whole number from ${least} to ${Number.MAX_SAFE_INTEGER - 1}`);
+  if (typeof given === "number" && Number.isSafeInteger(given + 1) && given >= min) return given;
+  throw new BadLine(`has a "${name}" that is not a whole number from ${min} to ${Number.MAX_SAFE_INTEGER - 1}`);
 }

@@ -296,4 +296,4 @@ export class Reader {
   }
 }
 
-const clamp = (offset: number, least: number, most: number): number => Math.min(Math.max(offset, least), most);
+const clamp = (offset: number, min: number, max: number): number => Math.min(Math.max(offset, min), max);

@@ -144,7 +144,7 @@ export class LineTooLong extends UserError {}
  */
 export async function* linesOf(
   input: AsyncIterable<Uint8Array>,
-  mostBytes = Infinity,
+  maxBytes = Infinity,
 ): AsyncGenerator<readonly Uint8Array[], void, void> {
   let begun: Uint8Array[] = [];
   let begunBytes = 0;
@@ -171,7 +171,7 @@ export async function* linesOf(
     if (at < chunk.length) begun.push(chunk.subarray(at));
     begunBytes += chunk.length - at;
     if (lines.length > 0) yield lines;
-    if (begunBytes > mostBytes) throw new LineTooLong(`a line has more than ${mostBytes} bytes`);
+    if (begunBytes > maxBytes) throw new LineTooLong(`a line has more than ${maxBytes} bytes`);
   }
   if (begun.length === 0) return;
   dropsCr ??= false; // a CR without LF is not a line ending

@@ -109,12 +109,12 @@ export function lostRecords(
 
 /** The total to append to a truncated list. Each partition counts once, with its largest loss on any replica. */
 function totalText(losses: readonly Loss[]): string {
-  const most = new Map<string, number>();
+  const maxOffsets = new Map<string, number>();
   for (const { partition, offsets } of losses.flatMap(({ records }) => records ?? []))
-    most.set(partition, Math.max(offsets, most.get(partition) ?? 0));
-  if (losses.length <= DETAILS_SHOWN || most.size === 0) return "";
-  const total = [...most.values()].reduce((sum, offsets) => sum + offsets, 0);
-  return `; in total up to ${counted(total, "record")} in ${counted(most.size, "partition")}`;
+    maxOffsets.set(partition, Math.max(offsets, maxOffsets.get(partition) ?? 0));
+  if (losses.length <= DETAILS_SHOWN || maxOffsets.size === 0) return "";
+  const total = [...maxOffsets.values()].reduce((sum, offsets) => sum + offsets, 0);
+  return `; in total up to ${counted(total, "record")} in ${counted(maxOffsets.size, "partition")}`;
 }
 
 /** Returns an error for each cause with losses that are not accepted, and a warning for those that are. */

@@ -109,12 +109,12 @@ export async function warnWithoutQuorum(
   if (why !== null) note(`${why}; ${means}`);
 }
 
-const WATCH_MS = { first: 700, most: 5_000 };
+const WATCH_MS = { first: 700, max: 5_000 };
 
 /** Warns once if the quorum loses its leader while a command waits: a leader notices the loss of its majority late. */
 export async function watchQuorum(first: KafkaClient, note: (text: string) => void): Promise<void> {
   if (!hasQuorum(first)) return;
-  for (let ms = WATCH_MS.first; ; ms = Math.min(ms * 1.3, WATCH_MS.most)) {
+  for (let ms = WATCH_MS.first; ; ms = Math.min(ms * 1.3, WATCH_MS.max)) {
     await first.reach.clock.sleep(ms);
     const why = await whyLeaderless(first, askQuorum);
     if (why !== null) return note(`${why}; ${WAITS}`);

@@ -8,7 +8,7 @@ const dist = (file) => createRequire(import.meta.url)(`../../../dist/${file}.js`
 const { buildBatch } = dist("protocol/records/builder");
 const { replayBatch } = dist("broker/shards/replay");
 const { stateRecord } = dist("broker/share/state/state-records");
-const { PRUNE_LEAST_BYTES } = dist("broker/share/state/state-shard");
+const { PRUNE_MIN_BYTES } = dist("broker/share/state/state-shard");
 const { StateLoader } = dist("broker/share/state/state-loader");
 
 const count = Number(process.argv[2] ?? 8);
@@ -23,7 +23,7 @@ const epochs = { stateEpoch: 1, leaderEpoch: 0, snapshotEpoch: 0, deliveryComple
 const next = { ...epochs, startOffset: 0, stateBatches: Array.from({ length: count }, (_, i) => one(i)) };
 
 const batches = [];
-for (let i = 0, bytes = 0; bytes < PRUNE_LEAST_BYTES; i++) {
+for (let i = 0, bytes = 0; bytes < PRUNE_MIN_BYTES; i++) {
   const update = { ...epochs, startOffset: i, stateBatches: [one(count + i)] };
   const record = stateRecord(key, i === 0 ? { do: "snapshot", next } : { do: "update", next, update }, 0);
   bytes += record.key.length + record.value.length;

@@ -12,7 +12,7 @@ import { Model } from "./model.js";
 type Operation = { readonly name: string; readonly op: "set" | "delete" | "append"; readonly value: string | null };
 
 const BROKER = Object.fromEntries(
-  GROUP_SETTINGS.flatMap(({ least, most }) => [least, most])
+  GROUP_SETTINGS.flatMap(({ minSetting: least, maxSetting: most }) => [least, most])
     .filter((name) => name !== undefined)
     .map((name) => [name, brokerSetting(name)?.default ?? ""]),
 );

@@ -239,7 +239,7 @@ function idleTopicSettings(): string {
 function groupSettings(): string {
   return table(
     ["Setting", "Default", "Broker default setting", "Bounds"],
-    GROUP_SETTINGS.map(({ name, default: value, broker, least, most }) => [
+    GROUP_SETTINGS.map(({ name, default: value, broker, minSetting: least, maxSetting: most }) => [
       `\`${name}\``,
       given(value),
       broker === undefined ? "" : `\`${broker}\``,

@@ -332,7 +332,7 @@ describe("the command line", () => {
   test("rounds are a number, or a range whose end the medians decide", () => {
     const rounds = (typed: string | null, full = false) => {
       const options = compareOptions({ ...given, full, ...(typed === null ? {} : { rounds: typed }) });
-      return [options.leastRounds, options.rounds];
+      return [options.minRounds, options.rounds];
     };
     expect([rounds(null), rounds(null, true), rounds("3", true), rounds("4-9")]).toEqual([
       [2, 2],

@@ -36,7 +36,7 @@ test("a row has median and range of each arm, and how it compares with the first
   expect(rows).toHaveLength(1);
   const [row] = rows;
   expect(row).toMatchObject({ case: "killed", partitions: 1_000, base: "raft" });
-  expect(row?.figures.map(({ arm, median, least, most }) => [arm, median, least, most])).toEqual([
+  expect(row?.figures.map(({ arm, median, min: least, max: most }) => [arm, median, least, most])).toEqual([
     ["raft", 100, 95, 105],
     ["zookeeper", 2_000, 1_900, 2_100],
   ]);
@@ -96,7 +96,7 @@ describe("ranges that do not overlap", () => {
         );
         const [a, b] = rows[0]?.figures ?? [];
         if (a === undefined || b === undefined || rows[0]?.versus[0]?.verdict !== "tie") return;
-        expect(a.least <= b.most && b.least <= a.most).toBe(true);
+        expect(a.min <= b.max && b.min <= a.max).toBe(true);
       }),
     );
   });

@@ -4,7 +4,7 @@ import { addAcls } from "../../../src/tools/access/acls.js";
 import { rulesOf } from "../../../src/tools/access/rules.js";
 import { emptyTailEnd } from "../../../src/tools/copy/empty-tail.js";
 import { commit } from "../../../src/tools/copy/groups.js";
-import { LEAST } from "../../../src/tools/copy/settings.js";
+import { MIN_VALUES } from "../../../src/tools/copy/settings.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { topicSetting } from "../../../src/controller/metadata/topic-settings.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/wire/messages/01-fetch.js";
@@ -60,7 +60,7 @@ const setGroup = (kafka: TestCluster, group: string, offset: number) =>
 
 test("values below the target's least are raised, and others that it refuses are left out, each with a note", async () => {
   const both = await stage();
-  const below = Object.fromEntries([...LEAST].map(([name, least]) => [name, String(least - 1)]));
+  const below = Object.fromEntries([...MIN_VALUES].map(([name, least]) => [name, String(least - 1)]));
   both.showSettings({ ...below, "compression.lz4.level": "99", "index.interval.bytes": "100" });
   const { exitCode, warnings } = await copied(both, { final: true });
   expect(exitCode).toBe(0);
@@ -68,9 +68,9 @@ test("values below the target's least are raised, and others that it refuses are
     "orders is created with segment.bytes=1048576, the target's minimum; the source has 1048575",
   );
   expect(warnings).toContain("orders is created without compression.lz4.level=99, which the target rejects");
-  expect(warnings).toHaveLength(LEAST.size + 1);
+  expect(warnings).toHaveLength(MIN_VALUES.size + 1);
   expect(await both.target.settings("orders")).toMatchObject({ "retention.ms": "-1", "index.interval.bytes": "100" });
-  for (const [name, least] of LEAST) expect(topicSetting(name)?.min).toBe(least);
+  for (const [name, least] of MIN_VALUES) expect(topicSetting(name)?.min).toBe(least);
 });
 
 test("a refused value that decides which records stay is left to the user, before any topic is created", async () => {

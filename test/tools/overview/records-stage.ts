@@ -95,7 +95,7 @@ export class RecordsStage {
   async steps(query: RecordsQuery, options: Partial<StepOptions> = {}): Promise<readonly RecordsStep[]> {
     const steps: RecordsStep[] = [];
     for (let { cursor = null } = options; steps.length < STEPS_MAX;) {
-      const step = await recordsStep(this.client, query, { most: 50, ...options, cursor });
+      const step = await recordsStep(this.client, query, { maxRecords: 50, ...options, cursor });
       steps.push(step);
       if (step.next === null) return steps;
       cursor = step.next;

@@ -26,7 +26,7 @@ const pick = <T>(draw: Draw, ones: readonly T[]) => ones[draw(ones.length)] as T
 const placesOf = (steps: readonly RecordsStep[]) => steps.flatMap(({ records }) => records.map(placeOf));
 const notesOf = (steps: readonly RecordsStep[]) => [...new Set(steps.flatMap(({ notes }) => notes))];
 const step = (query: RecordsQuery, most = 50, cursor: string | null = null) =>
-  recordsStep(stage.client, query, { cursor, most });
+  recordsStep(stage.client, query, { cursor, maxRecords: most });
 const textOf = (bytes: Uint8Array | null) => (bytes === null ? null : Buffer.from(bytes).toString());
 
 /** Any key in any partition, clocks that differ, batches from bytes to more than a fetch takes, transactions that overlap. */
@@ -84,7 +84,7 @@ test.each(SEEDS)(
       const ahead = log.filter((one) => one.offset >= beginOf(one.partition));
       const wanted = merged(ahead, query.from === "" ? "older" : "newer").filter((one) => matches(query, one));
 
-      const options = { most: pick(draw, [7, 30, 100]), stepBytes: pick(draw, [1, 200_000, 1 << 25]) };
+      const options = { maxRecords: pick(draw, [7, 30, 100]), stepBytes: pick(draw, [1, 200_000, 1 << 25]) };
       const steps = await stage.steps(query, options);
       const what = JSON.stringify({ query, options });
       expect(placesOf(steps), what).toEqual(wanted.map(placeOf));
@@ -96,7 +96,7 @@ test.each(SEEDS)(
       ).toBe(total);
 
       const at = draw(steps.length);
-      const back = await stage.steps(query, { cursor: steps[at]?.back ?? null, most: 100 });
+      const back = await stage.steps(query, { cursor: steps[at]?.back ?? null, maxRecords: 100 });
       const all = log.filter((one) => matches(query, one)).map(placeOf);
       expect([...placesOf(back), ...placesOf(steps.slice(at))].sort(), `back from step ${at} of ${what}`).toEqual(
         all.sort(),
@@ -130,7 +130,7 @@ test("the gaps of compaction are crossed in both directions", async () => {
     kept = await stage.consumed("prices");
   kept = await stage.consumed("prices");
   expect(kept.length).toBeLessThan(500);
-  expect(placesOf(await stage.steps(queryOf("prices"), { most: 20 }))).toEqual(kept.map(placeOf).reverse());
+  expect(placesOf(await stage.steps(queryOf("prices"), { maxRecords: 20 }))).toEqual(kept.map(placeOf).reverse());
   expect(placesOf(await stage.steps(queryOf("prices", { from: "71" })))).toEqual(kept.slice(1).map(placeOf));
   await expect(wholeRecord(stage.client, "prices", 0, 71)).rejects.toThrow("has no record at offset 71");
 });
@@ -201,7 +201,7 @@ test("following waits for records, gives each once, and counts what it skips", a
   await stage.append("live", 0, [stage.record(null, "old")]);
   let cursor = (await step(queryOf("live"))).back;
   const poll = async () => {
-    const found = await newRecords(stage.client, queryOf("live"), { cursor, most: 3, waitMs: 2_000 });
+    const found = await newRecords(stage.client, queryOf("live"), { cursor, maxRecords: 3, waitMs: 2_000 });
     cursor = found.next;
     return [found.records.map(placeOf), found.skipped];
   };
@@ -279,7 +279,7 @@ test("a step reads only in its turn", async () => {
   const order: string[] = [];
   await Promise.all([
     turns.run(() => cluster.world.clock.sleep(2_000).then(() => order.push("the step before"))),
-    recordsStep(stage.client, queryOf("turns"), { cursor: null, most: 1, turns }).then(() => order.push("list")),
+    recordsStep(stage.client, queryOf("turns"), { cursor: null, maxRecords: 1, turns }).then(() => order.push("list")),
     wholeRecord(stage.client, "turns", 0, 0, turns).then(() => order.push("record")),
   ]);
   expect([order[0], order.length]).toEqual(["the step before", 3]);

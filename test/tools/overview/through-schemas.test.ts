@@ -29,7 +29,7 @@ function clockOf(stepMs: number): Clock {
 async function search(ids: readonly number[], call: RegistryTransport["call"], direction: Direction, stepMs = 0) {
   const schemas = new ThroughSchemas({ name: "the registry", call }, clockOf(stepMs), new CodecCache());
   const matches = searchOf({ key: "", text: "42" }, schemas.jsonOf.bind(schemas));
-  const step: Step = { direction, matches, schemas, most: 1_000, leftBytes: 1 << 20, leaveOut: () => undefined };
+  const step: Step = { direction, matches, schemas, maxRecords: 1_000, leftBytes: 1 << 20, leaveOut: () => undefined };
   const [at, stop] = direction === "newer" ? [0, ids.length] : [ids.length, 0];
   const scan = new PartitionScan(step, 0, { at, bound: -Infinity }, stop);
   const bytes = buildBatch(ids.map((id) => ({ key: null, value: writeFramed(id, BODY), timestamp: 1 })));

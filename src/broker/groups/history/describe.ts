@@ -7,9 +7,9 @@ import { awaitedOf, profileOf, rebalanceDeadlineMs, sessionDeadlineMs } from "./
 import type { GroupWatch } from "./watch.js";
 
 /** The minimum wait for a member that is reported. Shorter waits occur in every rebalance. */
-const WAIT_LEAST_MS = 1_000;
+const WAIT_MIN_MS = 1_000;
 /** The minimum time span of commits from which a consumption rate is computed. */
-const RATE_LEAST_MS = 1_000;
+const RATE_MIN_MS = 1_000;
 
 /** The fields are explained in protocol/reports/rebalances.ts. */
 export interface HistoryDescription {
@@ -69,7 +69,7 @@ function describeRebalance({ endedMs, waiting, longestWait, ...rest }: Rebalance
   return {
     ...rest,
     tookMs: endedMs === null ? null : Math.max(0, endedMs - rest.startedMs),
-    waitedFor: longest !== null && longest.ms >= WAIT_LEAST_MS ? longest.member : null,
+    waitedFor: longest !== null && longest.ms >= WAIT_MIN_MS ? longest.member : null,
   };
 }
 
@@ -82,6 +82,6 @@ function describeActivity({ sinceMs, heartbeatMs, commitMs, progress }: Activity
     lastCommitMs: commitMs,
     lastProgressMs: progress?.last.atMs ?? null,
     commitIntervalMs: progress?.intervalMs ?? null,
-    recordsPerSecond: spanMs < RATE_LEAST_MS ? null : (records * 1_000) / spanMs,
+    recordsPerSecond: spanMs < RATE_MIN_MS ? null : (records * 1_000) / spanMs,
   };
 }

@@ -58,7 +58,7 @@ function spread(hands: readonly Hand[], partitions: Partitions): void {
       new Map(some.map((partition): [number, Seat] => [partition, { topicId, partition, free: sharing }])),
     ]),
   );
-  const least = Math.floor((sharing * count) / hands.length);
+  const min = Math.floor((sharing * count) / hands.length);
   let extras = (sharing * count) % hands.length;
   const deals = hands.map((hand) => ({ hand, had: seatsOf(hand.member.before, seats), got: new Set<Seat>() }));
   const take = (got: Set<Seat>, seat: Seat | undefined) => {
@@ -67,7 +67,7 @@ function spread(hands: readonly Hand[], partitions: Partitions): void {
     got.add(seat);
   };
 
-  for (const { had, got } of deals) for (const seat of had) if (got.size < least && seat.free > 0) take(got, seat);
+  for (const { had, got } of deals) for (const seat of had) if (got.size < min && seat.free > 0) take(got, seat);
   for (const { had, got } of deals) {
     const seat = extras > 0 ? had.find((one) => one.free > 0 && !got.has(one)) : undefined;
     if (seat === undefined) continue;
@@ -75,15 +75,15 @@ function spread(hands: readonly Hand[], partitions: Partitions): void {
     extras--;
   }
 
-  // Round robin spreads each topic across the members. If partitions are shared, `least` is 1, so no member gets a
+  // Round robin spreads each topic across the members. If partitions are shared, `min` is 1, so no member gets a
   // partition twice.
   const open = [...seats.values()].flatMap((topic) => [...topic.values()].flatMap(timesFree)).values();
   for (let short = deals; short.length > 0;) {
-    short = short.filter(({ got }) => got.size < least);
+    short = short.filter(({ got }) => got.size < min);
     for (const { got } of short) take(got, open.next().value);
   }
   for (const seat of open) {
-    const deal = deals.find(({ got }) => got.size === least && !got.has(seat));
+    const deal = deals.find(({ got }) => got.size === min && !got.has(seat));
     assert(deal !== undefined, "more members have the least than share one partition");
     take(deal.got, seat);
   }

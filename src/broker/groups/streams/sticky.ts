@@ -143,7 +143,7 @@ function assignStandbys(tasks: readonly Placement[], threads: readonly Thread[],
 
   for (const task of stateful) {
     while (task.processes.size <= standbys) {
-      const thread = byLoad.least(({ process }) => !task.processes.has(process));
+      const thread = byLoad.leastLoaded(({ process }) => !task.processes.has(process));
       assert(thread !== null, "there are more processes than standbys of a task");
       give(task, thread);
     }
@@ -155,7 +155,7 @@ function assignStandbys(tasks: readonly Placement[], threads: readonly Thread[],
     for (const from of threads) {
       for (const task of from.standby) {
         const mayTake = ({ process }: Thread) => process === from.process || !task.processes.has(process);
-        const to = byLoad.least(mayTake, loadOf(from) - 2);
+        const to = byLoad.leastLoaded(mayTake, loadOf(from) - 2);
         if (to === null) continue;
         from.standby.delete(task);
         task.processes.delete(from.process);
@@ -173,7 +173,9 @@ function holdersOf({ activeBefore, standbysBefore }: Placement): readonly Thread
 }
 
 function leastActive({ threads }: Process): Thread {
-  return threads.reduce((least, thread) => (thread.active.length < least.active.length ? thread : least));
+  return threads.reduce((leastLoaded, thread) =>
+    thread.active.length < leastLoaded.active.length ? thread : leastLoaded,
+  );
 }
 
 /** Items sorted by a load that changes by one at a time. A change costs a binary search and a swap. */
@@ -187,7 +189,7 @@ class ByLoad<Item> {
   }
 
   /** The least loaded item that passes the test and has a load of at most `loadMax`. */
-  least(test: (item: Item) => boolean, loadMax = Infinity): Item | null {
+  leastLoaded(test: (item: Item) => boolean, loadMax = Infinity): Item | null {
     for (const { item, load } of this.#sorted) {
       if (load > loadMax) break;
       if (test(item)) return item;

@@ -59,7 +59,7 @@ function holdsBack(segment: SegmentView, bounds: PassBounds): HeldBy | null {
 
 const OFFSETS_MAX = 0x7fffffff;
 const INDEX_ENTRY_BYTES = 12; // a time index entry, which is larger than an offset index entry
-const LEAST_BATCH_BYTES = 61;
+const MIN_BATCH_BYTES = 61;
 
 /**
  * Groups consecutive segments for merging. Each group fits into one segment even if no record is removed. An oversized
@@ -72,7 +72,7 @@ export function groupSegments<Segment extends SegmentView>(
   const groups: Segment[][] = [];
   let bytes = 0;
   const indexBytes = (of: number) =>
-    Math.ceil(of / Math.max(limits.indexIntervalBytes, LEAST_BATCH_BYTES)) * INDEX_ENTRY_BYTES;
+    Math.ceil(of / Math.max(limits.indexIntervalBytes, MIN_BATCH_BYTES)) * INDEX_ENTRY_BYTES;
   for (const segment of segments) {
     const group = groups.at(-1);
     const first = group?.[0];

@@ -46,8 +46,8 @@ const MARGIN = 1 / 8;
 
 export function reserveBytesOf(totalBytes: number, { share, maxBytes = RESERVE_MAX_BYTES }: Reserve): number {
   if (share <= 0) return 0;
-  const least = Math.min(RESERVE_MIN_BYTES, totalBytes / 8);
-  return Math.floor(Math.max(least, Math.min(totalBytes * share, maxBytes)));
+  const minBytes = Math.min(RESERVE_MIN_BYTES, totalBytes / 8);
+  return Math.floor(Math.max(minBytes, Math.min(totalBytes * share, maxBytes)));
 }
 
 export function nearBytesOf(reserveBytes: number): number {

@@ -9,7 +9,7 @@ import { overlayPlaceholders, type Placeholder } from "../recover/corrupt-range.
 import { HeldBytes } from "./held-bytes.js";
 
 /** Descriptor exhaustion never lowers the pool's limit below this. */
-const LEAST = 8;
+const OPEN_FILES_MIN = 8;
 const NOTHING = new Uint8Array(0);
 
 export class FilePool {
@@ -72,7 +72,7 @@ export class FilePool {
 
   /** Permanently halves the pool after the process ran out of descriptors, which other components also need. */
   #giveBack(): void {
-    this.#limit = Math.min(this.#limit, Math.max(LEAST, Math.floor(this.#open.size / 2)));
+    this.#limit = Math.min(this.#limit, Math.max(OPEN_FILES_MIN, Math.floor(this.#open.size / 2)));
     this.#evict();
   }
 

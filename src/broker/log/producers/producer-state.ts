@@ -148,8 +148,8 @@ export class Producers {
       );
     // With an epoch bump per transaction, a marker carries the next epoch. A marker with the open transaction's own
     // epoch is a late marker of the previous transaction.
-    const least = end.epochRises && known.openSince !== null ? known.epoch + 1 : known.epoch;
-    if (producerEpoch >= least) return APPEND;
+    const minEpoch = end.epochRises && known.openSince !== null ? known.epoch + 1 : known.epoch;
+    if (producerEpoch >= minEpoch) return APPEND;
     return rejection(
       "INVALID_PRODUCER_EPOCH",
       `transaction marker has epoch ${producerEpoch}, but the current epoch of producer ${producerId} is ${known.epoch}`,

@@ -152,7 +152,7 @@ export class AbortedIndex {
       const { lastOffset, lastStable } = added.at(-1) as AbortedTransaction;
       this.#blocks.push({
         count: (partial?.count ?? 0) + added.length,
-        firstOffset: added.reduce((least, one) => Math.min(least, one.firstOffset), partial?.firstOffset ?? Infinity),
+        firstOffset: added.reduce((min, one) => Math.min(min, one.firstOffset), partial?.firstOffset ?? Infinity),
         lastOffset,
         lastStable,
         crc: crc32c(bytes.subarray(at * ENTRY_BYTES, (at + added.length) * ENTRY_BYTES), last?.crc ?? 0),

@@ -17,7 +17,7 @@ import { LogError } from "../types.js";
 import type { Search } from "./search.js";
 
 /** Most walks cover one index interval. Reads grow with the number of steps. */
-const CHUNK_BYTES = { least: 8 * 1024, most: 256 * 1024 } as const;
+const CHUNK_BYTES = { min: 8 * 1024, max: 256 * 1024 } as const;
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
 export class HeaderWalk {
@@ -89,7 +89,7 @@ export class HeaderWalk {
     if (left <= 0) return false;
     if (this.position < this.#chunkAt || this.position + HEADER_BYTES > this.#chunkAt + this.#scratch.length) {
       this.#chunkAt = this.position;
-      const bytes = Math.min(left, CHUNK_BYTES.most, CHUNK_BYTES.least + this.steps * HEADER_BYTES);
+      const bytes = Math.min(left, CHUNK_BYTES.max, CHUNK_BYTES.min + this.steps * HEADER_BYTES);
       this.#scratch = yield { file: this.file, position: this.position, bytes };
     }
     const at = this.position - this.#chunkAt;

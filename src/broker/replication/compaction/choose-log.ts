@@ -11,8 +11,8 @@ const NEAR_RATIO = 0.1;
 
 export interface Candidate {
   readonly dirt: CompactionBacklog;
-  /** The dirty ratio above which the log is compacted; see `leastRatioOf`. */
-  readonly leastRatio: number;
+  /** The dirty ratio above which the log is compacted; see `minRatioOf`. */
+  readonly minRatio: number;
 }
 
 /**
@@ -24,7 +24,7 @@ export function isUrgent(topic: string, level: SpaceLevel): boolean {
 }
 
 /** @param configured min.cleanable.dirty.ratio */
-export function leastRatioOf(topic: string, level: SpaceLevel, configured: number): number {
+export function minRatioOf(topic: string, level: SpaceLevel, configured: number): number {
   if (isUrgent(topic, level)) return 0;
   return level === "near" ? Math.min(configured, NEAR_RATIO) : configured;
 }
@@ -43,7 +43,7 @@ export function chooseLog<One extends Candidate>(candidates: Iterable<One>): One
   let chosen: One | null = null;
   for (const one of candidates) {
     const { dirt } = one;
-    const isDue = dirt.dirtyBytes > 0 && (dirt.overdueMs > 0 || dirtyRatio(dirt) > one.leastRatio);
+    const isDue = dirt.dirtyBytes > 0 && (dirt.overdueMs > 0 || dirtyRatio(dirt) > one.minRatio);
     if (!isDue && !dirt.forgets) continue;
     if (chosen === null || comesBefore(dirt, chosen.dirt)) chosen = one;
   }

@@ -15,7 +15,7 @@ import { DeferredTask } from "../deferred-task.js";
 import { onCorruption } from "../leader/corruption.js";
 import type { ReplicaManagerParts } from "../parts.js";
 import type { Replica } from "../replica.js";
-import { chooseLog, leastRatioOf } from "./choose-log.js";
+import { chooseLog, minRatioOf } from "./choose-log.js";
 import { IoRate } from "./io-rate.js";
 
 /** The first feature level at which every node can read a log with gaps. */
@@ -138,8 +138,8 @@ export class ReplicaCompaction {
       if (slice.isOver(log.segments.length)) await slice.next();
       await this.parts.directories.attend(log, log.compaction.loadTimes());
       const dirt = log.compaction.backlog(this.#limits(replica, 0));
-      const leastRatio = leastRatioOf(replica.topic, log.space.level, rules.log.minCleanableDirtyRatio);
-      if (dirt !== null) candidates.push({ replica, dirt, leastRatio });
+      const minRatio = minRatioOf(replica.topic, log.space.level, rules.log.minCleanableDirtyRatio);
+      if (dirt !== null) candidates.push({ replica, dirt, minRatio });
     }
     return candidates.filter(({ replica }) => !replica.busy && replica.role.name !== "offline");
   }

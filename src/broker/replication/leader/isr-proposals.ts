@@ -38,7 +38,7 @@ const REJECTED_PAUSE_MS = 500;
  * The lower bound for replica.lag.time.max.ms. A follower lags briefly after every append, so a smaller value would
  * make it leave and rejoin the ISR constantly.
  */
-const LAG_LEAST_MS = 100;
+const LAG_MIN_MS = 100;
 const NO_RESPONSE: IsrOutcome = { ok: false, error: "REQUEST_TIMED_OUT" };
 /** The result of a handover that a controller of an older build ignored by confirming the unchanged ISR. */
 const IGNORED: IsrOutcome = { ok: false, error: "INVALID_REQUEST" };
@@ -126,7 +126,7 @@ export class IsrProposals {
     this.#queue.clear();
   }
 
-  readonly #lagMaxMs = (): number => Math.max(LAG_LEAST_MS, this.lagSetting());
+  readonly #lagMaxMs = (): number => Math.max(LAG_MIN_MS, this.lagSetting());
 
   #lookAt(dueMs: number): void {
     if (this.#look !== null && this.#look.atMs <= dueMs) return;

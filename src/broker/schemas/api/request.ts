@@ -72,7 +72,7 @@ export function bodyOf({ body }: ApiRequest): JsonObject {
  * Counts commas, brackets and braces, one of which precedes every nested value. Regular expressions skip over the
  * schema string faster than a loop.
  */
-function hasMoreValues(json: string, most: number): boolean {
+function hasMoreValues(json: string, max: number): boolean {
   const [mark, stringEnd] = [/[",[{]/g, /(?<!\\)(?:\\\\)*"/g];
   let [values, strings] = [0, 0];
   for (let found = mark.exec(json); found !== null; found = mark.exec(json)) {
@@ -83,7 +83,7 @@ function hasMoreValues(json: string, most: number): boolean {
       if (!stringEnd.test(json)) return false;
       mark.lastIndex = stringEnd.lastIndex;
     }
-    if (values > most || strings > 2 * most) return true;
+    if (values > max || strings > 2 * max) return true;
   }
   return false;
 }

@@ -98,7 +98,7 @@ export class ConnectionSlots {
    * Closes the oldest connection of the busiest host, if that host has over twice as many as the owner's host would.
    */
   #displace(owner: SlotOwner): boolean {
-    const largest = [...this.#regular.values()].reduce((most, one) => (one.size > most.size ? one : most), new Set());
+    const largest = [...this.#regular.values()].reduce((max, one) => (one.size > max.size ? one : max), new Set());
     if (largest.size <= 2 * ((this.#regular.get(owner.client().host)?.size ?? 0) + 1)) return false;
     for (const oldest of largest) if (!oldest.isNode()) return !this.#reject(oldest);
     return false;

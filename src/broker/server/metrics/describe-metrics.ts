@@ -45,12 +45,12 @@ export async function metricsFor(
   const isOwn = request.nodeId < 0 || request.nodeId === own;
   const report = await (isOwn ? reports.own() : reports.ofController(nodeId(request.nodeId)));
   if (typeof report === "string") return unavailable(report);
-  const most = Math.max(1, Math.min(request.seriesMax, SERIES_MAX));
+  const maxSeries = Math.max(1, Math.min(request.seriesMax, SERIES_MAX));
   const isVisible = visibility(context);
   const metrics = [];
   for (const [name, parts] of groupBy(report.metrics, (one) => one.name)) {
     if (name.startsWith(PUSHED)) continue;
-    const found = await largest(parts, most, isVisible, world.slices.task("DescribeMetrics"));
+    const found = await largest(parts, maxSeries, isVisible, world.slices.task("DescribeMetrics"));
     if (found.count > 0) metrics.push({ name, ...found });
   }
   return { body: { ...report, metrics } };
@@ -83,10 +83,15 @@ function visibility(context: Pick<RequestContext, "could">): (labels: string) =>
 const unescaped = (value: string): string => value.replace(/\\([^])/g, (_, one: string) => (one === "n" ? "\n" : one));
 
 /** Selects the series with the largest values. The original order is kept if all of them fit. */
-async function largest(parts: readonly Metric[], most: number, isVisible: (labels: string) => boolean, slice: Slice) {
+async function largest(
+  parts: readonly Metric[],
+  maxSeries: number,
+  isVisible: (labels: string) => boolean,
+  slice: Slice,
+) {
   let series: { readonly labels: string; readonly value: number }[] = [];
   let count = 0;
-  const cut = () => series.sort((a, b) => b.value - a.value).slice(0, most);
+  const cut = () => series.sort((a, b) => b.value - a.value).slice(0, maxSeries);
   for (const { labels: all, values } of parts)
     for (const [i, value] of values.entries()) {
       if (slice.isOver(SERIES_STEPS)) await slice.next();
@@ -94,7 +99,7 @@ async function largest(parts: readonly Metric[], most: number, isVisible: (label
       if (!isVisible(labels)) continue;
       count++;
       series.push({ labels: labels.slice(0, LABELS_MAX_LENGTH), value });
-      if (series.length >= most + SERIES_MAX) series = cut();
+      if (series.length >= maxSeries + SERIES_MAX) series = cut();
     }
-  return { count, series: count > most ? cut() : series };
+  return { count, series: count > maxSeries ? cut() : series };
 }

@@ -29,7 +29,7 @@ export const PERSIST_DEADLINE_MS = 10_000;
 /** A link is considered dead this long after the coordinator should have reported a timeout. */
 const RESPONSE_MARGIN_MS = 2_000;
 /** The retry delay is a fraction of the time since the call began or the last image arrived, whichever is later. */
-const RETRY = { leastMs: 2, mostMs: 250, share: 0.1 };
+const RETRY = { minMs: 2, maxMs: 250, share: 0.1 };
 /** Maximum share partitions per request. */
 const REQUEST_ITEMS_MAX = 1_000;
 /** Maximum concurrent calls. Further calls are rejected. */
@@ -175,7 +175,7 @@ export class PeerPersister implements Persister {
     this.#waiting.push(call);
     const nowMs = clock.nowMs();
     const waitedMs = nowMs - Math.max(call.sinceMs, this.#imageMs);
-    const delayMs = Math.min(RETRY.mostMs, Math.max(RETRY.leastMs, waitedMs * RETRY.share));
+    const delayMs = Math.min(RETRY.maxMs, Math.max(RETRY.minMs, waitedMs * RETRY.share));
     if (this.#retry !== null && this.#retry.atMs <= nowMs + delayMs) return;
     this.#retry?.timer.cancel();
     this.#retry = { atMs: nowMs + delayMs, timer: clock.after(delayMs, () => this.#retryAll()) };

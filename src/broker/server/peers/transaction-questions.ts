@@ -22,7 +22,7 @@ const DEADLINE_MS = 5_000;
 const QUESTIONS_MAX = 5_000;
 /** Maximum pending verifications per coordinator. */
 const WAITING_MAX = 200_000;
-const RETRY_LEAST_MS = 1;
+const RETRY_MIN_MS = 1;
 
 interface Question {
   readonly producer: TransactionalProducer;
@@ -60,7 +60,7 @@ export class TransactionQuestions implements TransactionVerifier {
     const { clock } = this.world;
     const { settings } = this.parts;
     const untilMs = clock.nowMs() + settings.number("add.partitions.to.txn.retry.backoff.max.ms");
-    const backoffMs = boundedDelayMs(settings.number("add.partitions.to.txn.retry.backoff.ms"), RETRY_LEAST_MS);
+    const backoffMs = boundedDelayMs(settings.number("add.partitions.to.txn.retry.backoff.ms"), RETRY_MIN_MS);
     while (true) {
       const error = await this.#ask({ producer, where: { topic, partition }, add });
       if (error !== "CONCURRENT_TRANSACTIONS" || clock.nowMs() + backoffMs > untilMs) return error;

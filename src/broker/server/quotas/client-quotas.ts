@@ -118,10 +118,10 @@ export class ClientQuotas {
   }
 
   /** @returns whether the quota is exceeded */
-  #record(context: RequestContext, account: Account, amount: number, mostMs = Infinity): boolean {
+  #record(context: RequestContext, account: Account, amount: number, maxMs = Infinity): boolean {
     const nowMs = account.usedMs; // set just now by accountOf
     account.rate.record(amount, nowMs);
-    const throttleMs = Math.min(mostMs, account.rate.throttleMs(account.limit, nowMs));
+    const throttleMs = Math.min(maxMs, account.rate.throttleMs(account.limit, nowMs));
     this.throttle(context, account, throttleMs);
     return throttleMs > 0;
   }

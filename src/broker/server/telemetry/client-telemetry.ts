@@ -35,7 +35,7 @@ export const INSTANCES_MAX = 16_384;
 /**
  * A client expires after three intervals of inactivity, but no sooner than this, so that its last values are scraped.
  */
-const KEPT_LEAST_MS = 60_000;
+const RETENTION_MIN_MS = 60_000;
 const SWEEP_INTERVAL_MS = 1_000;
 const WARNING_INTERVAL_MS = 600_000;
 
@@ -115,7 +115,7 @@ export class ClientTelemetry {
     if (error === "UNKNOWN_SUBSCRIPTION_ID" || error === "UNSUPPORTED_COMPRESSION_TYPE") instance.last = null;
     if (request.terminating) {
       instance.hasTerminated = true;
-      instance.expiresMs = this.world.clock.nowMs() + KEPT_LEAST_MS;
+      instance.expiresMs = this.world.clock.nowMs() + RETENTION_MIN_MS;
     }
     return error;
   }
@@ -174,7 +174,7 @@ export class ClientTelemetry {
     const [oldest = id] = this.#instances.keys();
     if (this.#instances.size > INSTANCES_MAX) this.#forget(oldest);
     if (!instance.hasTerminated)
-      instance.expiresMs = this.world.clock.nowMs() + Math.max(KEPT_LEAST_MS, 3 * instance.intervalMs);
+      instance.expiresMs = this.world.clock.nowMs() + Math.max(RETENTION_MIN_MS, 3 * instance.intervalMs);
     return instance;
   }
 

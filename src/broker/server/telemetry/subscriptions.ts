@@ -83,7 +83,7 @@ export function requestedOf(subscriptions: readonly Subscription[], client: Clie
   const metrics = new Set(matching.flatMap((subscription) => subscription.metrics));
   return {
     metrics: metrics.has(ALL_METRICS) ? [ALL_METRICS] : [...metrics].sort(),
-    intervalMs: matching.reduce((least, subscription) => Math.min(least, subscription.intervalMs), Infinity),
+    intervalMs: matching.reduce((min, subscription) => Math.min(min, subscription.intervalMs), Infinity),
   };
 }
 

@@ -77,15 +77,15 @@ export class RequestTrace {
 
   /** A fetch has read its records. */
   read(requested: readonly SessionPartition[], partitions: readonly FetchedPartition[], image: MetadataImage): void {
-    let most = -1;
+    let largestIndex = -1;
     this.bytes = 0;
     partitions.forEach(({ bytes }, i) => {
       if (bytes === 0) return;
       this.bytes += bytes;
       this.#read.partitions++;
-      if (bytes > (partitions[most]?.bytes ?? 0)) most = i;
+      if (bytes > (partitions[largestIndex]?.bytes ?? 0)) largestIndex = i;
     });
-    const one = requested[most];
+    const one = requested[largestIndex];
     if (one === undefined) return;
     const topic = one.topicId === NO_UUID ? one.topic : (image.topicById(one.topicId)?.name ?? "");
     this.#read.place = { topic, partition: one.partition };

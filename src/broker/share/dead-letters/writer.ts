@@ -18,7 +18,7 @@ import { LetterBatch } from "./letter.js";
 import { LetterMetrics } from "./letter-metrics.js";
 import { LetterQueue } from "./letter-queue.js";
 
-const RETRY = { leastMs: 10, mostMs: 1_000 };
+const RETRY = { minMs: 10, maxMs: 1_000 };
 /** Shorter failures, such as a leader change or a pending topic creation, are not reported. */
 export const BLOCKED_AFTER_MS = 2_000;
 const CREATE_DEADLINE_MS = 30_000;
@@ -209,6 +209,6 @@ export class DeadLetterWriter implements DeadLetters {
         "dead letters cannot be written: the original records remain pending",
       );
     }
-    return Math.min(RETRY.mostMs, Math.max(RETRY.leastMs, forMs / 2));
+    return Math.min(RETRY.maxMs, Math.max(RETRY.minMs, forMs / 2));
   }
 }

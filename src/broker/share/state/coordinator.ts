@@ -24,7 +24,7 @@ import type { SettingsReader } from "../../../controller/metadata/broker-setting
 import { decide, type StateRequest } from "./decide.js";
 import { ShareProgress } from "./progress.js";
 import { hasPartition, keyText, NO_STATE, type StateView } from "./share-state.js";
-import { PRUNE_LEAST_BYTES, stateBytes, StateShard } from "./state-shard.js";
+import { PRUNE_MIN_BYTES, stateBytes, StateShard } from "./state-shard.js";
 
 /** Leaves space for the batch header below the default `max.message.bytes`. */
 const BATCH_MAX_BYTES = 1_000_000;
@@ -77,7 +77,7 @@ export class ShareCoordinator {
       topic: SHARE_STATE_TOPIC,
       spansEpochs: true,
       share: "share-state",
-      shard: (memory) => new StateShard(world, coordination, Math.min(PRUNE_LEAST_BYTES, segmentBytes), memory),
+      shard: (memory) => new StateShard(world, coordination, Math.min(PRUNE_MIN_BYTES, segmentBytes), memory),
       loadBytes: settings.number("share.coordinator.load.buffer.size"),
       batchMaxBytes: BATCH_MAX_BYTES,
       commitTimeoutMs: this.commitTimeoutMs,

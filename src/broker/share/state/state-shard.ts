@@ -24,7 +24,7 @@ import { stateRecord } from "./state-records.js";
  * The minimum size of keys and values at which the log is pruned: about 200 updates. Each pruning costs every replica
  * an fsync, while each retained update costs a new coordinator 20 µs.
  */
-export const PRUNE_LEAST_BYTES = 16 * 1024;
+export const PRUNE_MIN_BYTES = 16 * 1024;
 /**
  * The log is pruned when it reaches this multiple of the snapshots' size, so that snapshots are at most a third of all
  * writes.
@@ -65,7 +65,7 @@ export class StateShard implements CoordinatorShard {
   constructor(
     readonly world: World,
     readonly metadata: { readonly image: Pick<MetadataImage, "topicById"> },
-    readonly pruneLeastBytes = PRUNE_LEAST_BYTES,
+    readonly pruneMinBytes = PRUNE_MIN_BYTES,
     readonly memory = new ShardMemory(),
   ) {}
 
@@ -208,8 +208,7 @@ export class StateShard implements CoordinatorShard {
   }
 
   #pruneIfDue(): void {
-    if (this.#isPruning || this.#logBytes < Math.max(this.pruneLeastBytes, PRUNE_AT_FACTOR * this.#snapshotBytes))
-      return;
+    if (this.#isPruning || this.#logBytes < Math.max(this.pruneMinBytes, PRUNE_AT_FACTOR * this.#snapshotBytes)) return;
     this.#isPruning = true;
     this.world.own(this.#prune(), "pruning the state of share groups");
   }

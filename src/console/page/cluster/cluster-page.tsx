@@ -139,13 +139,13 @@ function Tile(props: { name: string; value: string; to: string; children: Compon
 }
 
 function Lagging({ lagging, groups }: Overview) {
-  const most = Math.max(1, ...lagging.map(({ lag }) => lag ?? 0));
+  const max = Math.max(1, ...lagging.map(({ lag }) => lag ?? 0));
   const empty = groups > 0 ? <p class="muted">No group lags.</p> : <NoGroups />;
   // Briefly lagging groups appear and disappear. Reserve their rows so that the layout does not shift on each poll.
-  const mostRows = useRef(0);
-  mostRows.current = Math.max(mostRows.current, lagging.length);
+  const maxRows = useRef(0);
+  maxRows.current = Math.max(maxRows.current, lagging.length);
   return (
-    <div class="steady" style={{ "--rows": `${mostRows.current}` }}>
+    <div class="steady" style={{ "--rows": `${maxRows.current}` }}>
       <Card title="Groups that lag most" actions={groups > 0 && <a href={href(["groups"])}>All groups</a>}>
         <Table
           kind="lagging"
@@ -161,7 +161,7 @@ function Lagging({ lagging, groups }: Overview) {
               cell: ({ lag }) => (
                 <span class="metered">
                   <span class="meter wide" aria-hidden="true">
-                    <span style={{ width: `${(100 * (lag ?? 0)) / most}%` }} />
+                    <span style={{ width: `${(100 * (lag ?? 0)) / max}%` }} />
                   </span>
                   <Amount of={lag} />
                 </span>

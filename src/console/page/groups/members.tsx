@@ -14,7 +14,7 @@ const AWAITED: { readonly [what in Awaited]: string } = {
   heartbeat: "to fetch its new partitions",
   return: "to reconnect",
 };
-const MOST_AWAITED = 10;
+const MAX_AWAITED = 10;
 
 export function Members({ group, members, rebalances }: GroupView & { rebalances: Rebalances | null }) {
   const activities = new Map(rebalances?.members.map((one) => [one.memberId, one]));
@@ -70,8 +70,8 @@ export function AwaitedMembers({ of }: { of: readonly MemberActivity[] }) {
   });
   if (lines.length === 0) return null;
   const more =
-    lines.length > MOST_AWAITED ? [`The rebalance also waits for ${count(lines.length - MOST_AWAITED)} more.`] : [];
-  return <Notice tone="warn">{[...lines.slice(0, MOST_AWAITED), ...more].join("\n")}</Notice>;
+    lines.length > MAX_AWAITED ? [`The rebalance also waits for ${count(lines.length - MAX_AWAITED)} more.`] : [];
+  return <Notice tone="warn">{[...lines.slice(0, MAX_AWAITED), ...more].join("\n")}</Notice>;
 }
 
 function Holdings({ holds, partitionCount, tasks }: MemberRow) {

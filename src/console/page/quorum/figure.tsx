@@ -8,7 +8,7 @@ import type { Moment } from "../../../protocol/reports/quorum.js";
 import { Card } from "../kit/parts.js";
 
 /** Below this width, a diagram is scaled down instead of laid out again. */
-const LEAST_WIDTH = 300;
+const MIN_WIDTH = 300;
 
 /** Installs the diagrams' CSS. The CSS is a string, because the report of `kontiki compare` also embeds it. */
 export function usePictureStyle(): void {
@@ -23,9 +23,9 @@ export function usePictureStyle(): void {
 /** Draws a diagram at the available width, and redraws it on resize. */
 export function Figure({ draw }: { draw: (width: number) => Picture }) {
   const figure = useRef<HTMLElement>(null);
-  const [width, setWidth] = useState(LEAST_WIDTH);
+  const [width, setWidth] = useState(MIN_WIDTH);
   useLayoutEffect(() => {
-    const measure = () => setWidth(Math.max(LEAST_WIDTH, Math.floor(figure.current?.clientWidth ?? 0)));
+    const measure = () => setWidth(Math.max(MIN_WIDTH, Math.floor(figure.current?.clientWidth ?? 0)));
     const observer = new ResizeObserver(measure);
     if (figure.current !== null) observer.observe(figure.current);
     measure();

@@ -6,7 +6,7 @@ import type { Period } from "../../drawings/lanes.js";
 /** A multiple of real time, or `guided`: real time, with a pause at each step to read its caption. */
 export type Speed = "guided" | number;
 
-const REST = { leastMs: 1_200, perCharacterMs: 22, mostMs: 6_000 };
+const REST = { minMs: 1_200, perCharacterMs: 22, maxMs: 6_000 };
 /** Limits the time added per frame, so that playback does not skip ahead after a stall or while the tab is hidden. */
 const FRAME_MAX_MS = 200;
 
@@ -63,5 +63,5 @@ export function usePlayback({ fromMs, untilMs }: Period, steps: readonly Step[],
 
 function readingMs({ captions }: Step): number {
   const characters = captions.reduce((sum, { text, lesson = "" }) => sum + text.length + lesson.length, 0);
-  return Math.min(REST.mostMs, REST.leastMs + characters * REST.perCharacterMs);
+  return Math.min(REST.maxMs, REST.minMs + characters * REST.perCharacterMs);
 }

@@ -36,7 +36,7 @@ export function anyTextOf(bytes: Uint8Array): string {
 }
 
 /** Truncates text without splitting a surrogate pair. */
-export const first = (text: string, most: number) => text.slice(0, most).replace(/[\ud800-\udbff]$/, "");
+export const first = (text: string, maxLength: number) => text.slice(0, maxLength).replace(/[\ud800-\udbff]$/, "");
 
 /**
  * Detects the schema registry wire format: a zero byte and the schema id. An 8-byte value is assumed to be a number.

@@ -22,20 +22,20 @@ const Word = ({ text }: { text: string }) => <i class="muted">{text}</i>;
  * Shows a one-line preview of a key or value.
  * @param absent the label for null
  */
-export function Brief(props: { part: ShownBytes | null; absent?: string; hasLines?: boolean; most?: number }) {
-  const { part, absent = "null", hasLines = false, most = BRIEF.letters } = props;
+export function Brief(props: { part: ShownBytes | null; absent?: string; hasLines?: boolean; max?: number }) {
+  const { part, absent = "null", hasLines = false, max = BRIEF.letters } = props;
   const decoded = part === null ? null : decodedOf(part);
   if (decoded !== null)
     return (
       <>
         <Word text={typeof decoded.id === "number" ? `schema ${decoded.id} ` : "schema "} />
-        <Text text={first(decoded.json, most) + (decoded.isCut || decoded.json.length > most ? "…" : "")} />
+        <Text text={first(decoded.json, max) + (decoded.isCut || decoded.json.length > max ? "…" : "")} />
       </>
     );
   if (part === null || part.bytes === 0) return <Word text={part === null ? absent : "empty"} />;
   const text = textOf(part);
   if (text !== null)
-    return <Text text={first(text, most) + (part.isCut || text.length > most ? "…" : "")} hasLines={hasLines} />;
+    return <Text text={first(text, max) + (part.isCut || text.length > max ? "…" : "")} hasLines={hasLines} />;
   const bytes = bytesOf(part);
   const [schema, number] = [schemaOf(bytes), likelyNumberOf(bytes)];
   if (schema === null && part.bytes <= BRIEF.bytes)
@@ -44,11 +44,11 @@ export function Brief(props: { part: ShownBytes | null; absent?: string; hasLine
         {number?.digits ?? `0x${hex(bytes, "")}`} <Word text={number?.type ?? `binary, ${sizeText(part.bytes)}`} />
       </>
     );
-  const shown = bytes.subarray(0, Math.max(BRIEF.bytes, most / 10));
+  const shown = bytes.subarray(0, Math.max(BRIEF.bytes, max / 10));
   return (
     <>
       <Word text={`${schema === null ? "binary" : `schema ${schema.id}`}, ${sizeText(part.bytes)} `} />
-      {schema?.text ? <Text text={first(schema.text, most)} /> : hex(shown) + (shown.length < part.bytes ? "…" : "")}
+      {schema?.text ? <Text text={first(schema.text, max)} /> : hex(shown) + (shown.length < part.bytes ? "…" : "")}
     </>
   );
 }
@@ -136,7 +136,7 @@ export function Headers({ headers, headerCount }: Pick<ShownRecord, "headers" | 
             <dt>
               <Text text={key.slice(0, HEADER_LETTERS)} />
             </dt>
-            <dd>{headerAs(form, value) ?? <Brief part={value} most={HEADER_LETTERS} />}</dd>
+            <dd>{headerAs(form, value) ?? <Brief part={value} max={HEADER_LETTERS} />}</dd>
           </div>
         ))}
       </dl>

@@ -1,7 +1,7 @@
 /** Decodes bytes as numbers in the format of Kafka's serializers: big-endian, with 1, 2, 4 or 8 bytes. */
 
 /** Bytes that decode to a float outside this range are probably an integer. */
-const FLOAT = { least: 1e-12, most: 1e18 };
+const FLOAT = { min: 1e-12, max: 1e18 };
 const FLOAT32_DIGITS: readonly number[] = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 
 export interface Reading {
@@ -16,7 +16,7 @@ export function numbersOf(bytes: Uint8Array): readonly Reading[] {
   const bits = 8 * bytes.length;
   const unsigned = bytes.reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n);
   const [signed, float] = [BigInt.asIntN(bits, unsigned), floatOf(bytes)];
-  const fits = Math.abs(float) >= FLOAT.least && Math.abs(float) <= FLOAT.most;
+  const fits = Math.abs(float) >= FLOAT.min && Math.abs(float) <= FLOAT.max;
   return [
     { type: `int${bits}`, digits: `${signed}` },
     ...(signed === unsigned ? [] : [{ type: `uint${bits}`, digits: `${unsigned}` }]),

@@ -1,7 +1,7 @@
 /** Parses the form for producing a record from a request body. */
 import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/changes.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import { INT32_MOST, wholeNumber } from "../../../tools/common/input-values.js";
+import { INT32_MAX, wholeNumber } from "../../../tools/common/input-values.js";
 import { type Body, required, text, texts } from "../body.js";
 
 const FORMS = ["text", "hex", "null", "same", "schema"] as const;
@@ -33,7 +33,7 @@ function bytesOf(value: unknown, name: string): TypedBytes {
 function sourceOf(fields: Body): ProduceRecord["source"] {
   return {
     topic: required(fields, "topic"),
-    partition: wholeNumber(required(fields, "partition"), [0, INT32_MOST]),
+    partition: wholeNumber(required(fields, "partition"), [0, INT32_MAX]),
     offset: wholeNumber(required(fields, "offset"), [0, Number.MAX_SAFE_INTEGER]),
   };
 }

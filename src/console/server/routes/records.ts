@@ -13,7 +13,7 @@ export const RECORD_ROUTES: Routes = {
     read: ({ client, body, kept }) =>
       recordsStep(client, queryOf(body), {
         cursor: text(body, "cursor") || null,
-        most: mostOf(body),
+        maxRecords: maxRecordsOf(body),
         turns: kept(StepTurns),
         codecs: kept(CodecCache),
       }),
@@ -22,7 +22,7 @@ export const RECORD_ROUTES: Routes = {
     read: ({ client, body, kept }) =>
       newRecords(client, queryOf(body), {
         cursor: required(body, "cursor"),
-        most: mostOf(body),
+        maxRecords: maxRecordsOf(body),
         turns: kept(StepTurns),
         codecs: kept(CodecCache),
         waitMs: LONG_POLL_MS,
@@ -43,7 +43,7 @@ function queryOf(body: Body): RecordsQuery {
   return { ...fields, topic: required(body, "topic"), uncommitted: body["uncommitted"] === true };
 }
 
-function mostOf({ most = RECORDS_MAX }: Body): number {
+function maxRecordsOf({ most = RECORDS_MAX }: Body): number {
   if (typeof most === "number" && Number.isInteger(most) && most >= 1 && most <= RECORDS_MAX) return most;
   throw new UsageError(`most: must be a whole number from 1 to ${RECORDS_MAX}`);
 }

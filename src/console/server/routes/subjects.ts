@@ -1,7 +1,7 @@
 /** Routes for the schema registry's subjects. */
 import { UsageError } from "../../../client/cluster/errors.js";
 import { RegistryResponseError } from "../../../client/schemas/errors.js";
-import { INT32_MOST } from "../../../tools/common/input-values.js";
+import { INT32_MAX } from "../../../tools/common/input-values.js";
 import { applyAddSchema, previewAddSchema } from "../../../tools/overview/changes/add-schema.js";
 import { subjectsView, subjectView, versionOfId } from "../../../tools/overview/subjects.js";
 import { required, texts } from "../body.js";
@@ -14,8 +14,8 @@ export const SUBJECT_ROUTES: Routes = {
   subject: {
     get: ({ client, query }) =>
       subjectView(client, query.required("name"), {
-        version: query.integer("version", 1, INT32_MOST) ?? "latest",
-        against: query.integer("against", 1, INT32_MOST),
+        version: query.integer("version", 1, INT32_MAX) ?? "latest",
+        against: query.integer("against", 1, INT32_MAX),
       }).catch(throwAsHttpError),
   },
   ...changeRoutes("add-schema", {
@@ -26,7 +26,7 @@ export const SUBJECT_ROUTES: Routes = {
   }),
   "schema-id": {
     get: ({ client, query }) => {
-      const id = query.integer("id", 0, INT32_MOST);
+      const id = query.integer("id", 0, INT32_MAX);
       if (id === null) throw new UsageError("id is missing: add id=... to the URL");
       return versionOfId(client, id, query.text("subject") ?? "").catch(throwAsHttpError);
     },

@@ -176,9 +176,8 @@ function conflictIn(
 /** Describes a conflict among a topic's effective settings, including inherited defaults, or returns null. */
 export function topicConflict(image: ClusterImage, topic: string, context: DecideContext): string | null {
   const inForce = (name: TopicSettingName) => topicSettingText(image, topic, name, context.defaults);
-  const [least, most] = [inForce("min.compaction.lag.ms"), inForce("max.compaction.lag.ms")];
-  if (Number(least) > Number(most))
-    return `min.compaction.lag.ms (${least}) must be at most max.compaction.lag.ms (${most})`;
+  const [min, max] = [inForce("min.compaction.lag.ms"), inForce("max.compaction.lag.ms")];
+  if (Number(min) > Number(max)) return `min.compaction.lag.ms (${min}) must be at most max.compaction.lag.ms (${max})`;
   const demand = SCHEMA_DEMANDS.find((name) => inForce(name) === "true");
   if (demand === undefined) return null;
   if (image.featureLevel < SCHEMA_VALIDATION_LEVEL)

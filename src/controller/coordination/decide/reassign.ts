@@ -97,8 +97,8 @@ export function finished(image: ClusterImage, p: PartitionImage, rules: TopicRul
   if (p.adding.length + p.removing.length === 0 || !without(p.adding, p.removing).every((id) => p.isr.includes(id)))
     return null;
   const members: Members = { replicas: without(p.replicas, p.removing), adding: [], removing: [] };
-  const least = Math.max(rules.minIsr(members), Math.min(2, members.replicas.length));
-  if (members.replicas.filter((id) => p.isr.includes(id)).length < least) return null;
+  const minInSync = Math.max(rules.minIsr(members), Math.min(2, members.replicas.length));
+  if (members.replicas.filter((id) => p.isr.includes(id)).length < minInSync) return null;
   const next = withMembers(image, p, members, rules);
   return next.leader === null ? null : next;
 }

@@ -204,8 +204,8 @@ function placed(
   const up = open.filter((broker) => isAlive(image, broker.id));
   const away = open.filter((broker) => !isAlive(image, broker.id));
   const { replicas } = want;
-  const most = up.length === 0 ? 0 : Math.min(open.length, REPLICAS_MAX);
-  if (replicas > most) {
+  const maxReplicas = up.length === 0 ? 0 : Math.min(open.length, REPLICAS_MAX);
+  if (replicas > maxReplicas) {
     const cordoned = brokers.filter((broker) => !open.includes(broker)).map((broker) => broker.id);
     throw new AdminItemError(
       "INVALID_REPLICATION_FACTOR",

@@ -67,8 +67,8 @@ export function judge(
   // A broker that registered without a heartbeat timeout relies on its full lease.
   if (broker.patienceMs === undefined) return { verdict: "alive", nextMs: expiresMs };
   // If leadership has already moved off the broker, only its coordinators can remain to be moved.
-  const leastMs = broker.stopping ? coordinatesUntilMs(broker.patienceMs, signs) : signs.slowUntilMs;
-  const suspectMs = Math.max(facts.nowMs + silentForMs(broker.patienceMs, signs, facts), leastMs);
+  const earliestMs = broker.stopping ? coordinatesUntilMs(broker.patienceMs, signs) : signs.slowUntilMs;
+  const suspectMs = Math.max(facts.nowMs + silentForMs(broker.patienceMs, signs, facts), earliestMs);
   if (suspectMs > facts.nowMs) return { verdict: "alive", nextMs: Math.min(suspectMs, expiresMs) };
   return { verdict: "suspect", nextMs: Math.min(facts.nowMs + (signs.isUnheard ? 0 : broker.patienceMs), expiresMs) };
 }
@@ -98,7 +98,7 @@ export function silentForMs(timeoutMs: number, signs: Signs, facts: Facts): numb
 // shorter timeout on its own clock. After that, it confirms its leadership before returning data that may be stale.
 
 /** A heartbeat's grace period, as a fraction of the heartbeat interval and as a minimum. */
-const OVERDUE = { share: 0.4, leastMs: 200 };
+const OVERDUE = { share: 0.4, minMs: 200 };
 /** The fraction of the heartbeat timeout that the broker relies on. The rest is a margin for clock drift. */
 const SURE = 0.85;
 
@@ -110,7 +110,7 @@ export function heartbeatTimeoutMs({
   readonly heartbeatMs: number;
   readonly leaseMs: number;
 }): number | null {
-  const ms = Math.round(heartbeatMs + Math.max(OVERDUE.leastMs, OVERDUE.share * heartbeatMs));
+  const ms = Math.round(heartbeatMs + Math.max(OVERDUE.minMs, OVERDUE.share * heartbeatMs));
   return ms < leaseMs ? ms : null;
 }
 

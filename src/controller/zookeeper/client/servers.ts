@@ -6,7 +6,7 @@ import type { Random } from "../../../platform/world/random.js";
 
 const BACKOFF = { firstMs: 20, maxMs: 1_000 };
 /** A busy server may need this long for a handshake, even if the session timeout is shorter. */
-const LEAST_TIMEOUT_MS = 1_000;
+const MIN_TIMEOUT_MS = 1_000;
 
 export class Servers {
   /** Shuffled, so that clients spread evenly over the ensemble, even after a server has failed. */
@@ -33,8 +33,8 @@ export class Servers {
    */
   next(sessionMs: number): { readonly server: Remote; readonly timeoutMs: number } {
     const server = this.#servers[this.#next++ % this.#servers.length] as Remote; // the list is never empty
-    const mostMs = Math.max(sessionMs, LEAST_TIMEOUT_MS);
-    return { server, timeoutMs: Math.min(mostMs, (sessionMs / this.#servers.length) * 2 ** this.#round) };
+    const maxMs = Math.max(sessionMs, MIN_TIMEOUT_MS);
+    return { server, timeoutMs: Math.min(maxMs, (sessionMs / this.#servers.length) * 2 ** this.#round) };
   }
 
   /** @returns the backoff before the next attempt */

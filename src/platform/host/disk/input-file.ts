@@ -17,11 +17,11 @@ export const isDescriptorPath = (path: string): boolean => /^\/(dev|proc\/[^/]+)
 /** @returns the content, or an error message */
 export function readInputFile(
   path: string,
-  mostBytes = Infinity,
+  maxBytes = Infinity,
 ): Uint8Array | { readonly wrong: string; readonly isMissing?: true } {
   try {
     if (isDescriptorPath(path) || !fs.statSync(path).isFile()) streamsRead++;
-    return mostBytes === Infinity ? readFileSync(path) : readUpTo(path, mostBytes);
+    return maxBytes === Infinity ? readFileSync(path) : readUpTo(path, maxBytes);
   } catch (error) {
     const code = isError(error) && "code" in error ? error.code : null;
     if (code === "ENOENT" || code === "ENOTDIR") return { wrong: `file ${path} does not exist`, isMissing: true };
@@ -33,8 +33,8 @@ export function readInputFile(
 }
 
 /** @param bytes omitted if the size is unknown */
-export function tooLargeText(what: string, mostBytes: number, bytes = mostBytes): string {
-  const [size, limit] = [sizeText(bytes), sizeText(mostBytes)];
+export function tooLargeText(what: string, maxBytes: number, bytes = maxBytes): string {
+  const [size, limit] = [sizeText(bytes), sizeText(maxBytes)];
   return size === limit
     ? `${what} exceeds the limit of ${limit}`
     : `${what} is ${size}, which exceeds the limit of ${limit}`;
@@ -76,21 +76,21 @@ function isDirectory(given: string): boolean {
 }
 
 /** A pipe or a device has no size, and may be endless. */
-function readUpTo(path: string, mostBytes: number): ReturnType<typeof readInputFile> {
+function readUpTo(path: string, maxBytes: number): ReturnType<typeof readInputFile> {
   const handle = openSync(path, "r");
   try {
     const stats = fstatSync(handle);
     if (stats.isDirectory()) return { wrong: `${path} is a directory, not a file` };
-    if (stats.size > mostBytes) return { wrong: tooLargeText(path, mostBytes, stats.size) };
+    if (stats.size > maxBytes) return { wrong: tooLargeText(path, maxBytes, stats.size) };
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
     const parts: Uint8Array[] = [];
-    for (let bytes = 0; bytes <= mostBytes;) {
+    for (let bytes = 0; bytes <= maxBytes;) {
       const count = readSync(handle, chunk);
       if (count === 0) return Buffer.concat(parts);
       parts.push(Buffer.from(chunk.subarray(0, count)));
       bytes += count;
     }
-    return { wrong: tooLargeText(path, mostBytes) };
+    return { wrong: tooLargeText(path, maxBytes) };
   } finally {
     closeSync(handle);
   }

@@ -16,19 +16,20 @@ export type StallCause = "garbage-collection" | "disk" | "work" | "cpu-starvatio
 
 export function stallCause(facts: StallFacts): { readonly cause: StallCause; readonly detail: string } {
   const { stalledMs, cpuMs, runQueueMs, gcMs, diskMs, work } = facts;
-  const isMost = (ms: number) => ms >= stalledMs / 2;
-  const name = work !== null && isMost(work.ms) ? work.name : null;
+  const dominates = (ms: number) => ms >= stalledMs / 2;
+  const name = work !== null && dominates(work.ms) ? work.name : null;
   const during = name === null ? "" : ` during ${name}`;
   if (facts.wasStopped === true) return { cause: "not-running", detail: "the process was suspended by a signal" };
   // The other times include the wait for a CPU, so this comes first.
-  if (isMost(runQueueMs))
+  if (dominates(runQueueMs))
     return { cause: "cpu-starvation", detail: `waited for a CPU${during}: check the CPU limit and the machine's load` };
-  if (isMost(gcMs))
+  if (dominates(gcMs))
     return {
       cause: "garbage-collection",
       detail: `garbage collection${during}: check whether the heap is nearly full`,
     };
-  if (isMost(diskMs)) return { cause: "disk", detail: `file system calls blocked${during}: check the disk's latency` };
-  if (isMost(cpuMs + runQueueMs)) return { cause: "work", detail: `busy with ${name ?? "unidentified work"}` };
+  if (dominates(diskMs))
+    return { cause: "disk", detail: `file system calls blocked${during}: check the disk's latency` };
+  if (dominates(cpuMs + runQueueMs)) return { cause: "work", detail: `busy with ${name ?? "unidentified work"}` };
   return { cause: "not-running", detail: "the process was suspended, throttled by its CPU limit, or paging" };
 }

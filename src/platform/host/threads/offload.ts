@@ -117,7 +117,7 @@ class JobThreads {
 
   constructor(
     private readonly module: string,
-    private readonly most: number,
+    private readonly maxThreads: number,
     private readonly keepsMemory: boolean,
     private readonly limits: WorkerLimits | undefined,
   ) {}
@@ -140,7 +140,7 @@ class JobThreads {
 
   #next(): void {
     if (this.#ended || this.#waiting.length === 0) return;
-    const worker = this.#idle.pop() ?? (this.#busy.size < this.most ? this.#tryStart() : null);
+    const worker = this.#idle.pop() ?? (this.#busy.size < this.maxThreads ? this.#tryStart() : null);
     const order = worker === null ? undefined : this.#waiting.shift();
     if (worker === null || order === undefined) return;
     this.#busy.set(worker, order);

@@ -99,8 +99,8 @@ function ofNumber(schema: JsonObject, value: JsonNumber): string | null {
     : null;
 }
 
-function ofCount(schema: JsonObject, keyword: string, count: number, what: string, least = 0): string | null {
-  const [min, max] = [numberAt(schema, `min${keyword}`) ?? least, numberAt(schema, `max${keyword}`) ?? Infinity];
+function ofCount(schema: JsonObject, keyword: string, count: number, what: string, defaultMin = 0): string | null {
+  const [min, max] = [numberAt(schema, `min${keyword}`) ?? defaultMin, numberAt(schema, `max${keyword}`) ?? Infinity];
   return count < min ? `at least ${min} ${what}` : count > max ? `at most ${max} ${what}` : null;
 }
 

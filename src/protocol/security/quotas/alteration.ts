@@ -31,7 +31,7 @@ export type ClientQuotaKey = keyof typeof OF_CLIENTS;
 export const CLIENT_QUOTAS = Object.keys(OF_CLIENTS) as readonly ClientQuotaKey[];
 export const CONNECTION_RATE = "connection_creation_rate";
 
-const MOST = { LONG: 2 ** 63, INT: 2 ** 31 - 1, DOUBLE: Infinity } as const;
+const MAX_VALUES = { LONG: 2 ** 63, INT: 2 ** 31 - 1, DOUBLE: Infinity } as const;
 /** The floating-point tolerance for checking that a quota is an integer. */
 const WHOLE = 1e-6;
 
@@ -66,7 +66,7 @@ export function readOperations(
   { ip }: QuotaOwner,
   operations: readonly QuotaOperation[],
 ): Validated<readonly { readonly name: string; readonly value: string | null }[]> {
-  const types: ReadonlyMap<string, keyof typeof MOST> = new Map(
+  const types: ReadonlyMap<string, keyof typeof MAX_VALUES> = new Map(
     Object.entries(ip === undefined ? OF_CLIENTS : OF_ADDRESSES),
   );
   for (const { key, value, remove } of operations) {
@@ -74,7 +74,7 @@ export function readOperations(
     const type = types.get(key);
     if (type === undefined) return no(`Invalid configuration key ${key}`);
     if (!(value > 0)) return no(`Quota ${key} must be greater than 0`);
-    if (value > MOST[type])
+    if (value > MAX_VALUES[type])
       return no(`Proposed value for ${key} is too large for ${type === "INT" ? "an" : "a"} ${type}.`);
     if (type !== "DOUBLE" && value % 1 > WHOLE) return no(`${key} cannot be a fractional value.`);
   }

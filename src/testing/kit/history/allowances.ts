@@ -24,7 +24,7 @@ export function allowancesOf(evidence: Evidence, topics: Topics, sent: readonly 
     isCompacted: ({ topicId }) => topics.isCompacted(topicId),
     producerExpiresMs: (sinceMs) => passedMs(advances, sinceMs, producerExpirationMs),
     offsetsExpireMs: () => offsetsExpireMs,
-    offsetFetchMaxMs: offsetFetches.reduce((most, { sentMs, endedMs }) => Math.max(most, endedMs - sentMs), 0) + 1,
+    offsetFetchMaxMs: offsetFetches.reduce((max, { sentMs, endedMs }) => Math.max(max, endedMs - sentMs), 0) + 1,
   };
 }
 

@@ -23,7 +23,7 @@ export function addWrites(source: Source, sent: readonly Sent[], courses: Course
     const [{ client }] = batches;
     const idempotent = isIdempotent(batches[0]);
     const sequence = idempotent ? sequenceOf(batches.sort((a, b) => firstSequence(a) - firstSequence(b))) : NO_SEQUENCE;
-    const perBatch = batches.reduce((most, { batch }) => Math.max(most, batch.count), 1);
+    const perBatch = batches.reduce((max, { batch }) => Math.max(max, batch.count), 1);
     let writer: Writer | null = null;
     for (const sentBatch of batches) {
       if (writer === null || (writer.writes.length + 1) * perBatch > COUNTERS)

@@ -194,9 +194,9 @@ function checkFilters(fault: Fault, api: ApiName, versions: readonly number[]): 
   if (kind !== undefined) throw new TypeError(`fail: ${api} requests cannot be matched by ${kind}: remove ${kind}`);
 }
 
-export function checkWhole(value: unknown, what: string, least: number, most = Infinity): void {
-  if (typeof value === "number" && Number.isSafeInteger(value) && value >= least && value <= most) return;
-  const range = most === Infinity ? `of at least ${least}` : `from ${least} to ${most}`;
+export function checkWhole(value: unknown, what: string, min: number, max = Infinity): void {
+  if (typeof value === "number" && Number.isSafeInteger(value) && value >= min && value <= max) return;
+  const range = max === Infinity ? `of at least ${min}` : `from ${min} to ${max}`;
   throw new RangeError(`fail: ${what} must be a whole number ${range}, not ${show(value)}`);
 }
 

@@ -42,10 +42,10 @@ export function nullable<T>(check: Check<T>): Check<T | null> {
   return (value, path) => (value === null ? null : check(value, path));
 }
 
-export function list<T>(check: Check<T>, most = MAX_ITEMS): Check<readonly T[]> {
+export function list<T>(check: Check<T>, maxItems = MAX_ITEMS): Check<readonly T[]> {
   return (value, path) => {
     if (!Array.isArray(value)) return `${path} is not a list`;
-    if (value.length > most) return `${path} has more than ${most} items`;
+    if (value.length > maxItems) return `${path} has more than ${maxItems} items`;
     return firstWrong(value.entries(), ([i, one]) => check(one, `${path}[${i}]`));
   };
 }

@@ -19,7 +19,7 @@ const NOTE_MAX_CHARACTERS = 1_000;
 
 export interface CompareOptions extends Wanted {
   /** The minimum number of rounds. An experiment then repeats until its medians are stable, up to `rounds` times. */
-  readonly leastRounds: number;
+  readonly minRounds: number;
   readonly profile: ProfileName;
   /** The Kontiki version. */
   readonly version: string;
@@ -128,7 +128,7 @@ export class Comparison {
     let done = 0;
     for (const turn of plan) {
       if (this.#isStopped) return;
-      const repeated = unsteady(turn, this.#found, this.options.leastRounds);
+      const repeated = unsteady(turn, this.#found, this.options.minRounds);
       const service = repeated.length === 0 ? null : await this.#start(lab, turn, `service-${done}`);
       this.#service = service;
       for (const experiment of turn.experiments) {

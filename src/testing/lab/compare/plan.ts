@@ -97,9 +97,9 @@ export function unsteady(
     readonly measurements: readonly Measurement[];
     readonly faults?: readonly FaultOutcome[];
   }[],
-  leastRounds: number,
+  minRounds: number,
 ): readonly Experiment[] {
-  if (round <= leastRounds) return experiments;
+  if (round <= minRounds) return experiments;
   return experiments.filter(({ title, isFault }) => {
     const runs = found.filter(({ experiment }) => experiment === title);
     if (isFault === true)

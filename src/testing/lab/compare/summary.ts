@@ -107,9 +107,9 @@ function versusOf(metric: Metric, base: Figures, one: Figures, noise: readonly n
  * Reports a tie only if the ranges overlap, regardless of the computed noise, because the report displays the ranges.
  */
 function byRanges(base: Figures, one: Figures, rounds: number): Comparison["outcome"] {
-  if (one.least <= base.most && base.least <= one.most) return "alike";
+  if (one.min <= base.max && base.min <= one.max) return "alike";
   if (rounds < DECIDING_ROUNDS) return "open";
-  return one.least > base.most ? "more" : "less";
+  return one.min > base.max ? "more" : "less";
 }
 
 function verdictOf(metric: Metric, outcome: Comparison["outcome"]): Verdict {
@@ -138,8 +138,8 @@ function figuresOf(
     .sort((a, b) => a.round - b.round || a.value - b.value);
   const values = samples.map(({ value }) => value);
   const middle = median(values);
-  const { least, most } = range([...values, ...again.map(({ value }) => value)]);
-  return [{ arm, median: middle, least, most, samples, phases: phasesOf(measurements, middle) }];
+  const { min, max } = range([...values, ...again.map(({ value }) => value)]);
+  return [{ arm, median: middle, min, max, samples, phases: phasesOf(measurements, middle) }];
 }
 
 /** Returns the median of each phase, scaled so that the phases add up to the median total time. */

@@ -87,12 +87,12 @@ export async function measure(
     commit: () => Promise.all(members.map((member) => member.commit())),
   };
   const isBalanced = (): boolean => {
-    const least = Math.floor(options.partitions / members.length);
+    const minPartitions = Math.floor(options.partitions / members.length);
     const current = ownerships.current();
     return (
       new Set(current.map(({ partition }) => partition)).size === options.partitions &&
       current.length === options.partitions &&
-      members.every(({ name }) => ownerships.current(name).length >= least)
+      members.every(({ name }) => ownerships.current(name).length >= minPartitions)
     );
   };
   const settle = async (): Promise<void> => {

@@ -116,9 +116,9 @@ export class ActiveFaults {
     const changes = getOrInsert(this.#volumes, `${id} ${path}`, () => new Set());
     const settle = () => {
       const volume = this.cluster.node(id).machine.disk.volume(path);
-      const least = (what: keyof VolumeChange) => Math.min(...[...changes].map((one) => one[what] ?? Infinity));
-      volume.capacityBytes = Math.min(DISK_BYTES, least("capacityBytes"));
-      volume.leaveFree(least("freeBytes"));
+      const minOf = (what: keyof VolumeChange) => Math.min(...[...changes].map((one) => one[what] ?? Infinity));
+      volume.capacityBytes = Math.min(DISK_BYTES, minOf("capacityBytes"));
+      volume.leaveFree(minOf("freeBytes"));
     };
     changes.add(change);
     settle();

@@ -27,10 +27,10 @@ function passive(
 }
 
 /** Defines a disk fault that causes I/O errors, which may terminate the node. */
-function failing(effect: string, change: Partial<DiskFaults>, mostMs: number): FaultInjector {
+function failing(effect: string, change: Partial<DiskFaults>, maxMs: number): FaultInjector {
   return {
     effects: [effect],
-    draw: drawn(100, mostMs, oneNode),
+    draw: drawn(100, maxMs, oneNode),
     inject: ({ fault, activeFaults, corruption, onEnd }) => {
       for (const id of fault.nodes) {
         onEnd(activeFaults.disk(id, { ...change }));

@@ -78,9 +78,9 @@ export class FaultContext {
 }
 
 /** Builds the usual `draw` function from a duration range and generators for the nodes and parameters. */
-export function drawn(leastMs: number, mostMs: number, nodes: DrawNodes, drawWith: DrawWith = () => ({})) {
+export function drawn(minMs: number, maxMs: number, nodes: DrawNodes, drawWith: DrawWith = () => ({})) {
   return (seeded: SeededRandom, ids: readonly number[]): DrawnFault => ({
-    forMs: logUniform(seeded, leastMs, mostMs),
+    forMs: logUniform(seeded, minMs, maxMs),
     nodes: nodes(seeded, ids),
     with: drawWith(seeded),
   });
@@ -100,6 +100,6 @@ export function oneNode(seeded: SeededRandom, ids: readonly number[]): readonly 
   return [seeded.pick(ids)];
 }
 
-export function logUniform(seeded: SeededRandom, leastMs: number, mostMs: number): number {
-  return Math.round(leastMs * (mostMs / leastMs) ** (seeded.below(1000) / 1000));
+export function logUniform(seeded: SeededRandom, minMs: number, maxMs: number): number {
+  return Math.round(minMs * (maxMs / minMs) ** (seeded.below(1000) / 1000));
 }

@@ -166,8 +166,8 @@ export const minIsr: Invariant = {
       if (change.unclean && run.uncleanlyLed.has(`${topic}-${before.index}`)) return;
       const had = [...before.isr, ...before.elr];
       const has = [...change.isr, ...change.elr];
-      const least = Math.min(minIsrOf(run.cluster, image, topic, members), had.length);
-      if (has.length >= least) return;
+      const required = Math.min(minIsrOf(run.cluster, image, topic, members), had.length);
+      if (has.length >= required) return;
       const excused = had
         .filter((id) => !has.includes(id))
         .every(
@@ -177,7 +177,7 @@ export const minIsr: Invariant = {
         );
       if (!excused)
         violate(
-          `${topic}-${before.index} at ${position}: ISR and ELR go from ${had.join(", ")} to ${has.join(", ") || "none"}, at least ${least} are required`,
+          `${topic}-${before.index} at ${position}: ISR and ELR go from ${had.join(", ")} to ${has.join(", ") || "none"}, at least ${required} are required`,
         );
     });
     brokers.onMark.on(({ node, row, before, image }) => {
@@ -191,10 +191,10 @@ export const minIsr: Invariant = {
       // Broker state is sampled only after responses, so the ISR may have been large enough between the two samples.
       if (before.partitionEpoch !== row.partitionEpoch) return;
       const partition = image.topic(row.topic)?.partition(row.partition) ?? null;
-      const least = partition === null ? 1 : minIsrOf(run.cluster, image, row.topic, partition);
-      if (row.isr.length < least)
+      const required = partition === null ? 1 : minIsrOf(run.cluster, image, row.topic, partition);
+      if (row.isr.length < required)
         violate(
-          `node ${node} advances the high watermark of ${row.topic}-${row.partition} from ${before.highWatermark} to ${row.highWatermark} with ISR ${row.isr.join(", ")}, at least ${least} are required`,
+          `node ${node} advances the high watermark of ${row.topic}-${row.partition} from ${before.highWatermark} to ${row.highWatermark} with ISR ${row.isr.join(", ")}, at least ${required} are required`,
         );
     });
   },

@@ -59,8 +59,9 @@ export const logStart: Rule = {
       else if (entry.f === "final-log") {
         const { partition, start } = entry.log;
         check(partition, start);
-        const least = left.get(partition.number) ?? 0;
-        if (start < least) violate(`${partition.text} begins at ${start}, but records up to ${least} were deleted`);
+        const minStart = left.get(partition.number) ?? 0;
+        if (start < minStart)
+          violate(`${partition.text} begins at ${start}, but records up to ${minStart} were deleted`);
       }
     };
   },

@@ -99,8 +99,8 @@ export function drawPlan(seed: number | string, options: DrawOptions = {}): Plan
  * Per-second limits for all producers of a plan combined. More batches would slow the run without finding many more
  * bugs, and fewer records would test too little.
  */
-const BATCHES_MOST: readonly number[] = [8, 12, 20];
-const RECORDS_LEAST = 50;
+const BATCHES_MAX: readonly number[] = [8, 12, 20];
+const RECORDS_MIN = 50;
 const BATCH_MAX_BYTES = 8_000;
 
 /** Overrides for defaults that would only slow the run. */
@@ -194,7 +194,7 @@ function drawClients(seeded: SeededRandom, topics: readonly TopicPlan[]): readon
       name: "a1",
       everyMs: seeded.fork("busy admin").chance(0.3) ? 120 : 500 + seeded.below(4_000),
     }); // the admin client's changes provide load for the quorum
-  return paced(clients, topics, seeded.fork("pace").pick(BATCHES_MOST));
+  return paced(clients, topics, seeded.fork("pace").pick(BATCHES_MAX));
 }
 
 /**
@@ -208,17 +208,17 @@ function drawReassigner(
   nodes: number,
 ): readonly ClientPlan[] {
   if (!seeded.chance(0.35)) return [];
-  const most = (replicas: number) => Math.min(nodes, replicas + 1);
+  const maxReplicas = (replicas: number) => Math.min(nodes, replicas + 1);
   const moved = topics.map(({ name, replicas, configs }) => {
     const isNonDurable = (configs["kontiki.acks.durable"] ?? settings["kontiki.acks.durable"]) === "false";
-    return { name, least: isNonDurable ? replicas : Math.max(2, replicas - 1), most: most(replicas) };
+    return { name, least: isNonDurable ? replicas : Math.max(2, replicas - 1), most: maxReplicas(replicas) };
   });
   return [
     {
       kind: "reassigner",
       name: "m1",
       everyMs: Math.round(logUniform(seeded.fork("pace"), 500, 8_000)),
-      topics: [...moved, { name: "__consumer_offsets", least: 2, most: most(3) }],
+      topics: [...moved, { name: "__consumer_offsets", least: 2, most: maxReplicas(3) }],
     },
   ];
 }
@@ -245,7 +245,7 @@ function withAbsences(clients: readonly ClientPlan[], seeded: SeededRandom): rea
 function paced(
   clients: readonly ClientPlan[],
   topics: readonly TopicPlan[],
-  batchesMost: number,
+  batchesMax: number,
 ): readonly ClientPlan[] {
   const partitions = new Map(topics.map((topic) => [topic.name, topic.partitions]));
   const perSecond = (of: (client: Extract<ClientPlan, { kind: "producer" }>) => number) =>
@@ -255,8 +255,8 @@ function paced(
         (client.kind === "producer" ? (of(client) * (partitions.get(client.topic) ?? 0) * 1_000) / client.everyMs : 0),
       0,
     );
-  const slower = Math.max(1, perSecond(() => 1) / batchesMost);
-  const larger = Math.max(1, Math.ceil((RECORDS_LEAST * slower) / perSecond((client) => client.recordsPerBatch)));
+  const slower = Math.max(1, perSecond(() => 1) / batchesMax);
+  const larger = Math.max(1, Math.ceil((RECORDS_MIN * slower) / perSecond((client) => client.recordsPerBatch)));
   return clients.map((client) => {
     if (client.kind !== "producer") return client;
     const recordsPerBatch = client.recordsPerBatch * larger;

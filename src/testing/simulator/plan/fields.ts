@@ -31,7 +31,7 @@ export type Of<F extends Fields> = {
 
 export const MANY = 1_000_000;
 const DAY_MS = 86_400_000;
-const SHOWN_MOST = 40;
+const SHOWN_MAX = 40;
 
 export function reject(value: unknown, at: string, must: string): never {
   throw new PlanFault(`${at} is ${shown(value)}: ${must}`);
@@ -39,26 +39,26 @@ export function reject(value: unknown, at: string, must: string): never {
 
 function shown(value: unknown): string {
   const text = JSON.stringify(value) ?? "nothing";
-  return text.length <= SHOWN_MOST ? text : `${text.slice(0, SHOWN_MOST)}…`;
+  return text.length <= SHOWN_MAX ? text : `${text.slice(0, SHOWN_MAX)}…`;
 }
 
 function field<T>(is: (value: unknown) => boolean, must: string): Field<T> {
   return (value, at) => (is(value) ? (value as T) : reject(value, at, must));
 }
 
-const isNumber = (value: unknown, least: number, most: number): value is number =>
-  typeof value === "number" && value >= least && value <= most;
+const isNumber = (value: unknown, min: number, max: number): value is number =>
+  typeof value === "number" && value >= min && value <= max;
 
 export const text = field<string>((value) => typeof value === "string", "must be text in quotes");
 export const flag = field<boolean>((value) => typeof value === "boolean", "must be true or false");
-export const within = (least: number, most: number) =>
-  field<number>((value) => isNumber(value, least, most), `must be a number from ${least} to ${most}`);
-export const whole = (least: number, most = MANY) =>
+export const within = (min: number, max: number) =>
+  field<number>((value) => isNumber(value, min, max), `must be a number from ${min} to ${max}`);
+export const whole = (min: number, max = MANY) =>
   field<number>(
-    (value) => isNumber(value, least, most) && Number.isInteger(value),
-    `must be a whole number from ${least} to ${most}`,
+    (value) => isNumber(value, min, max) && Number.isInteger(value),
+    `must be a whole number from ${min} to ${max}`,
   );
-export const ms = (least: number) => within(least, DAY_MS);
+export const ms = (min: number) => within(min, DAY_MS);
 export const oneOf = <const T extends string | number>(...known: readonly T[]) =>
   field<T>((value) => known.some((one) => one === value), `must be one of ${known.join(", ")}`);
 

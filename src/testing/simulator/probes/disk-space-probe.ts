@@ -88,8 +88,8 @@ export class DiskSpaceProbe {
         const reserveBytes = reserveBytesOf(volume.capacityBytes, node.reserve);
         if (freeBytes < nearBytesOf(reserveBytes)) space.nearMs = nowMs;
         if (freeBytes < METADATA_BYTES) space.exhaustedMs = nowMs;
-        const leastBytes = space.hasSpace ? reserveBytes : reserveBytes * RECOVERY_FACTOR;
-        const hasSpace = !volume.failed && freeBytes > Math.max(leastBytes, METADATA_BYTES);
+        const minBytes = space.hasSpace ? reserveBytes : reserveBytes * RECOVERY_FACTOR;
+        const hasSpace = !volume.failed && freeBytes > Math.max(minBytes, METADATA_BYTES);
         space.mayReject = freeBytes <= reserveBytes * (space.mayReject ? RECOVERY_FACTOR : 1) + IN_FLIGHT_BYTES;
         const isInDoubt = !volume.failed && freeBytes > reserveBytes && space.mayReject;
         if (hasSpace !== space.hasSpace || isInDoubt) space.sinceMs = nowMs;

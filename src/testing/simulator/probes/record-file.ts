@@ -99,7 +99,7 @@ export class RecordFile<R> {
       }
       return;
     }
-    const kept = snapshot.pages.reduce((least, page) => Math.min(least, page * PAGE_BYTES), snapshot.size);
+    const kept = snapshot.pages.reduce((min, page) => Math.min(min, page * PAGE_BYTES), snapshot.size);
     while (durable.length > 0 && (durable.at(-1)?.end ?? 0) > kept) durable.pop();
     this.#append(durable, this.#redone(this.content.peekDurable()), (record) =>
       this.events.becameDurable(this, record),
@@ -127,7 +127,7 @@ export class RecordFile<R> {
     const redos = this.redos();
     if (redos.length === 0) return bytes;
     const whole = Buffer.alloc(
-      redos.reduce((most, one) => Math.max(most, one.position + one.bytes.length), bytes.length),
+      redos.reduce((max, one) => Math.max(max, one.position + one.bytes.length), bytes.length),
     );
     whole.set(bytes);
     for (const one of redos) whole.set(one.bytes, one.position);

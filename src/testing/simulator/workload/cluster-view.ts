@@ -11,7 +11,7 @@ import { Link } from "./link.js";
 
 const DIAL_MS = 3_000;
 const METADATA_MS = 5_000;
-const REFRESH_LEAST_MS = 60;
+const REFRESH_MIN_MS = 60;
 
 export class ClusterView {
   readonly metadata = new ClusterMetadata();
@@ -110,7 +110,7 @@ export class ClusterView {
 
   async #refresh(): Promise<void> {
     const { world, draws } = this.body;
-    const waitMs = this.#refreshedMs + REFRESH_LEAST_MS - world.clock.nowMs();
+    const waitMs = this.#refreshedMs + REFRESH_MIN_MS - world.clock.nowMs();
     if (waitMs > 0) await world.clock.sleep(waitMs + draws.between(0, 40));
     const node = draws.pick(this.body.context.nodes);
     const link = await this.live(node);

@@ -243,7 +243,7 @@ export class FinalReader implements Actor {
     ask: () => Promise<readonly FinalPosition[] | null>,
   ): Promise<readonly FinalPosition[]> {
     const { world } = this.body;
-    let least = Infinity;
+    let previousLag = Infinity;
     let sinceMs = world.clock.nowMs();
     for (let failures = 0; ;) {
       this.#try(failures, who);
@@ -254,8 +254,8 @@ export class FinalReader implements Actor {
           (sum, { partition, position }) => sum + Math.max(0, (ends.get(partition) ?? 0) - position),
           0,
         );
-        if (lacking < least) sinceMs = world.clock.nowMs();
-        least = lacking;
+        if (lacking < previousLag) sinceMs = world.clock.nowMs();
+        previousLag = lacking;
         if (lacking === 0 || world.clock.nowMs() - sinceMs > stallTimeoutMs) return positions;
       }
       await world.clock.sleep(RETRY_MS);

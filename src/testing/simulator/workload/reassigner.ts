@@ -83,11 +83,11 @@ export class Reassigner implements Actor {
     context.endAdmin(op, outcome, why);
   }
 
-  #replicas({ least, most }: ClientPlan<"reassigner">["topics"][number]): readonly NodeId[] {
+  #replicas({ least: min, most: max }: ClientPlan<"reassigner">["topics"][number]): readonly NodeId[] {
     const { draws, context } = this.body;
     return draws
       .shuffled(context.nodes)
-      .slice(0, least + draws.below(most - least + 1))
+      .slice(0, min + draws.below(max - min + 1))
       .map(nodeId);
   }
 }

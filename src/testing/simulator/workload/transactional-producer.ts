@@ -55,7 +55,7 @@ export interface TransactionalOptions {
 const PER_BATCH = 100_000;
 const RETRY_MS = 100;
 const SECOND_SINCE = 5;
-const CLASSIC_MOST = 4; // the highest version of EndTxn and TxnOffsetCommit before transaction protocol v2
+const CLASSIC_MAX_VERSION = 4; // the highest version of EndTxn and TxnOffsetCommit before transaction protocol v2
 
 export class TransactionalProducer {
   readonly coordinator: Coordinator;
@@ -232,7 +232,7 @@ export class TransactionalProducer {
       group,
       TxnOffsetCommitRequest,
       TxnOffsetCommitResponse,
-      second ? newest : Math.min(newest, CLASSIC_MOST),
+      second ? newest : Math.min(newest, CLASSIC_MAX_VERSION),
       { ...inRequest(identity), groupId: group.key, memberId: "", topics: offsetsByTopic(read) },
       ({ topics }) =>
         topics.flatMap(({ partitions }) => partitions.map((one) => one.errorCode)).find((code) => code !== 0) ?? 0,
@@ -272,7 +272,7 @@ export class TransactionalProducer {
 
   async #end(transaction: Transaction, commit: boolean, offsets: GroupOffsets | null): Promise<void> {
     const { context, versions, world, draws } = this.body;
-    const version = this.#second === true ? versions.endTxn : Math.min(versions.endTxn, CLASSIC_MOST);
+    const version = this.#second === true ? versions.endTxn : Math.min(versions.endTxn, CLASSIC_MAX_VERSION);
     context.askEnd(transaction, commit ? "commit" : "abort");
     this.#commits =
       !commit || offsets === null

@@ -132,7 +132,7 @@ function chooseInCluster(headers: readonly Measured[], wanted: Wanted) {
         ? whole
         : headers;
   const lacking = (one: Header) => unwantedIn(one).filter((part) => isWanted(part, wanted));
-  const fewest = fitting.reduce((least, one) => Math.min(least, lacking(one).length), Infinity);
+  const fewest = fitting.reduce((min, one) => Math.min(min, lacking(one).length), Infinity);
   const usable = fitting.filter((one) => lacking(one).length === fewest);
   const nearest = (some: readonly Measured[]) => some.find(({ pointMs }) => pointMs >= untilMs) ?? some.at(-1);
   const chosen = nearest(usable);

@@ -51,8 +51,8 @@ export function settingsOf(
   if (own.get(RESTORE_MARKER.name) === RESTORE_MARKER.value) own.delete(RESTORE_MARKER.name);
   const inForce = new Map([...target.defaults, ...own]);
   const chunks = cuts.flatMap(chunksOf);
-  const most = (values: readonly number[]) => values.reduce((a, b) => Math.max(a, b), 0);
-  const largest = most(chunks.map((one) => one.largestBatchBytes));
+  const max = (values: readonly number[]) => values.reduce((a, b) => Math.max(a, b), 0);
+  const largest = max(chunks.map((one) => one.largestBatchBytes));
   // A topic with cleanup.policy=compact rejects DeleteRecords.
   const isShortened = target.isStandby && cuts.some(({ hasExpired }) => hasExpired);
   const lifted = new Map([
@@ -76,9 +76,9 @@ export function settingsOf(
   // Records restored from an older backup are kept, and may be the only copy.
   const staying = ({ older }: PlannedCut) => (target.isStandby ? null : older);
   const times = [...chunks.map(({ oldestMs }) => oldestMs), ...cuts.map((cut) => staying(cut)?.firstMs)];
-  const ageMs = most(times.map((ms) => (ms == null || ms < 0 ? 0 : target.nowMs - ms)));
+  const ageMs = max(times.map((ms) => (ms == null || ms < 0 ? 0 : target.nowMs - ms)));
   const neededMs = ageMs + Math.min(DAY_MS, retention.ms / 2);
-  const bytes = most(cuts.map((cut) => sum(chunksOf(cut), (one) => one.bytes) + (staying(cut)?.bytes ?? 0)));
+  const bytes = max(cuts.map((cut) => sum(chunksOf(cut), (one) => one.bytes) + (staying(cut)?.bytes ?? 0)));
   const limits = [
     ["retention.ms", retention.ms, neededMs, HOUR_MS, `records up to ${durationText(ageMs)} old`],
     ["retention.bytes", retention.bytes, bytes, 2 ** 20, `up to ${sizeText(bytes)} in a partition`],

@@ -9,7 +9,7 @@ import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { HIDDEN, scrubbed } from "../../bundle/secrets.js";
 import { alterBrokers, type BrokerChange, planBrokerChange } from "../../cluster/broker-alter.js";
 import { readBrokerSettings, sourceText } from "../../cluster/broker-config.js";
-import { INT32_MOST, wholeNumber } from "../../common/input-values.js";
+import { INT32_MAX, wholeNumber } from "../../common/input-values.js";
 import { checkPreviewed, commandText, digestOf, firstRows, sentence } from "../changes/preview.js";
 import { typed } from "../forms.js";
 import { checkMayChange, CONFIG_RIGHTS, restricted } from "./restricted.js";
@@ -77,7 +77,7 @@ export async function applyConfigureBrokers(
 
 async function planOf(client: KafkaClient, form: ConfigureBrokers) {
   await checkMayChange(client, CONFIG_RIGHTS, "brokers' settings");
-  const broker = typed("broker", form.broker, (text) => wholeNumber(text, [0, INT32_MOST]));
+  const broker = typed("broker", form.broker, (text) => wholeNumber(text, [0, INT32_MAX]));
   const [name, value] = [form.name, form.value?.trim() ?? null];
   if (!/^[\w.-]+$/.test(name)) throw new UsageError("name: must be a setting name, such as log.retention.ms");
   if (value !== null && (await isSecret(client, name, value)))

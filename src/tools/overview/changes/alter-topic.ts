@@ -7,7 +7,7 @@ import { UsageError, UserError } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { alterAfterAsking } from "../../apply/one-topic.js";
 import { type AlterOptions, alterTopic } from "../../cluster/topics.js";
-import { INT32_MOST, wholeNumber } from "../../common/input-values.js";
+import { INT32_MAX, wholeNumber } from "../../common/input-values.js";
 import { typed } from "../forms.js";
 import { checkPreviewed, commandText, digestOf, firstRows, SCHEMAS_CONSENT, sentence } from "./preview.js";
 import { permittedTopic } from "./topic-rights.js";
@@ -87,7 +87,7 @@ export async function applyAddPartitions(
 async function partitionsPlan(client: KafkaClient, { topic, partitions: given }: AddPartitions) {
   const { id, partitions, isInternal } = await permittedTopic(client, topic, "alter", "add partitions to");
   if (isInternal) throw new UserError(`cannot add partitions to topic ${topic}: it is an internal topic`);
-  const [from, to] = [partitions.length, typed("partitions", given, (text) => wholeNumber(text, [1, INT32_MOST]))];
+  const [from, to] = [partitions.length, typed("partitions", given, (text) => wholeNumber(text, [1, INT32_MAX]))];
   if (to === null || to <= from) throw new UsageError(`partitions: must be more than the current ${from}`);
   await dryRun(client, topic, { partitions: to });
   return { id, from, to };

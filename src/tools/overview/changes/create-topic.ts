@@ -8,7 +8,7 @@ import { UsageError, UserError } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionFor } from "../../../client/cluster/error-responses.js";
 import { createTopic } from "../../cluster/topics.js";
-import { INT16_MOST, INT32_MOST, wholeNumber } from "../../common/input-values.js";
+import { INT16_MAX, INT32_MAX, wholeNumber } from "../../common/input-values.js";
 import { typed } from "../forms.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "./preview.js";
 
@@ -43,8 +43,8 @@ export async function applyCreate(client: KafkaClient, form: CreateTopic, previe
 async function planOf(client: KafkaClient, form: CreateTopic) {
   const name = form.name.trim();
   if (name === "") throw new UsageError("name: must not be empty");
-  const partitions = typed("partitions", form.partitions, (text) => wholeNumber(text, [1, INT32_MOST])) ?? DEFAULT;
-  const replicas = typed("replicas", form.replicas, (text) => wholeNumber(text, [1, INT16_MOST])) ?? DEFAULT;
+  const partitions = typed("partitions", form.partitions, (text) => wholeNumber(text, [1, INT32_MAX])) ?? DEFAULT;
+  const replicas = typed("replicas", form.replicas, (text) => wholeNumber(text, [1, INT16_MAX])) ?? DEFAULT;
   const configs = form.settings
     .split("\n")
     .flatMap((line) => typed("settings", line, (text) => [settingOf(text)]) ?? []);

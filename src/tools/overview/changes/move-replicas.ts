@@ -7,7 +7,7 @@ import { UsageError } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { permissionOn } from "../../../client/cluster/error-responses.js";
 import { accepted } from "../../cluster/topics.js";
-import { byteCount, INT16_MOST, INT32_MOST, nodeIds, wholeNumber } from "../../common/input-values.js";
+import { byteCount, INT16_MAX, INT32_MAX, nodeIds, wholeNumber } from "../../common/input-values.js";
 import { minIsrWarning, plannedMoves } from "../../reassign/move-topic.js";
 import { reassign, toMove } from "../../reassign/reassign.js";
 import { denial, typed } from "../forms.js";
@@ -73,8 +73,8 @@ async function planOf(cluster: ClusterClient, form: MoveReplicas) {
   const [client, { topic }] = [cluster.first, form];
   const to = typed("brokers", form.to, nodeIds);
   if (to === null) throw new UsageError("choose the brokers that will hold the replicas");
-  const partition = typed("partition", form.partition, (text) => wholeNumber(text, [0, INT32_MOST]));
-  const replicas = typed("replicas", form.replicas, (text) => wholeNumber(text, [1, INT16_MOST]));
+  const partition = typed("partition", form.partition, (text) => wholeNumber(text, [0, INT32_MAX]));
+  const replicas = typed("replicas", form.replicas, (text) => wholeNumber(text, [1, INT16_MAX]));
   const throttle = typed("throttle", form.throttle, byteCount);
   await accepted(client, topic, `cannot move topic ${topic}`, (await client.metadata([topic])).topics[0], "Metadata");
   if (!(await client.may("alter")))

@@ -33,7 +33,7 @@ export class Merge implements Step {
     readonly reader: TopicReader,
     readonly direction: Direction,
     readonly matches: Matches | null,
-    public most: number,
+    public maxRecords: number,
     public leftBytes = STEP_BYTES,
     readonly schemas: ThroughSchemas | null = null,
   ) {
@@ -65,12 +65,12 @@ export class Merge implements Step {
     const untilMs = clock.nowMs() + STEP_MS;
     const hits: PartitionHit[] = [];
     let hasMoved = false;
-    for (let first = this.#turns.peek(); first !== undefined && this.most > 0; first = this.#turns.peek()) {
+    for (let first = this.#turns.peek(); first !== undefined && this.maxRecords > 0; first = this.#turns.peek()) {
       if (first.hasHit) {
         this.#turns.pop();
         const hit = first.take();
         if (hit !== undefined) hits.push({ ...hit, partition: first.partition });
-        this.most--;
+        this.maxRecords--;
         this.#queue(first);
         continue;
       }

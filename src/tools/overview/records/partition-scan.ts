@@ -30,7 +30,7 @@ export interface Step {
   /** The schema decoder that `matches` uses. Null without a registry. */
   readonly schemas: Pick<ThroughSchemas, "isWaiting" | "isSpent"> | null;
   /** The number of records that the step still needs. */
-  most: number;
+  maxRecords: number;
   /** Bytes that may still be fetched and decompressed. */
   leftBytes: number;
   /** Reports that the offsets from `from` up to, but excluding, `end` were skipped. */
@@ -70,7 +70,7 @@ export class PartitionScan {
     readonly stop: number,
   ) {
     this.#read = begin;
-    this.#window = step.matches === null ? step.most : SEARCH_WINDOW;
+    this.#window = step.matches === null ? step.maxRecords : SEARCH_WINDOW;
   }
 
   /** The position at which the next step resumes. */
@@ -141,17 +141,17 @@ export class PartitionScan {
     const hits: Hit[] = [];
     const isRead = batches.every((batch, i) => {
       if (i > 0 && step.leftBytes <= 0) return false;
-      hits.push(...this.#readBatch(batch, step.most - hits.length));
+      hits.push(...this.#readBatch(batch, step.maxRecords - hits.length));
       if (step.schemas?.isSpent === true) step.leftBytes = 0;
-      return hits.length < step.most && step.schemas?.isWaiting !== true;
+      return hits.length < step.maxRecords && step.schemas?.isWaiting !== true;
     });
     if (isRead) this.#read = { at: end, bound: this.#read.bound };
     this.#hits = hits.reverse();
   }
 
-  #readBatch({ header, bytes, kind }: Batch, most: number): readonly Hit[] {
+  #readBatch({ header, bytes, kind }: Batch, maxRecords: number): readonly Hit[] {
     const { direction, matches } = this.step;
-    const scan = { at: this.#read.at, bound: this.#read.bound, stop: this.stop, direction, matches, most };
+    const scan = { at: this.#read.at, bound: this.#read.bound, stop: this.stop, direction, matches, maxRecords };
     if (kind === "damaged") this.#leaveOut(beyond(header, scan), "the batch has a wrong checksum");
     if (kind === "hidden") this.#read = { at: beyond(header, scan), bound: scan.bound };
     if (kind !== "data") return [];

@@ -25,7 +25,7 @@ export interface BatchScan extends Place {
   readonly stop: number;
   readonly matches: Matches | null;
   /** The maximum number of matches to return. At least 1. */
-  readonly most: number;
+  readonly maxRecords: number;
 }
 
 export interface Scanned extends Place {
@@ -39,7 +39,7 @@ export function rankOf(direction: Direction, timestamp: number): number {
 
 /** @param section the batch's records, decompressed. @throws RecordFault */
 export function scanBatch(batch: BatchHeader, section: Uint8Array, scan: BatchScan): Scanned {
-  const { direction, matches, most } = scan;
+  const { direction, matches, maxRecords } = scan;
   const [from, end] = direction === "older" ? [scan.stop, scan.at] : [scan.at, scan.stop];
   const record = new RecordCursor(section, batch.recordCount);
   let hits: Hit[] = [];
@@ -54,15 +54,15 @@ export function scanBatch(batch: BatchHeader, section: Uint8Array, scan: BatchSc
     if (matches === null || matches(record)) {
       const bytes = section.subarray(record.recordAt, record.recordEnd);
       hits.push({ batch, offset, timestamp, bytes, rank: direction === "newer" ? Math.max(rank, rest) : rank });
-      if (direction === "newer" && hits.length === most) break;
-      if (hits.length > 2 * most) hits = hits.slice(-most);
+      if (direction === "newer" && hits.length === maxRecords) break;
+      if (hits.length > 2 * maxRecords) hits = hits.slice(-maxRecords);
     } else if (direction === "older" && last !== undefined) last.rank = Math.max(last.rank, rank);
     else rest = Math.max(rest, rank);
   }
-  if (direction === "older") hits = hits.slice(-most).reverse();
+  if (direction === "older") hits = hits.slice(-maxRecords).reverse();
   let { bound } = scan;
   for (const hit of hits) bound = hit.rank = Math.max(bound, hit.rank);
-  const last = hits[most - 1];
+  const last = hits[maxRecords - 1];
   if (last !== undefined) return { hits, bound, at: direction === "older" ? last.offset : last.offset + 1 };
   return { hits, bound: Math.max(bound, rest), at: beyond(batch, scan) };
 }

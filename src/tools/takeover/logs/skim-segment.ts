@@ -174,7 +174,7 @@ class Skim {
  */
 function isEnough(tail: readonly SeenBatch[], producers: Producers, context: SkimContext): boolean {
   const all = [...producers.describe()];
-  const newestMs = all.reduce((most, { lastTimestampMs }) => Math.max(most, lastTimestampMs), -1);
+  const newestMs = all.reduce((max, { lastTimestampMs }) => Math.max(max, lastTimestampMs), -1);
   const active = all.filter(({ lastTimestampMs }) => lastTimestampMs >= newestMs - RETRY_MS).length;
   const seen = new Set(tail.map(({ header }) => header.producerId).filter((id) => id >= 0n)).size;
   const retried = Math.min(RETRIED_BATCHES_MAX, (CACHED_BATCHES + 1) * Math.max(active, seen));

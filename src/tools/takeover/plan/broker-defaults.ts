@@ -9,7 +9,7 @@ import { invalidReason } from "../../../controller/metadata/setting-value.js";
 import { listed } from "../../../platform/format/lists.js";
 import type { Origin } from "../types.js";
 import { WARNING } from "../warnings.js";
-import { raisedToLeast } from "./dynamic-settings.js";
+import { raisedToMin } from "./dynamic-settings.js";
 import type { FindingsBuilder } from "./findings.js";
 import type { Compared, Stored } from "./in-force.js";
 import { STORABLE } from "./survey-settings.js";
@@ -33,7 +33,7 @@ export function keepKafkasDefaults(
   };
 
   for (const name of STORABLE.filter((one) => one !== MIN_ISR && one !== UNCLEAN)) {
-    const wanted = ({ kafka }: Compared) => raisedToLeast(name, kafka.value(name));
+    const wanted = ({ kafka }: Compared) => raisedToMin(name, kafka.value(name));
     const differing = () => brokers.filter((broker) => broker.node.value(name) !== wanted(broker));
     const [value, ...others] = new Set(brokers.map(wanted));
     if (value !== undefined && others.length === 0 && differing().length > 0) store("", name, value);
@@ -42,11 +42,11 @@ export function keepKafkasDefaults(
 
   // Controllers use these two settings, so each needs one cluster-wide value. The lowest min.insync.replicas keeps
   // every writable partition writable.
-  const least = Math.min(...(brokers.length > 0 ? brokers : nodes).map(({ kafka }) => Number(kafka.value(MIN_ISR))));
+  const min = Math.min(...(brokers.length > 0 ? brokers : nodes).map(({ kafka }) => Number(kafka.value(MIN_ISR))));
   const electors = nodes.filter(({ survey }) => (origin === "kraft" ? survey.wasVoter : survey.roles.broker));
   const isUnclean = (electors.length > 0 ? electors : nodes).every(({ kafka }) => kafka.value(UNCLEAN) === "true");
   for (const [name, value] of [
-    [MIN_ISR, String(least)],
+    [MIN_ISR, String(min)],
     [UNCLEAN, String(isUnclean)],
   ] as const) {
     const differs = nodes.some(({ node }) => node.value(name) !== value);
@@ -54,7 +54,7 @@ export function keepKafkasDefaults(
     if (differs || nodes.some(({ node }) => node.value(name) !== value)) store("", name, value);
   }
 
-  const first = firstSettings({ setting: () => String(least) });
+  const first = firstSettings({ setting: () => String(min) });
   // A Kontiki cluster without one of the other initial settings predates it, and keeps its old behavior.
   for (const [name, value] of first)
     if (name === MIN_ISR || origin !== "kontiki-zookeeper") stored.set("broker", "", name, value);

@@ -9,7 +9,7 @@ import { invalidReason } from "../../../controller/metadata/setting-value.js";
 import { TOPIC_SETTINGS, topicSetting } from "../../../controller/metadata/topic-settings.js";
 import { counted } from "../../../platform/base/counted.js";
 import { groupBy } from "../../../platform/base/group-by.js";
-import { LEAST, settingsFor } from "../../copy/settings.js";
+import { MIN_VALUES, settingsFor } from "../../copy/settings.js";
 import type { KafkaCluster, Kept, NodeSurvey, Values } from "../types.js";
 import { WARNING } from "../warnings.js";
 import type { FindingsBuilder } from "./findings.js";
@@ -111,17 +111,17 @@ function ofBroker(entry: Kept, key: string, given: string, check: Check): string
   if (key === CORDONED && given.trim() !== "*")
     return given.trim() === "" ? null : leaveOut("the value refers to Kafka's log directories");
   if (setting.update === "per-broker" && entry.name === "") return leaveOut("this setting must be set per broker");
-  const value = raisedToLeast(key, given);
+  const value = raisedToMin(key, given);
   if (value !== given) check.findings.note(`${key} is raised to ${value}, the minimum in Kontiki`);
   rejectInvalid(entry, key, invalidReason(setting, value), check);
   return value;
 }
 
 /** Raises a broker default to the minimum of the corresponding topic setting, as `kontiki copy` does. */
-export function raisedToLeast(key: string, value: string): string {
+export function raisedToMin(key: string, value: string): string {
   const ofTopics = TOPIC_SETTINGS.find(({ synonyms }) => synonyms[0]?.name === key);
-  const least = LEAST.get(ofTopics?.name ?? "") ?? -Infinity;
-  return Number(value) < least ? String(least) : value;
+  const min = MIN_VALUES.get(ofTopics?.name ?? "") ?? -Infinity;
+  return Number(value) < min ? String(min) : value;
 }
 
 function demandInFile({ name }: Kept, key: string, value: string, { surveys, findings }: Check): null {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { leastRatioOf } from "../../../../src/broker/replication/compaction/choose-log.js";
+import { minRatioOf } from "../../../../src/broker/replication/compaction/choose-log.js";
 
 test.each([
   ["prices", "ample", 0.5],
@@ -9,5 +9,5 @@ test.each([
   ["prices", "reserve", 0],
   ["prices", "none", 0],
 ] as const)("%s on a disk at the level %s is compacted above a dirty ratio of %s", (topic, level, ratio) => {
-  expect(leastRatioOf(topic, level, 0.5)).toBe(ratio);
+  expect(minRatioOf(topic, level, 0.5)).toBe(ratio);
 });

@@ -13,10 +13,10 @@ const dirt = (some: Partial<CompactionBacklog>): CompactionBacklog => ({
 });
 
 describe("the next log to compact", () => {
-  const named = (name: string, some: Partial<CompactionBacklog>, leastRatio = 0.5) => ({
+  const named = (name: string, some: Partial<CompactionBacklog>, minRatio = 0.5) => ({
     name,
     dirt: dirt(some),
-    leastRatio,
+    minRatio,
   });
 
   test("is the dirtiest log above the minimum dirty ratio", () => {

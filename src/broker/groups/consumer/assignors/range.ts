@@ -64,11 +64,11 @@ function cut(
   members: readonly AssignedMember[],
   give: (to: AssignedMember, partitions: number[]) => void,
 ): void {
-  const least = Math.floor(count / members.length);
+  const min = Math.floor(count / members.length);
   const larger = count % members.length;
   let first = 0;
   for (let i = 0; first < count; i++) {
-    const size = least + (i < larger ? 1 : 0);
+    const size = min + (i < larger ? 1 : 0);
     give(
       members[i] as AssignedMember,
       Array.from({ length: size }, (_, at) => first + at),

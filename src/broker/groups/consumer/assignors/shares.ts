@@ -65,7 +65,7 @@ export class Shares {
     const order = this.classes.map((_, i) => i);
     for (let moved = true; moved;) {
       moved = false;
-      order.sort((a, b) => this.#most(b) - this.#most(a) || a - b);
+      order.sort((a, b) => this.#maxMemberLoad(b) - this.#maxMemberLoad(a) || a - b);
       for (const from of order) while (this.#steps < STEPS_MAX && this.#relieve(from)) moved = true;
     }
   }
@@ -112,7 +112,7 @@ export class Shares {
     let to = from;
     for (const at of reached) {
       // Breadth-first search: `reached` grows during the iteration.
-      if (this.#least(at) < this.#least(to)) to = at;
+      if (this.#minMemberLoad(at) < this.#minMemberLoad(to)) to = at;
       const wanted = this.board.wants[at] as Int32Array;
       this.#steps += wanted.length;
       for (const topic of wanted) {
@@ -128,7 +128,7 @@ export class Shares {
         }
       }
     }
-    if (this.#most(from) - this.#least(to) < 2) return false;
+    if (this.#maxMemberLoad(from) - this.#minMemberLoad(to) < 2) return false;
     let count = this.#difference(from, to);
     for (let at = to; at !== from; at = cameFrom[at] as number)
       count = Math.min(count, (this.#gets[cameWith[at] as number] as Int32Array)[cameFrom[at] as number] as number);
@@ -159,11 +159,11 @@ export class Shares {
     return (this.#loads[one] as number) / this.#size(one);
   }
 
-  #most(one: number): number {
+  #maxMemberLoad(one: number): number {
     return Math.ceil(this.#perMember(one));
   }
 
-  #least(one: number): number {
+  #minMemberLoad(one: number): number {
     return Math.floor(this.#perMember(one));
   }
 }

@@ -46,9 +46,9 @@ export function uniform(input: AssignorInput): ReadonlyMap<string, Partitions> {
 function takeBefore(member: AssignedMember, nth: number, board: Board, wanted: Uint8Array, place: number): Hand {
   const hand: Hand = { member, held: [], changed: false };
   const topics = [...member.before];
-  let most = 0;
-  for (const [, partitions] of topics) most = Math.max(most, partitions.length);
-  for (let i = 0; i < most; i++) {
+  let max = 0;
+  for (const [, partitions] of topics) max = Math.max(max, partitions.length);
+  for (let i = 0; i < max; i++) {
     for (let j = 0; j < topics.length; j++) {
       // Each member starts at a different topic, so that they do not all lose partitions of the same topic.
       const [topicId, partitions] = topics[(nth + j) % topics.length] as (typeof topics)[0];
@@ -98,14 +98,13 @@ function freeByClass(hands: readonly (readonly Hand[])[], board: Board): readonl
  */
 function divide(hands: readonly Hand[], free: number[]): void {
   const total = hands.reduce((sum, { held }) => sum + held.length, free.length);
-  const least = Math.floor(total / hands.length);
+  const min = Math.floor(total / hands.length);
   // The number of members that get one extra partition. Members that already have it take priority.
   let larger = total % hands.length;
-  const parts = hands.map(({ held }) => (held.length > least && larger > 0 ? (larger--, least + 1) : least));
+  const parts = hands.map(({ held }) => (held.length > min && larger > 0 ? (larger--, min + 1) : min));
   let short: { readonly hand: Hand; readonly part: number }[] = [];
   hands.forEach((hand, i) => {
-    const part =
-      parts[i] === least && hand.held.length <= least && larger > 0 ? (larger--, least + 1) : (parts[i] ?? least);
+    const part = parts[i] === min && hand.held.length <= min && larger > 0 ? (larger--, min + 1) : (parts[i] ?? min);
     if (hand.held.length > part) {
       free.push(...hand.held.splice(part));
       hand.changed = true;

@@ -95,16 +95,16 @@ export class Matcher {
     }
   }
 
-  #repeat({ of, least, most }: Node & { readonly is: "repeat" }, next: number): number {
+  #repeat({ of, min, max }: Node & { readonly is: "repeat" }, next: number): number {
     let first = next;
-    let copies = least;
-    if (most === Infinity) {
+    let copies = min;
+    if (max === Infinity) {
       const again = { is: "fork" as const, a: 0, b: next };
       const fork = this.#add(again);
       again.a = this.#write(of, fork);
-      first = least === 0 ? fork : again.a;
-      copies = Math.max(0, least - 1);
-    } else for (let i = least; i < most; i++) first = this.#add({ is: "fork", a: this.#write(of, first), b: next });
+      first = min === 0 ? fork : again.a;
+      copies = Math.max(0, min - 1);
+    } else for (let i = min; i < max; i++) first = this.#add({ is: "fork", a: this.#write(of, first), b: next });
     for (; copies > 0; copies--) first = this.#write(of, first);
     return first;
   }

@@ -11,7 +11,7 @@ export type Node =
   | { readonly is: "one"; readonly of: AsciiSet }
   | { readonly is: "all"; readonly of: readonly Node[] } // Concatenation.
   | { readonly is: "any"; readonly of: readonly Node[] }
-  | { readonly is: "repeat"; readonly of: Node; readonly least: number; readonly most: number } // Infinity: unbounded
+  | { readonly is: "repeat"; readonly of: Node; readonly min: number; readonly max: number } // Infinity: unbounded
   | { readonly is: "edge"; readonly at: Edge };
 
 export type Edge = "begin" | "end" | "word" | "no-word";
@@ -178,19 +178,19 @@ class Parser {
     return { is: "repeat", of: node, ...count };
   }
 
-  #count(): { readonly least: number; readonly most: number } | null {
-    if (this.#take("*")) return { least: 0, most: Infinity };
-    if (this.#take("+")) return { least: 1, most: Infinity };
-    if (this.#take("?")) return { least: 0, most: 1 };
+  #count(): { readonly min: number; readonly max: number } | null {
+    if (this.#take("*")) return { min: 0, max: Infinity };
+    if (this.#take("+")) return { min: 1, max: Infinity };
+    if (this.#take("?")) return { min: 0, max: 1 };
     if (!this.#sees("{")) return null;
     const said = /^\{(\d{1,9})(,(\d{0,9}))?\}/.exec(this.text.slice(this.#at, this.#at + 22));
     if (said === null) return null; // a literal brace
     this.#at += said[0].length;
-    const least = Number(said[1]);
-    const most = said[2] === undefined ? least : said[3] === "" ? Infinity : Number(said[3]);
-    if (least > REPEAT_MAX || (most > REPEAT_MAX && most !== Infinity) || most < least)
+    const min = Number(said[1]);
+    const max = said[2] === undefined ? min : said[3] === "" ? Infinity : Number(said[3]);
+    if (min > REPEAT_MAX || (max > REPEAT_MAX && max !== Infinity) || max < min)
       throw new PatternError(`invalid number of repetitions: ${said[0]}`);
-    return { least, most };
+    return { min, max };
   }
 
   #escape(): Node {

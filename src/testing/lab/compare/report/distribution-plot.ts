@@ -14,8 +14,8 @@ const NAME_STEP = 16;
 const HEIGHT = 130;
 
 export function distributionPlot(row: Row): Markup {
-  const slowestFirst = [...row.figures].sort((a, b) => b.most - a.most);
-  const longest = slowestFirst[0]?.most ?? 0;
+  const slowestFirst = [...row.figures].sort((a, b) => b.max - a.max);
+  const longest = slowestFirst[0]?.max ?? 0;
   const top = 22 + row.figures.length * NAME_STEP;
   const bottom = top + HEIGHT;
   const x = linear(longest, { from: LEFT, to: RIGHT });
@@ -29,7 +29,7 @@ export function distributionPlot(row: Row): Markup {
     x.ticks.map((tick) =>
       text({ x: x.at(tick), y: bottom + 18 }, "tick middle", tick === 0 ? "0" : measuredDurationText(tick)),
     ),
-    slowestFirst.map((one, i) => name(one, { x: x.at(one.most), y: 30 + i * NAME_STEP }, top)),
+    slowestFirst.map((one, i) => name(one, { x: x.at(one.max), y: 30 + i * NAME_STEP }, top)),
     row.figures.map((one) => steps(one, x, share)),
   ]);
 }
@@ -37,8 +37,8 @@ export function distributionPlot(row: Row): Markup {
 /**
  * Labels an arm's line above its slowest round. The slowest arm is on top, so labels and pointer lines do not cross.
  */
-function name({ arm, most }: Figures, at: Point, top: number): Markup {
-  const label = `${ARM_NAMES[arm]}, at most ${measuredDurationText(most)}`;
+function name({ arm, max }: Figures, at: Point, top: number): Markup {
+  const label = `${ARM_NAMES[arm]}, at most ${measuredDurationText(max)}`;
   const fitsOnLeft = at.x - textWidth(label) > 0;
   const place = { x: at.x + (fitsOnLeft ? -6 : 6), y: at.y + 3 };
   return markup`${line({ x: at.x, y: at.y - 6 }, { x: at.x, y: top }, "leader")}${text(place, fitsOnLeft ? "name end" : "name", label)}`;

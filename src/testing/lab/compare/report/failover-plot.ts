@@ -79,7 +79,7 @@ export function failoverPictures(timelines: readonly Timeline[]): readonly Conte
     recorded === undefined ? [] : [{ ...rest, ...recorded }],
   );
   if (failovers.length === 0) return [];
-  const lastMs = failovers.flatMap(({ events }) => events).reduce((most, { atMs }) => Math.max(most, atMs), 1);
+  const lastMs = failovers.flatMap(({ events }) => events).reduce((max, { atMs }) => Math.max(max, atMs), 1);
   const period = { fromMs: -lastMs / 5, untilMs: lastMs, zeroMs: 0, zeroLabel: "fault" };
   return [
     markup`<p class="soft">The first round, as the nodes reported it before the fault and after the failover. The first time line of each design has the same scale; nothing was recorded after the failover.</p>`,

@@ -11,8 +11,8 @@ const BARS = { left: 140, right: 560 };
 
 /** @param processes  the number of processes of each arm, if it was counted */
 export function footprintPlot(rows: readonly Row[], processes: Row | undefined): Markup {
-  const most = Math.max(0, ...rows.flatMap(({ figures }) => figures.map((one) => one.most)));
-  const x = linear(most, { from: BARS.left, to: BARS.right });
+  const max = Math.max(0, ...rows.flatMap(({ figures }) => figures.map((one) => one.max)));
+  const x = linear(max, { from: BARS.left, to: BARS.right });
   let y = 6;
   const bars: Content[] = [];
   for (const row of rows) {
@@ -35,7 +35,7 @@ export function footprintPlot(rows: readonly Row[], processes: Row | undefined):
   ]);
 }
 
-function bar(row: Row, { arm, median, most, samples }: Figures, x: Scale, y: number, processes: string): Markup {
+function bar(row: Row, { arm, median, max, samples }: Figures, x: Scale, y: number, processes: string): Markup {
   const label = `${valueText(median, row.metric.unit)}${processes}`;
   return markup`${text({ x: BARS.left - 8, y: y + 13 }, "name end", ARM_NAMES[arm])}<rect class="bar" x="${BARS.left}" y="${y + 2}" width="${x.at(median) - BARS.left}" height="14"/>${samples.map(
     ({ round, value }) =>
@@ -44,5 +44,5 @@ function bar(row: Row, { arm, median, most, samples }: Figures, x: Scale, y: num
         { x: x.at(value), y: y + 9 },
         `${ARM_NAMES[arm]}, round ${round}: ${valueText(value, row.metric.unit)}`,
       ),
-  )}${text({ x: x.at(most) + 10, y: y + 13 }, "tick", label)}`;
+  )}${text({ x: x.at(max) + 10, y: y + 13 }, "tick", label)}`;
 }

@@ -3,7 +3,7 @@ import { measuredDurationText } from "../../../../platform/format/durations.js";
 import { counted, thousands } from "../../../../platform/base/counted.js";
 import { type Conditions, type Results } from "../results.js";
 import { DECIDING_ROUNDS } from "../summary.js";
-import { LEAST_RATIO } from "../summary/statistics.js";
+import { MIN_RATIO } from "../summary/statistics.js";
 import { ARM_NAMES, digits, momentText, percentText } from "../summary/words.js";
 import { type Content, type Markup, markup } from "./markup.js";
 
@@ -41,7 +41,7 @@ ${facts.map(
 ${careful.length === 0 ? "" : markup`<p><strong>Be careful:</strong></p><ul>${careful.map((one) => markup`<li>${one}</li>`)}</ul>`}
 ${conditions.notes.length === 0 ? "" : markup`<p>Notes of the run:</p><ul>${conditions.notes.map((note) => markup`<li>${note}</li>`)}</ul>`}
 <h3>How arms are compared</h3>
-<p>An arm is one of the compared configurations. Arms run in turn, so that temporary load affects all of them. Each round gives one ratio to the first arm; the table shows their geometric mean. Ranges that do not overlap are significant with ${DECIDING_ROUNDS} or more rounds. If they overlap, a difference counts if it is larger than the noise: the half width of the 95 % interval around that mean (Student), with the scatter of all cases of a metric pooled, and at least the difference of an arm from itself, where that was measured, and ${percentText(LEAST_RATIO - 1)}. Otherwise it is a tie. One round is never significant, except for counts, such as processes. Of twenty comparisons between equals, one is expected to show a difference by chance.</p>`;
+<p>An arm is one of the compared configurations. Arms run in turn, so that temporary load affects all of them. Each round gives one ratio to the first arm; the table shows their geometric mean. Ranges that do not overlap are significant with ${DECIDING_ROUNDS} or more rounds. If they overlap, a difference counts if it is larger than the noise: the half width of the 95 % interval around that mean (Student), with the scatter of all cases of a metric pooled, and at least the difference of an arm from itself, where that was measured, and ${percentText(MIN_RATIO - 1)}. Otherwise it is a tie. One round is never significant, except for counts, such as processes. Of twenty comparisons between equals, one is expected to show a difference by chance.</p>`;
 }
 
 function leases({ leases: all }: Conditions): string {

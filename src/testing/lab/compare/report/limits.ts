@@ -6,11 +6,11 @@ import type { Summary } from "../summary.js";
 import { type Markup, markup } from "./markup.js";
 
 export function limits({ measurements }: Results, { arms }: Summary): Markup {
-  const most = Math.max(0, ...new Set(measurements.map(({ partitions }) => partitions ?? 0)));
+  const maxPartitions = Math.max(0, ...new Set(measurements.map(({ partitions }) => partitions ?? 0)));
   const items = [
     "This comparison does not measure Apache Kafka. Every configuration uses Kontiki\u2019s brokers and controller. They differ in where the controller stores its state, how it is elected, and how it updates brokers.",
     "There is no network between machines. All processes share the cores and the disk of one machine, which is a disadvantage for a design with more processes.",
-    ...(most > 0 ? [`Beyond ${thousands(most)} partitions nothing was measured.`] : []),
+    ...(maxPartitions > 0 ? [`Beyond ${thousands(maxPartitions)} partitions nothing was measured.`] : []),
     ...(arms.includes("zookeeper")
       ? [
           "Java was not tuned: ZooKeeper ran with a plain heap, and with its defaults where they do not affect the comparison.",

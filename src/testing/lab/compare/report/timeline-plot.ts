@@ -11,7 +11,7 @@ const WIDTH = 760;
 const LEFT = 110;
 const RIGHT = 745;
 const ROW = 17;
-const MOST_ROWS = 6;
+const MAX_ROWS = 6;
 
 /** @param until  the end of the longest timeline */
 export function timelinePlot(timeline: Timeline, until: number): Markup {
@@ -72,12 +72,12 @@ function placed(events: readonly Event[], x: Scale): readonly Label[] {
     const from = isLeft ? place - textWidth(label) - 12 : place - 6;
     const to = isLeft ? place + 6 : place + textWidth(label) + 12;
     let row = 0;
-    while (row < MOST_ROWS && (taken[row] ?? []).some((other) => from < other.to && to > other.from)) row++;
-    if (row < MOST_ROWS) taken[row] = [...(taken[row] ?? []), { from, to }];
+    while (row < MAX_ROWS && (taken[row] ?? []).some((other) => from < other.to && to > other.from)) row++;
+    if (row < MAX_ROWS) taken[row] = [...(taken[row] ?? []), { from, to }];
     return {
       x: place,
-      row: row < MOST_ROWS ? row : 0,
-      label: row < MOST_ROWS ? label : "",
+      row: row < MAX_ROWS ? row : 0,
+      label: row < MAX_ROWS ? label : "",
       isLeft,
       title: label,
     };

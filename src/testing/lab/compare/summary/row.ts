@@ -20,8 +20,8 @@ export interface Figures {
   readonly arm: Arm;
   readonly median: number;
   /** The range over all rounds, including those of a repeated run of the same arm. */
-  readonly least: number;
-  readonly most: number;
+  readonly min: number;
+  readonly max: number;
   readonly samples: readonly Sample[];
   /** The phase durations, which add up to the median. Empty if they were not measured. */
   readonly phases: readonly PhaseTime[];

@@ -23,7 +23,7 @@ export interface Sample {
 }
 
 /** Smaller differences are irrelevant. */
-export const LEAST_RATIO = 1.02;
+export const MIN_RATIO = 1.02;
 
 /**
  * Two-sided 95 % critical values of Student's t for 1 to 20 degrees of freedom. The last value is also used above 20.
@@ -48,9 +48,9 @@ export function median(values: readonly number[]): number {
   return mean(sorted(values).slice(Math.ceil(values.length / 2) - 1, Math.floor(values.length / 2) + 1));
 }
 
-export function range(values: readonly number[]): { readonly least: number; readonly most: number } {
+export function range(values: readonly number[]): { readonly min: number; readonly max: number } {
   const inOrder = sorted(values);
-  return { least: inOrder[0] ?? 0, most: inOrder[inOrder.length - 1] ?? 0 };
+  return { min: inOrder[0] ?? 0, max: inOrder[inOrder.length - 1] ?? 0 };
 }
 
 function sorted(values: readonly number[]): readonly number[] {
@@ -158,8 +158,8 @@ export function compare(
     ? difference(logarithms(first), logarithms(second), scatter)
     : difference(first, second);
   const rounds = Math.min(byRound(first).size, byRound(second).size);
-  const least = canDivide ? Math.max(Math.log(LEAST_RATIO), noiseOfItself(itself, rounds)) : 0;
-  const noise = Math.max(halfWidth, least);
+  const minNoise = canDivide ? Math.max(Math.log(MIN_RATIO), noiseOfItself(itself, rounds)) : 0;
+  const noise = Math.max(halfWidth, minNoise);
   const isOpen = !Number.isFinite(noise);
   return {
     ratio: canDivide ? Math.exp(middle) : null,

@@ -9,7 +9,7 @@ import { range } from "./statistics.js";
 import { ARM_NAMES, digits, percentText, valueText } from "./words.js";
 
 /** Causes that explain a smaller fraction of the gap appear only in the table. */
-const LEAST_SHARE = 0.1;
+const MIN_SHARE = 0.1;
 
 export function verdictOf(results: Results, summary: Summary): readonly string[] {
   const compared = summary.arms.length > 1 ? failover(summary) : [];
@@ -20,7 +20,7 @@ export function verdictOf(results: Results, summary: Summary): readonly string[]
 function failover(summary: Summary): readonly string[] {
   const rows = rowsOf(summary, "controller-failover").filter(({ versus }) => versus.length > 0);
   const row = rows.reduce<Row | undefined>(
-    (most, one) => (most === undefined || (one.partitions ?? 0) > (most.partitions ?? 0) ? one : most),
+    (largest, one) => (largest === undefined || (one.partitions ?? 0) > (largest.partitions ?? 0) ? one : largest),
     undefined,
   );
   if (row === undefined) return tally(summary);
@@ -49,13 +49,13 @@ function mainPhase({ figures, base, versus }: Row): readonly string[] {
   if (from === undefined || to === undefined || to.median <= from.median) return [];
   const inPhase = (phases: Row["figures"][number]["phases"], phase: Phase) =>
     phases.find((one) => one.phase === phase)?.ms ?? 0;
-  const [most] = PHASES.map((phase) => ({
+  const [largest] = PHASES.map((phase) => ({
     phase,
     share: (inPhase(to.phases, phase) - inPhase(from.phases, phase)) / (to.median - from.median),
   })).sort((a, b) => b.share - a.share);
-  if (most === undefined || most.share < LEAST_SHARE) return [];
-  const part = percentText(Math.min(1, most.share));
-  return [`${part} of the extra time of ${ARM_NAMES[to.arm]} is ${PHASE_WORDS[most.phase]}.`];
+  if (largest === undefined || largest.share < MIN_SHARE) return [];
+  const part = percentText(Math.min(1, largest.share));
+  return [`${part} of the extra time of ${ARM_NAMES[to.arm]} is ${PHASE_WORDS[largest.phase]}.`];
 }
 
 /**
@@ -67,7 +67,7 @@ function mainCause(causes: readonly Cause[], row: Row): readonly string[] {
   const [main] = causes
     .filter((one) => one.metric === row.metric && one.case === row.case)
     .filter((one) => one.arm === gap?.arm || one.against === gap?.arm)
-    .filter((one) => isClear(one) && one.share >= LEAST_SHARE)
+    .filter((one) => isClear(one) && one.share >= MIN_SHARE)
     .sort((a, b) => (b.partitions ?? 0) - (a.partitions ?? 0) || b.share - a.share);
   if (main === undefined || gap === undefined || row.base === undefined) return [];
   const between = `${ARM_NAMES[row.base]} and ${ARM_NAMES[gap.arm]}`;
@@ -97,9 +97,9 @@ function againstThemselves({ arms, rows }: Summary): readonly string[] {
     const ratios = found.flatMap(({ ratio }) => (ratio === null ? [] : [ratio]));
     if (ratios.length === 0) return [];
     const ties = found.filter(({ verdict }) => verdict === "tie").length;
-    const { least, most } = range(ratios);
+    const { min: smallest, max: largest } = range(ratios);
     return [
-      `${ARM_NAMES[arm]} against itself: ${ties} of ${found.length} comparisons are ties, with ratios from ${digits(least)} to ${digits(most)}.`,
+      `${ARM_NAMES[arm]} against itself: ${ties} of ${found.length} comparisons are ties, with ratios from ${digits(smallest)} to ${digits(largest)}.`,
     ];
   });
 }

@@ -17,12 +17,9 @@ export function valueText(value: number, unit: Metric["unit"]): string {
 }
 
 /** Formats a range such as "2.9-3.3 s" in the median's unit. Empty if all rounds had the same value. */
-export function rangeText(
-  { least, median, most }: Pick<Figures, "least" | "median" | "most">,
-  unit: Metric["unit"],
-): string {
+export function rangeText({ min, median, max }: Pick<Figures, "min" | "median" | "max">, unit: Metric["unit"]): string {
   const isInSeconds = unit === "ms" && median >= 1_000;
-  const [from, to] = [least, most].map((value) => digits(isInSeconds ? value / 1_000 : value));
+  const [from, to] = [min, max].map((value) => digits(isInSeconds ? value / 1_000 : value));
   return from === to ? "" : `${from}-${to}${isInSeconds ? " s" : suffix(unit)}`;
 }
 

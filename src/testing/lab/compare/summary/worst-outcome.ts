@@ -13,15 +13,15 @@ export function worstCourse(courses: readonly Course[]): Course {
 export function worstOutcome(faults: readonly FaultOutcome[], fault: string, arm: FaultArm): FaultOutcome | undefined {
   const all = faults.filter((one) => one.fault === fault && one.arm === arm);
   if (all.length === 0) return undefined;
-  const most = (of: "believers" | "gapMs") => Math.max(...all.map((one) => one[of]));
+  const maxOf = (of: "believers" | "gapMs") => Math.max(...all.map((one) => one[of]));
   const total = (of: "lostAcknowledged" | "lostAcknowledgedByLeader") => all.reduce((sum, one) => sum + one[of], 0);
   return {
     fault,
     arm,
-    believers: most("believers"),
+    believers: maxOf("believers"),
     administration: worstCourse(all.map((one) => one.administration)),
     produce: worstCourse(all.map((one) => one.produce)),
-    gapMs: most("gapMs"),
+    gapMs: maxOf("gapMs"),
     healsByItself: all.every((one) => one.healsByItself),
     lostAcknowledged: total("lostAcknowledged"),
     lostAcknowledgedByLeader: total("lostAcknowledgedByLeader"),

@@ -64,10 +64,11 @@ export class S3Client {
   /** @param failures consecutive failures, including this one @throws StoreError, or `error` if not an S3Fault */
   async pauseOrGiveUp(what: string, error: unknown, failures: number): Promise<void> {
     if (!(error instanceof S3Fault)) throw error;
-    const most = error.retry === "no" ? 1 : error.retry === "yes" || this.#wasReached ? ATTEMPTS : ATTEMPTS_UNREACHED;
-    if (failures >= most) {
+    const maxAttempts =
+      error.retry === "no" ? 1 : error.retry === "yes" || this.#wasReached ? ATTEMPTS : ATTEMPTS_UNREACHED;
+    if (failures >= maxAttempts) {
       const mayBeTls = error.code === "ECONNRESET" && !this.#wasReached && this.#url.protocol === "http:";
-      const tried = `${most > 1 ? ` (tried ${failures} times)` : ""}${mayBeTls ? "; if the server requires TLS, use https://" : ""}`;
+      const tried = `${maxAttempts > 1 ? ` (tried ${failures} times)` : ""}${mayBeTls ? "; if the server requires TLS, use https://" : ""}`;
       const code = REJECTION_STATUSES.includes(error.status) ? "refused" : "failed";
       throw new StoreError(code, `cannot ${what}: ${error.message}${tried}`);
     }
