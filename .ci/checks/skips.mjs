@@ -53,7 +53,7 @@ const BY_SYSTEM = [
   { in: "host/other-systems.test.ts", name: /takes the place of a socket/, most: 1, when: isWindows, why: "Node has no socket files" },
   { in: "host/unacknowledged.test.ts", name: /a single large write/, most: 2, when: isWindows, why: "a write reports no progress" },
   { in: "config-providers.test.ts", name: /a file that this user may not read/, most: 1, when: isWindows, why: "chmod cannot deny reading" },
-  { in: "kafka-beside.test.ts", name: /on a real volume/, most: 1, when: isWindows, why: "volumes are Unix mount points" },
+  { in: "existing-kafka-data.test.ts", name: /on a real volume/, most: 1, when: isWindows, why: "volumes are Unix mount points" },
   { in: "config-providers.test.ts", name: /a mounted Secret/, most: 1, when: isWindows, why: "symbolic links need a privilege" },
   { in: "cluster-file/documents.test.ts", name: /a mounted ConfigMap/, most: 1, when: isWindows, why: "symbolic links need a privilege" },
 ];

@@ -1,7 +1,7 @@
 /** Infrastructure shared by all commands: common options, help layout and exit codes. */
 import { Command as CommanderCommand, type ErrorOptions, Help, InvalidArgumentError, Option } from "commander";
 import { assert } from "../platform/base/assert.js";
-import { isError } from "../platform/base/realm.js";
+import { isError } from "../platform/base/cross-realm.js";
 import { environment, exit, printError } from "../platform/host/process/process.js";
 import type { KafkaClient } from "../client/cluster/kafka-client.js";
 import { isDenied, rejectionIn, traceOf, UsageError } from "../client/cluster/errors.js";

@@ -38,8 +38,8 @@ import { transactionsCommands } from "./commands/transactions.js";
 import { usersCommands } from "./commands/users.js";
 import { votersCommands } from "./commands/voters.js";
 import { zookeeperCommand } from "./commands/zookeeper.js";
-import { commandInsteadOf } from "./habits/tools.js";
-import { inOurWords } from "./habits/translate.js";
+import { commandInsteadOf } from "./kafka-tool-compat/tools.js";
+import { inOurWords } from "./kafka-tool-compat/translate.js";
 import { groupHelp } from "./help-groups.js";
 import { VERSION } from "../client/connection/version.js";
 

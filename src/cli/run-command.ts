@@ -1,20 +1,20 @@
 /** Runs one command against a cluster and prints its result. */
 import { printable } from "../platform/base/terminal-text.js";
-import { forPeople, rememberForeign } from "../platform/host/foreign-text.js";
+import { forPeople, rememberUntrusted } from "../platform/host/untrusted-text.js";
 import { openLog } from "../platform/host/logging/logger.js";
 import { commandLine, exit, onOutputClosed, printBytes, printError } from "../platform/host/process/process.js";
-import { NO_RPC } from "../platform/host/rpc/none.js";
+import { NO_RPC } from "../platform/host/rpc/no-rpc.js";
 import { makeWorld, type HostWorld } from "../platform/host/world.js";
 import { KafkaClient, type ConnectOptions } from "../client/cluster/kafka-client.js";
 import type { ClientFile } from "./connect/client-config.js";
 import { openClientFile } from "./connect/client-options.js";
 import { addresses } from "../tools/common/input-values.js";
-import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../tools/voters/election.js";
+import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../tools/voters/await-quorum-leader.js";
 import { note } from "./output/note.js";
 import { filterMessage } from "../platform/host/process/message-filter.js";
 import type { CommandResult } from "../tools/common/result.js";
 import { traceOf } from "../client/cluster/errors.js";
-import { commandWording, USUAL_OPTIONS } from "./connect/wording.js";
+import { commandWording, USUAL_OPTIONS } from "./connect/error-messages.js";
 
 const TIMEOUT_MS = 30_000;
 
@@ -75,7 +75,7 @@ export function reachOf(
   names = USUAL_OPTIONS,
 ): ConnectOptions {
   const { network, clock, random } = world;
-  rememberForeign(commandLine()); // arguments may be untrusted names that a script took from --json output
+  rememberUntrusted(commandLine()); // arguments may be untrusted names that a script took from --json output
   const file = clientFile ?? (commandConfig === undefined ? undefined : openClientFile(commandConfig));
   const security = file?.security(addresses(bootstrap));
   const clientId = file?.values.get("client.id");
@@ -84,7 +84,7 @@ export function reachOf(
     network,
     clock,
     random,
-    onResponse: rememberForeign,
+    onResponse: rememberUntrusted,
     wording,
     ...(security && { security }),
     ...(clientId && { clientId }),

@@ -4,15 +4,15 @@
  */
 import { grownMaxBytes } from "../broker/log/journal/sizing.js";
 import { BufferPool } from "../platform/base/buffer-pool.js";
-import { Admission } from "../broker/server/admission.js";
+import { Admission } from "../broker/server/startup-admission.js";
 import { createAuthorizer } from "../broker/server/acl-authorizer.js";
 import { BrokerListener, socketBuffers } from "../broker/server/broker-listener.js";
 import { BrokerSettings } from "../broker/server/broker-settings-view.js";
 import { isRegistryOn } from "../broker/server/broker-state.js";
 import { AutoTopicCreation } from "../broker/server/auto-create.js";
 import { ClusterEvents } from "../broker/server/events/cluster-events.js";
-import { findTransactions, TransactionQuestions } from "../broker/server/peers/transaction-questions.js";
-import { PeerLetterProducer } from "../broker/server/peers/letter-producer.js";
+import { findTransactions, PeerTransactionVerifier } from "../broker/server/peers/transaction-verifier.js";
+import { PeerLetterProducer } from "../broker/server/peers/dead-letter-producer.js";
 import { PeerMarkers } from "../broker/server/peers/marker-links.js";
 import { PeerLinks } from "../broker/server/peers/peer-links.js";
 import { PeerPersister } from "../broker/server/peers/peer-persister.js";
@@ -21,7 +21,7 @@ import { RequestTimes } from "../broker/server/request-times.js";
 import { ClientQuotas, quotaWindows } from "../broker/server/quotas/client-quotas.js";
 import { connectionLimits } from "../broker/server/quotas/connection-limits.js";
 import { IGNORE_DYNAMIC, recoverableLimits } from "../broker/server/quotas/limit-recovery.js";
-import { concernQuotas } from "../broker/server/quotas/kept-quotas.js";
+import { concernQuotas } from "../broker/server/quotas/stored-quotas.js";
 import { Authenticator } from "../broker/server/sasl/authenticator.js";
 import { RegistryAccess } from "../broker/server/schemas/access.js";
 import { PeerRegistry } from "../broker/server/schemas/peer-registry.js";
@@ -38,7 +38,7 @@ import { ClientMemory } from "../broker/server/memory/client-memory.js";
 import { FetchSessions } from "../broker/server/fetch/sessions.js";
 import { openLogDirectories } from "../broker/replication/log-directories.js";
 import { ReplicaManager } from "../broker/replication/replica-manager.js";
-import type { ReplicasInspection } from "../broker/replication/replicas.js";
+import type { ReplicasInspection } from "../broker/replication/request-types.js";
 import { CORDONED, coversAll } from "../controller/metadata/cordon.js";
 import type { MetadataImage } from "../controller/metadata/image.js";
 import { JOURNAL_HALVES_LEVEL, JOURNAL_LEVEL } from "../controller/metadata/records.js";
@@ -141,7 +141,7 @@ export async function startBroker(
     tls: config.peerTls,
   });
   const markers = new PeerMarkers(world, peers);
-  const verifier = new TransactionQuestions(world, {
+  const verifier = new PeerTransactionVerifier(world, {
     nodeId,
     settings,
     links: peers,

@@ -14,7 +14,7 @@ import { startController, type ControllerRole } from "./controller-role.js";
 import { jobs } from "./thread-jobs.js";
 import { nodeSettings } from "./dev-settings.js";
 import { nodeReports, processMeter } from "./node-reports.js";
-import type { OwnZooKeeper } from "./own-zookeeper.js";
+import type { OwnZooKeeper } from "./embedded-zookeeper.js";
 import { processConfig, type ProcessConfig } from "./process-config.js";
 import { quorumCoordination } from "./quorum-coordination.js";
 import type { NodeRegistry } from "./schemas/node-registry.js";
@@ -217,7 +217,7 @@ async function ownZooKeeper(
   { log, onFault }: Surroundings,
 ): Promise<OwnZooKeeper | null> {
   if (settings?.["zookeeper.connect"] !== undefined) return null;
-  const { startOwnZooKeeper } = await import("./own-zookeeper.js");
+  const { startOwnZooKeeper } = await import("./embedded-zookeeper.js");
   return startOwnZooKeeper({ root: directory, log, onFault });
 }
 

@@ -1,11 +1,11 @@
 /**
- * The broker's worker thread jobs, except for the schema job, which thread-jobs.ts and jobs.ts each add differently.
+ * The broker's worker thread jobs, except for the schema job, which thread-jobs.ts and in-process-jobs.ts each add differently.
  */
 import { COMPACT_JOB, compactJob } from "../broker/log/compact/compact-job.js";
 import { PASSWORD_JOB, passwordJob } from "../protocol/security/sasl/password-job.js";
 import { FIND_TIMESTAMP_JOB, findTimestampJob } from "../protocol/records/find-timestamp.js";
-import { VALIDATE_COPIED_JOB, validateCopiedJob } from "../protocol/records/validate-copied.js";
-import { VALIDATE_GROUP_JOB, validateGroupJob } from "../protocol/records/validate-group.js";
+import { VALIDATE_COPIED_JOB, validateCopiedJob } from "../protocol/records/validate-copied-batches.js";
+import { VALIDATE_GROUP_JOB, validateGroupJob } from "../protocol/records/validate-batch-group.js";
 import { VALIDATE_JOB, validateJob } from "../protocol/records/validate-job.js";
 import type { JobTable } from "../platform/world/world.js";
 import { PKCS12_JOB, pkcs12Job } from "../platform/host/tls/pkcs12.js";

@@ -2,8 +2,8 @@
 import { serveEvents } from "../broker/server/events/controller-calls.js";
 import type { ControlledShutdown } from "../controller/coordination/shutdown/controlled-shutdown.js";
 import { ControllerShutdown } from "../controller/coordination/shutdown/controller-shutdown.js";
-import type { MetadataMachine } from "../controller/quorum/machine.js";
-import { ControllerService } from "../controller/quorum/service.js";
+import type { MetadataMachine } from "../controller/quorum/metadata-state-machine.js";
+import { ControllerService } from "../controller/quorum/controller-service.js";
 import { meterController } from "./metrics/controller-metrics.js";
 import { startQuorum } from "../controller/raft/driver.js";
 import type { MetadataImage } from "../controller/metadata/image.js";

@@ -16,7 +16,7 @@ import { nodeConfig } from "./config.js";
 import { startController } from "./controller-role.js";
 import { withControllerCertificates } from "./security/node-certificates.js";
 import { UntrustedNodes } from "./security/untrusted-nodes.js";
-import { LoneVoter } from "./lone-voter.js";
+import { LoneVoter } from "./readiness-without-quorum.js";
 import { serveReport } from "./node-reports.js";
 import { Settings } from "./settings.js";
 import { whereClientsConnect, WrongPort } from "./wrong-port.js";
@@ -33,7 +33,7 @@ export interface ControllerStatus {
   readonly awaits: string | null;
   /** How long this controller has lagged behind the leader's commit index. */
   readonly behindMs?: number;
-  /** True if there is no leader because the other voters are not running (see lone-voter.ts). */
+  /** True if there is no leader because the other voters are not running (see readiness-without-quorum.ts). */
   readonly waitsInVain?: boolean;
 }
 

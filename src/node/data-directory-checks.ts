@@ -2,7 +2,7 @@
  * Checks a node's data directories before startup: which node owns them, whether they are writable, and their log
  * count.
  */
-import { errorMessage } from "../platform/base/realm.js";
+import { errorMessage } from "../platform/base/cross-realm.js";
 import { quoted } from "../platform/format/shell.js";
 import { MORE_FILES } from "../platform/host/disk/fault.js";
 import { listDirectory } from "../platform/host/disk/temporary.js";
@@ -13,9 +13,9 @@ import { META_PROPERTIES } from "../broker/log/directory/meta-properties.js";
 import { parsePartitionDirName } from "../broker/log/files/file-names.js";
 import type { Coordinator } from "../controller/metadata/setting-layers.js";
 import type { BrokerConfig, NodeConfig } from "./config.js";
-import { IGNORE_KAFKA, kafkaBeside } from "./kafka-beside.js";
+import { IGNORE_KAFKA, findExistingKafkaData } from "./existing-kafka-data.js";
 import type { ProcessConfig } from "./process-config.js";
-import { findTakenOver, takeoverProblem } from "./taken-over.js";
+import { findTakenOver, takeoverProblem } from "./takeover-record.js";
 
 /**
  * Checks ownership without writing anything.
@@ -61,7 +61,7 @@ export function checkDirectories(config: ProcessConfig): void {
 export function checkVolumes(config: ProcessConfig, mounts = mountPoints()): string | null {
   const directories = [...config.dataDirectories, ...(config.coordinator === "raft" ? [config.metadataDirectory] : [])];
   if (config.settings.flag(IGNORE_KAFKA) || findTakenOver(directories) !== null) return null;
-  const beside = kafkaBeside(directories, { mounts, look: lookIfReadable });
+  const beside = findExistingKafkaData(directories, { mounts, look: lookIfReadable });
   if (beside?.isRejected === true) throw new UnusableLogDirectory(beside.message);
   return beside?.message ?? null;
 }

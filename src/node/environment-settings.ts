@@ -6,7 +6,7 @@ import { readTextFile } from "../platform/host/process/process.js";
 import { META_PROPERTIES, metaValues } from "../broker/log/directory/meta-properties.js";
 import type { EnvironmentSetting } from "./properties.js";
 import { withAllowedUrls } from "./security/allowed-urls.js";
-import { withImageStores } from "./security/image-stores.js";
+import { withImageStores } from "./security/container-keystores.js";
 import { withJaasFile } from "./security/jaas-file.js";
 import { ownProtocols } from "./security/listener-security.js";
 import { asksForCertificates, isAboutSafety } from "./setting-names.js";

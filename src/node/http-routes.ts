@@ -14,7 +14,7 @@ import type { HostWorld } from "../platform/host/world.js";
 import type { BrokerRole, Recovery } from "./broker-role.js";
 import type { ControllerStatus } from "./controller-thread.js";
 import { processMeter } from "./node-reports.js";
-import { mayStopText, type StopRequest, type StopRequests, type NodeShutdown } from "./stopping.js";
+import { mayStopText, type StopRequest, type StopRequests, type NodeShutdown } from "./shutdown.js";
 
 /** The maximum number of concurrent scrapes, each of which holds a copy of all metric values. Other scrapes wait. */
 const SCRAPERS_MAX = 3;
@@ -103,7 +103,7 @@ function stopRequest(words: URLSearchParams): StopRequest {
 
 interface Readiness {
   readonly missing: string | null;
-  /** Whether the node is waiting for voters that Kubernetes replaces only after this node is ready (lone-voter.ts). */
+  /** Whether the node is waiting for voters that Kubernetes replaces only after this node is ready (readiness-without-quorum.ts). */
   readonly inVain: boolean;
 }
 

@@ -5,12 +5,12 @@ import { absolutePath } from "../platform/host/process/process.js";
 import { ALL_DIRECTORIES } from "./config.js";
 import { isProviderSetting, type Resolved, resolveValues } from "./config-providers.js";
 import { consoleConfig } from "./console/config.js";
-import { fillIn } from "./placeholders.js";
+import { fillIn } from "./setting-placeholders.js";
 import { processConfig } from "./process-config.js";
 import { withEnvironment } from "./environment-settings.js";
 import { type Names, othersOfEnvironment, readProperties, settingsOfEnvironment } from "./properties.js";
 import { isSettingName, nearestSetting, readSettings, SettingsError, type SettingsReport } from "./settings.js";
-import { applyTakeover } from "./taken-over.js";
+import { applyTakeover } from "./takeover-record.js";
 import { applyEscapes } from "./variable-escapes.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;

@@ -17,7 +17,7 @@ import {
   sendToParent,
   uptimeMs,
 } from "../platform/host/process/process.js";
-import { PortCarrier } from "../platform/host/rpc/port.js";
+import { PortCarrier } from "../platform/host/rpc/message-port.js";
 import type { OnStranger } from "../platform/host/rpc/accept.js";
 import type { RpcHub } from "../platform/host/rpc/hub.js";
 import type { RpcSecurity } from "../platform/host/rpc/security.js";
@@ -34,10 +34,10 @@ import type { Logger } from "../platform/world/logger.js";
 import { authenticatesClients, unauthenticatedListeners } from "../protocol/security/unauthenticated-listeners.js";
 import type { BrokerTextName } from "../controller/metadata/broker-settings.js";
 import type { BrokerRole } from "./broker-role.js";
-import { CatchingUp } from "./catching-up.js";
+import { CatchingUp } from "./isr-catch-up.js";
 import type { ConsoleConfig } from "./console/config.js";
 import { serveRoutes, type NodeView } from "./http-routes.js";
-import { keptKafkaFiles } from "./kafka-beside.js";
+import { keptKafkaFiles } from "./existing-kafka-data.js";
 import { logMemoryLimit } from "./memory-limit.js";
 import { nodeReports, processMeter } from "./node-reports.js";
 import type { ProcessConfig } from "./process-config.js";
@@ -45,8 +45,8 @@ import type { RegistryConfig } from "./schemas/config.js";
 import { httpsUses } from "./security/certificate-roles.js";
 import { watchBrokerCertificates } from "./security/node-certificates.js";
 import { UntrustedNodes } from "./security/untrusted-nodes.js";
-import { StopRequests, shutdownOf } from "./stopping.js";
-import { findTakenOver } from "./taken-over.js";
+import { StopRequests, shutdownOf } from "./shutdown.js";
+import { findTakenOver } from "./takeover-record.js";
 import { NO_BROKER, whereClientsConnect, WrongPort } from "./wrong-port.js";
 
 const CLOSE_MAX_MS = 20_000;
@@ -229,7 +229,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
       sendToParent({ ready: true, ms: Math.round(uptimeMs()), registryPort: running.registry?.port });
       if (world !== null)
         world.own(
-          import("./self-check.js").then(({ checkSelf }) =>
+          import("./advertised-listener-check.js").then(({ checkSelf }) =>
             checkSelf(world, config.nodeId, broker, config.listeners, isInContainer()),
           ),
           "checking its advertised listeners",

@@ -3,7 +3,7 @@
  * reports its id in the handshake. An Apache Kafka broker reveals its id in the error for a DescribeConfigs request
  * about another broker.
  */
-import { errorCode } from "../platform/base/realm.js";
+import { errorCode } from "../platform/base/cross-realm.js";
 import { BrokerConnection, ConnectionLost } from "../client/connection/connection.js";
 import { handshake } from "../client/connection/handshake.js";
 import { errorName } from "../protocol/wire/errors.js";

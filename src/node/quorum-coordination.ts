@@ -1,7 +1,7 @@
 /** Creates a broker's controller session in Raft mode from the node's settings. */
 import { boundedDelayMs } from "../platform/base/bounded-delay.js";
 import { quorumSession, type QuorumMembership } from "../controller/quorum/quorum-membership.js";
-import type { BrokerSession } from "../controller/coordination/session.js";
+import type { BrokerSession } from "../controller/coordination/broker-session-client.js";
 import type { World } from "../platform/world/world.js";
 import type { NodeConfig } from "./config.js";
 

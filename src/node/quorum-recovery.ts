@@ -10,7 +10,7 @@ import type { Address } from "./addresses.js";
 import { nodeConfig } from "./config.js";
 import { loadSettings } from "./load-settings.js";
 import { SettingsError } from "./settings.js";
-import { findTakenOver } from "./taken-over.js";
+import { findTakenOver } from "./takeover-record.js";
 
 export interface Where {
   /** The node's configuration files, as for `kontiki node`. */

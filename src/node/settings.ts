@@ -12,7 +12,7 @@ import {
   type BrokerTextName,
 } from "../controller/metadata/broker-settings.js";
 import type { BrokerSetting, Coordinator } from "../controller/metadata/setting-layers.js";
-import { brokenRelations, adjustedDefaults } from "../controller/metadata/setting-relations.js";
+import { violatedConstraints, adjustedDefaults } from "../controller/metadata/setting-constraints.js";
 import { listOf, readValue } from "../controller/metadata/setting-value.js";
 import { COORDINATION, coordinatorIn, quorumBesideZooKeeper, withoutZooKeeper } from "./coordinator-settings.js";
 import { isGuarded, isPlugged, ofListener, prefixesOf } from "./setting-names.js";
@@ -200,7 +200,7 @@ function listenerNames(given: ReadonlyMap<string, string>): readonly string[] {
 }
 
 /** Adds the values that are derived from other settings. @returns the violated constraints between settings */
-function complete(read: Map<string, string>): ReturnType<typeof brokenRelations> {
+function complete(read: Map<string, string>): ReturnType<typeof violatedConstraints> {
   const value = (name: string) => Number(read.get(name) ?? SETTING_BY_NAME.get(name)?.default ?? "NaN");
   const isGiven = (name: string) => read.has(name);
   for (const [name, n] of adjustedDefaults(value, isGiven)) read.set(name, String(n));
@@ -208,7 +208,7 @@ function complete(read: Map<string, string>): ReturnType<typeof brokenRelations>
   const [node, broker] = [read.get("node.id"), read.get("broker.id")]; // two names of one setting, as in Kafka
   if (node !== undefined && broker === undefined) read.set("broker.id", node);
   if (node === undefined && broker !== undefined) read.set("node.id", broker);
-  return brokenRelations(value, isGiven);
+  return violatedConstraints(value, isGiven);
 }
 
 /** Returns a hint if the value has quotes or an inline comment, which properties files do not support. */

@@ -2,7 +2,7 @@
 import { SCHEMA_JOB, schemaJobOf } from "../broker/schemas/parsing/job.js";
 import { zstdDecoder } from "../platform/host/zstd-decoder.js";
 import type { JobTable } from "../platform/world/world.js";
-import { VALIDATE_GROUP_JOB, validateGroupJob } from "../protocol/records/validate-group.js";
+import { VALIDATE_GROUP_JOB, validateGroupJob } from "../protocol/records/validate-batch-group.js";
 import { VALIDATE_JOB, validateJobWith } from "../protocol/records/validate-job.js";
 import { commonJobs } from "./common-jobs.js";
 

@@ -11,7 +11,7 @@ import {
   onUncaughtError,
   print,
 } from "../platform/host/process/process.js";
-import { NO_RPC } from "../platform/host/rpc/none.js";
+import { NO_RPC } from "../platform/host/rpc/no-rpc.js";
 import { makeWorld } from "../platform/host/world.js";
 import { addressText } from "../platform/world/address.js";
 import type { Carrier } from "../platform/world/rpc-carrier.js";

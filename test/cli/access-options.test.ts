@@ -7,7 +7,7 @@ import { afterAll, describe, expect, test } from "vitest";
 import { ACCESS } from "../broker/server/access-table.js";
 import { API_PERMISSIONS, rejectionOf, permissionOn, permissionFor } from "../../src/client/cluster/error-responses.js";
 import { newPassword, typedTwice } from "../../src/cli/new-password.js";
-import { filtersOf, operations, rulesOf, type RuleWords } from "../../src/tools/access/rules.js";
+import { filtersOf, operations, rulesOf, type RuleWords } from "../../src/tools/access/acl-options.js";
 import { UsageError } from "../../src/client/cluster/errors.js";
 
 test("the advice for a refused user names the first right of its kind that brokers require", () => {

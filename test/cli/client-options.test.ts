@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
-import { inOurWords } from "../../src/cli/habits/translate.js";
+import { inOurWords } from "../../src/cli/kafka-tool-compat/translate.js";
 import { makeProgram } from "../../src/cli/program.js";
 import * as process from "../../src/platform/host/process/process.js";
 

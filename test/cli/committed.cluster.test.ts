@@ -3,7 +3,7 @@ import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../src/node/cluster.js";
 import { createTopic } from "../../src/tools/cluster/topics.js";
-import { AbortedRecords } from "../../src/protocol/records/aborted.js";
+import { AbortedRecords } from "../../src/protocol/records/aborted-records.js";
 import { consume, textOf } from "../../src/tools/records/consume.js";
 import { readBatchHeader } from "../../src/protocol/records/batch.js";
 import { buildBatch } from "../../src/protocol/records/builder.js";

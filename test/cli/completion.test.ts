@@ -1,8 +1,8 @@
 /** What is offered at the cursor. test/e2e/completion.e2e.test.ts types into the shells themselves. */
 import { expect, test } from "vitest";
-import { placeOf } from "../../src/cli/completion/expected.js";
+import { placeOf } from "../../src/cli/completion/cursor-context.js";
 import { candidateLines } from "../../src/cli/completion/shells.js";
-import { splitWords } from "../../src/cli/completion/words.js";
+import { splitWords } from "../../src/cli/completion/split-words.js";
 import { makeProgram } from "../../src/cli/program.js";
 
 const program = makeProgram();

@@ -1,6 +1,6 @@
 /** The lines of `kontiki consume`, on a terminal and in a pipe, and how its group divides partitions. */
 import { expect, test } from "vitest";
-import { type LineOptions, linesFor } from "../../src/cli/runs/consume.js";
+import { type LineOptions, linesFor } from "../../src/cli/command-runners/consume.js";
 import { visibleBytes } from "../../src/platform/base/terminal-text.js";
 import { parseTime, withDay } from "../../src/platform/format/times.js";
 import { assign } from "../../src/tools/records/assignors.js";

@@ -1,7 +1,7 @@
 /** Runs the commands that a message names, as a user who copies them into a shell. */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
-import { aimedAt } from "../../src/tools/common/advice.js";
+import { aimedAt } from "../../src/tools/common/suggested-commands.js";
 
 const MAIN = join(__dirname, "../../dist/main.js");
 

@@ -3,9 +3,9 @@ import { execFileSync } from "node:child_process";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { parse } from "yaml";
-import { LiveLine } from "../../src/cli/output/live-line.js";
+import { LiveLine } from "../../src/cli/output/progress-line.js";
 import { quoted } from "../../src/platform/format/shell.js";
-import { forPeople, rememberForeign } from "../../src/platform/host/foreign-text.js";
+import { forPeople, rememberUntrusted } from "../../src/platform/host/untrusted-text.js";
 import { NodeEvents } from "../../src/platform/host/process/node-events.js";
 import { startTestCluster } from "../../src/testing.js";
 import { typed } from "../tools/backup/shell.js";
@@ -51,7 +51,7 @@ test("no command prints a client's names raw, and JSON, YAML and records keep th
 }, 240_000);
 
 test("only the line breaks of names are escaped", () => {
-  rememberForeign({ members: [{ id: "a\nb", bytes: Buffer.from("c\nd") }, "b\nc", "\n"] });
+  rememberUntrusted({ members: [{ id: "a\nb", bytes: Buffer.from("c\nd") }, "b\nc", "\n"] });
   expect(forPeople("a\nb\nc\nd\n\te")).toBe("a\\u000ab\\u000ac\nd\n\te");
 });
 

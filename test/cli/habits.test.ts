@@ -3,8 +3,8 @@ import { Command as Parser } from "commander";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Command } from "../../src/cli/command-line.js";
-import { ACTIONS, OPTIONS } from "../../src/cli/habits/options.js";
-import { inOurWords } from "../../src/cli/habits/translate.js";
+import { ACTIONS, OPTIONS } from "../../src/cli/kafka-tool-compat/options.js";
+import { inOurWords } from "../../src/cli/kafka-tool-compat/translate.js";
 import { makeProgram } from "../../src/cli/program.js";
 
 const all = (command: Command): Command[] => [command, ...command.subcommands().flatMap(all)];

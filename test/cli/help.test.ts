@@ -2,7 +2,7 @@
 import { Command as Commander } from "commander";
 import { expect, test } from "vitest";
 import type { Command } from "../../src/cli/command-line.js";
-import { splitWords } from "../../src/cli/completion/words.js";
+import { splitWords } from "../../src/cli/completion/split-words.js";
 import { headingOf } from "../../src/cli/help-groups.js";
 import { makeProgram } from "../../src/cli/program.js";
 

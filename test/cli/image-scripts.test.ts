@@ -1,7 +1,7 @@
 /** The image's stand-ins keep the meaning of Kafka's options, or reject them. */
 import { expect, test } from "vitest";
 import { CONSOLE_CONSUMER, consumerOptions } from "../../src/cli/image/console-consumer.js";
-import * as scripts from "../../src/cli/image/script-words.js";
+import * as scripts from "../../src/cli/image/script-translations.js";
 import { ToolArguments } from "../../src/cli/image/tool-arguments.js";
 import { formatLine } from "../../src/tools/records/line-format.js";
 

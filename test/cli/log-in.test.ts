@@ -10,7 +10,7 @@ import {
   SaslAuthenticateResponse,
 } from "../../src/protocol/wire/messages/36-sasl-authenticate.js";
 import { clientWorld } from "../broker/server/client.js";
-import { commandWording } from "../../src/cli/connect/wording.js";
+import { commandWording } from "../../src/cli/connect/error-messages.js";
 import { answering, fakeBroker } from "./fake-broker.js";
 
 const world = clientWorld();

@@ -2,7 +2,7 @@
 import { afterAll, afterEach, expect, test } from "vitest";
 import { createTopic } from "../../src/tools/cluster/topics.js";
 import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
-import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../../src/tools/voters/election.js";
+import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../../src/tools/voters/await-quorum-leader.js";
 import { status } from "../../src/tools/cluster/status.js";
 import { errorCode } from "../../src/protocol/wire/errors.js";
 import { MetadataRequest, MetadataResponse } from "../../src/protocol/wire/messages/03-metadata.js";
@@ -17,7 +17,7 @@ import {
 } from "../../src/protocol/wire/messages/60-describe-cluster.js";
 import { LiveSimulation } from "../testing/sim-host/live-simulation.js";
 import { NetworkFault, type Network } from "../../src/platform/world/network.js";
-import { commandWording } from "../../src/cli/connect/wording.js";
+import { commandWording } from "../../src/cli/connect/error-messages.js";
 import { answering, fakeBroker, type FakeBroker } from "./fake-broker.js";
 
 const MOST_MS = 2_700; // and the start of a process

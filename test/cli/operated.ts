@@ -8,7 +8,7 @@ import {
 } from "../../src/protocol/wire/messages/32-describe-configs.js";
 import { watchInvariants } from "../../src/testing/simulator/invariants/all.js";
 import type { Plan } from "../../src/testing/simulator/plan/plan.js";
-import type { Run } from "../../src/testing/simulator/run.js";
+import type { Run } from "../../src/testing/simulator/run-types.js";
 import { runPlan } from "../../src/testing/simulator/run-plan.js";
 import { Workload } from "../../src/testing/simulator/workload/workload.js";
 import type { SimWorld } from "../../src/testing/sim-host/world.js";

@@ -7,7 +7,7 @@ import { startCluster } from "../../src/node/cluster.js";
 import { createTopic } from "../../src/tools/cluster/topics.js";
 import { status } from "../../src/tools/cluster/status.js";
 import { withClient } from "../broker/server/client.js";
-import { expectVerdictOfStatus } from "../tools/overview/stage.js";
+import { expectVerdictOfStatus } from "../tools/console-views/stage.js";
 
 test("status names a folder that was set aside", async () => {
   const data = await mkdtemp(join(tmpdir(), "kontiki-strays-"));

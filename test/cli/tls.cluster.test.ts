@@ -7,11 +7,11 @@ import { startCluster } from "../../src/node/cluster.js";
 import { readClientConfig } from "../../src/cli/connect/client-config.js";
 import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../src/client/cluster/errors.js";
-import { check } from "../../src/tools/cluster/check.js";
+import { check } from "../../src/tools/cluster/check-connectivity.js";
 import { listTopics } from "../../src/tools/cluster/topics.js";
 import { clientWorld, portOf } from "../broker/server/client.js";
 import { Authority, type Identity } from "../protocol/security/certificates.js";
-import { commandWording } from "../../src/cli/connect/wording.js";
+import { commandWording } from "../../src/cli/connect/error-messages.js";
 
 const folder = mkdtempSync(join(tmpdir(), "kontiki-cli-tls-"));
 const world = clientWorld();

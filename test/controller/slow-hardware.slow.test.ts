@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { NewTopic } from "../../src/controller/coordination/admin.js";
 import { nodeId } from "../../src/platform/base/ids.js";
 import { SimNode } from "../../src/testing/simulator/cluster/node.js";
-import { activeController, controllerAmong, controllerViews } from "../../src/testing/simulator/controllers.js";
+import { activeController, controllerAmong, controllerViews } from "../../src/testing/simulator/active-controller.js";
 import { unhealthyReason } from "../../src/testing/simulator/health.js";
 import { LiveCluster } from "../node/live-cluster.js";
 

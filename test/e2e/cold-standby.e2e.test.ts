@@ -6,7 +6,12 @@ import { afterAll, expect, test } from "vitest";
 import { type Child, startNodeProcess } from "../../src/platform/host/process/child.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { clusterSettings, type ClusterPlan } from "../../src/testing/lab/compare/cluster-settings.js";
-import { type Contender, contenders, PROFILES, withoutOneThing } from "../../src/testing/lab/compare/contender.js";
+import {
+  type Configuration,
+  configurations,
+  PROFILES,
+  withoutOneThing,
+} from "../../src/testing/lab/compare/configurations.js";
 import { until } from "./cluster.js";
 
 const SCRIPT = join(__dirname, "../../dist/testing/lab/nodes/metadata-process.js");
@@ -27,7 +32,7 @@ function kill(node: Child): Promise<void> {
 }
 
 /** Starts a quorum of one, and waits until it controls. */
-async function start(contender: Contender | undefined, ports: readonly number[]) {
+async function start(contender: Configuration | undefined, ports: readonly number[]) {
   if (contender === undefined) throw new Error("the comparison has no such contender");
   const [client, control] = ports.map((port) => ({ port, advertised: port })) as [Port, Port];
   const profile = PROFILES.equal;
@@ -57,7 +62,7 @@ type Port = ClusterPlan["nodes"][number]["client"];
 
 test("a cold standby loads all metadata once it is elected, before it is active; another one has it already", async () => {
   const ports = await freePorts(2);
-  const warm = await start(contenders(["raft"])[0], ports);
+  const warm = await start(configurations(["raft"])[0], ports);
   expect(warm.beforeActive.filter((line) => line.includes("cold standby"))).toEqual([]);
   const wanted = { prefix: "t", count: 5, partitions: 4, replicas: 1, together: 5, inFlight: 1 };
   warm.node.send({ id: 1, what: "createTopics", argument: wanted });

@@ -8,7 +8,7 @@ import { nodeSettings } from "../../src/node/dev-settings.js";
 import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { openLog } from "../../src/platform/host/logging/logger.js";
-import { NO_RPC } from "../../src/platform/host/rpc/none.js";
+import { NO_RPC } from "../../src/platform/host/rpc/no-rpc.js";
 import { makeWorld } from "../../src/platform/host/world.js";
 import { errorCode } from "../../src/protocol/wire/errors.js";
 import { DescribeQuorumRequest, DescribeQuorumResponse } from "../../src/protocol/wire/messages/55-describe-quorum.js";

@@ -12,7 +12,7 @@ import { startCluster } from "../../src/node/cluster.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { portOf, withClient } from "../broker/server/client.js";
 import { freeRow } from "../e2e/cluster.js";
-import { write } from "../tools/overview/stage.js";
+import { write } from "../tools/console-views/stage.js";
 
 const answers = (host: string, port: number) =>
   new Promise<boolean>((resolve) => {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { javaProperties } from "../../src/node/environment-settings.js";
 import { loadSettings } from "../../src/node/load-settings.js";
-import { withImageStores } from "../../src/node/security/image-stores.js";
+import { withImageStores } from "../../src/node/security/container-keystores.js";
 import { readSaslServing } from "../../src/node/security/sasl-security.js";
 import { readSettings } from "../../src/node/settings.js";
 

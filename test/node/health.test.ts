@@ -1,6 +1,6 @@
 /** What a node says of itself while it starts, recovers, catches up, and when one of its threads is stuck. */
 import { afterEach, describe, expect, test } from "vitest";
-import { CatchingUp } from "../../src/node/catching-up.js";
+import { CatchingUp } from "../../src/node/isr-catch-up.js";
 import { type NodeView, Pulse, serveRoutes, STUCK_MS } from "../../src/node/http-routes.js";
 import { nodeId } from "../../src/platform/base/ids.js";
 import { decideReassignments } from "../../src/controller/coordination/decide/reassign.js";

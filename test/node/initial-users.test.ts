@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { expect, test } from "vitest";
-import { userAlterations } from "../../src/node/image/initial-users.js";
+import { userAlterations } from "../../src/node/container-image/initial-users.js";
 import type { SecurityAlteration } from "../../src/controller/coordination/admin.js";
 import { decideSecurity } from "../../src/controller/coordination/decide/security.js";
 import { ClusterImage } from "../../src/controller/metadata/cluster-image.js";

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { processConfig } from "../../src/node/process-config.js";
 import { registryConfig } from "../../src/node/schemas/config.js";
-import { browserRejection } from "../../src/node/schemas/guard.js";
+import { browserRejection } from "../../src/node/schemas/origin-checks.js";
 import { hasRegistry } from "../../src/node/schemas/setting.js";
 import { readSettings } from "../../src/node/settings.js";
-import { readAuthorization } from "../../src/protocol/security/sasl/authorization.js";
+import { readAuthorization } from "../../src/protocol/security/sasl/http-authorization-header.js";
 import { Authority } from "../protocol/security/certificates.js";
 
 const folder = mkdtempSync(join(tmpdir(), "kontiki-schemas-settings-"));

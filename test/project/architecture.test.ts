@@ -77,7 +77,7 @@ const CORE_PATHS = [
   "src/client/cluster/",
   "src/controller/raft/core/",
   "src/platform/host/network/connection.ts",
-  "src/platform/world/pass.ts",
+  "src/platform/world/event-loop-pass.ts",
   "src/protocol/records/validate.ts",
 ];
 
@@ -146,7 +146,7 @@ describe("the rules themselves", () => {
   test.each([
     ["src/platform/base/a.ts", 'import { x } from "../world/clock.js";'],
     ["src/controller/raft/core/a.ts", 'import type { x } from "../../metadata/image.js";'],
-    ["src/broker/log/a.ts", 'export { x } from "../replication/replicas.js";'],
+    ["src/broker/log/a.ts", 'export { x } from "../replication/request-types.js";'],
     ["src/broker/server/api/00-produce.ts", 'const x = await import("../../log/segment.js");'],
     ["src/controller/metadata/a.ts", 'type X = import("../quorum/decide.js").X;'],
     ["src/node/a.ts", 'import { main } from "../main.js";'],
@@ -370,7 +370,7 @@ describe("the rules themselves", () => {
   test("see a tool that prints", () => {
     const text = 'import { environment, printError } from "../../platform/host/process/process.js";';
     expect(checkSilence(one(text, "src/tools/backup/a.ts"))).toHaveLength(1);
-    expect(checkSilence(one(text, "src/cli/runs/a.ts"))).toEqual([]);
+    expect(checkSilence(one(text, "src/cli/command-runners/a.ts"))).toEqual([]);
   });
 
   test.each([

@@ -10,7 +10,7 @@
  *   streams/         streams groups (KIP-1071)
  *   modern/          common code of consumer, share and streams groups, and the interface for new types
  *   history/         past rebalances with their causes, and recent member activity
- *   kinds.ts         operations on a group of any type
+ *   any-group.ts         operations on a group of any type
  *   group-store.ts   the persistent state of groups, in the format of group-records.ts
  *
  * A result is either one error code, or one code per item in request order. Request buffers are borrowed, so any
@@ -49,15 +49,15 @@ import { GroupCoordinatorShard } from "./group-shard.js";
 import { BATCH_MAX_BYTES } from "./group-store.js";
 import { describeHistory, type HistoryDescription } from "./history/describe.js";
 import { BROKER_CAUSES_MAX, BrokerHistory } from "./history/history.js";
-import type { Sender } from "./history/watch.js";
-import { checkFetch } from "./kinds.js";
+import type { Sender } from "./history/rebalance-watcher.js";
+import { checkFetch } from "./any-group.js";
 import type { Caller, Client, MemberName } from "./member.js";
 import type { GroupSettings } from "./modern/driver.js";
 import { OffsetRecords } from "./offset-records.js";
 import { OFFSETS_TOPIC } from "./offsets-topic.js";
 import type { TopicPartition } from "./offsets.js";
-import type { Postponement } from "./postpone.js";
-import { Movements } from "./progress.js";
+import type { Postponement } from "./postpone-deadlines.js";
+import { Movements } from "./commit-progress.js";
 import { readOffsets, type TopicOffsets, type TopicPartitions } from "./read-offsets.js";
 import { ShareGroupService, type ShareParts } from "./share/service.js";
 import { ownCopy } from "./sized-map.js";

@@ -2,11 +2,11 @@
 import type { MetadataImage } from "../../controller/metadata/image.js";
 import { NO_BYTES } from "./classic/group.js";
 import type { GroupEntry, GroupStore } from "./group-store.js";
-import { summaryOf, type AnyGroup } from "./kinds.js";
+import { summaryOf, type AnyGroup } from "./any-group.js";
 import type { Client, MemberName } from "./member.js";
 import { eachOffset, type TopicPartition } from "./offsets.js";
-import type { Progress } from "./progress.js";
-import { uncommittedPartitions } from "./uncommitted.js";
+import type { Progress } from "./commit-progress.js";
+import { uncommittedPartitions } from "./uncommitted-partitions.js";
 
 export interface GroupDescription {
   readonly state: string;

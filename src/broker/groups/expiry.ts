@@ -7,7 +7,7 @@ import { expiryOf } from "../../platform/world/expiry.js";
 import type { CoordinatorRuntime } from "../shards/runtime.js";
 import type { CoordinatorShard } from "../shards/shard.js";
 import type { GroupEntry } from "./group-store.js";
-import { expiryBase } from "./kinds.js";
+import { expiryBase } from "./any-group.js";
 import { isOpen, type eachOffset, type TopicPartition } from "./offsets.js";
 
 /** The number of offsets to check before yielding. A group may have a million. */

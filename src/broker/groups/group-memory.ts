@@ -4,7 +4,7 @@
  */
 import type { MemoryClient } from "../../platform/world/memory.js";
 import { stringBytes, type ShardMemory } from "../shards/memory.js";
-import { groupBytes, type AnyGroup } from "./kinds.js";
+import { groupBytes, type AnyGroup } from "./any-group.js";
 import type { OffsetBook } from "./offsets.js";
 
 /** The size of a group entry without offsets or history. */

@@ -14,11 +14,11 @@ import {
   GROUP_METADATA_KEY,
   OFFSET_COMMIT_KEY,
   prefixOf,
-} from "../../protocol/wire/internal/prefix.js";
+} from "../../protocol/wire/internal/version-prefix.js";
 import type { CoordinatorRecord } from "../shards/shard.js";
 import { NO_RECORD, type StoredGroup } from "./classic/group.js";
-import type { KeyedChange } from "./modern/kind.js";
-import { MODERN_KIND_NAMES, MODERN_KINDS, type ModernKindName } from "./modern/kinds.js";
+import type { KeyedChange } from "./modern/group-type.js";
+import { MODERN_KIND_NAMES, MODERN_KINDS, type ModernKindName } from "./modern/group-types.js";
 import { OFFSET_VERSION_WITH_EXPIRY } from "./offset-records.js";
 import type { Committed } from "./offsets.js";
 import { ownCopy } from "./sized-map.js";

@@ -32,7 +32,7 @@ import {
   type StoreParts,
 } from "./group-store.js";
 import { BrokerHistory } from "./history/history.js";
-import { GroupWatch, type Sender } from "./history/watch.js";
+import { GroupWatch, type Sender } from "./history/rebalance-watcher.js";
 import {
   checkCommit,
   checkOffsetDelete,
@@ -42,13 +42,13 @@ import {
   isEmpty,
   isVacant,
   tombstonesOf,
-} from "./kinds.js";
+} from "./any-group.js";
 import { findLeaving, NO_MEMORY, type Caller, type MemberName } from "./member.js";
 import type { DriverParts, ModernDriver } from "./modern/driver.js";
-import { MODERN_KINDS, type ModernKindName } from "./modern/kinds.js";
+import { MODERN_KINDS, type ModernKindName } from "./modern/group-types.js";
 import { GroupWriter } from "./modern/writer.js";
 import { committedCount, eachKnown, eachOffset, growthOf, isKnown, type TopicPartition } from "./offsets.js";
-import type { Postponement } from "./postpone.js";
+import type { Postponement } from "./postpone-deadlines.js";
 import { ShareGroups } from "./share/share-groups.js";
 import { StreamsGroups } from "./streams/streams-groups.js";
 

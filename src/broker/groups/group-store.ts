@@ -20,10 +20,10 @@ import * as classic from "./classic/stored-group.js";
 import { GroupMemory, type Accounted } from "./group-memory.js";
 import { decodeGroupRecord, offsetRecord, type OffsetValue } from "./group-records.js";
 import type { GroupHistory } from "./history/history.js";
-import { isVacant, tombstonesOf, type AnyGroup } from "./kinds.js";
+import { isVacant, tombstonesOf, type AnyGroup } from "./any-group.js";
 import type { Written } from "./member.js";
-import type { KeyedChange } from "./modern/kind.js";
-import { MODERN_KINDS, type ModernKindName } from "./modern/kinds.js";
+import type { KeyedChange } from "./modern/group-type.js";
+import { MODERN_KINDS, type ModernKindName } from "./modern/group-types.js";
 import { OffsetRecords } from "./offset-records.js";
 import {
   committed,
@@ -39,7 +39,7 @@ import {
   type OffsetBook,
   type TopicPartition,
 } from "./offsets.js";
-import { Movements, noteCommit, noteTransaction, type Progress } from "./progress.js";
+import { Movements, noteCommit, noteTransaction, type Progress } from "./commit-progress.js";
 
 export interface GroupEntry extends Accounted {
   group: AnyGroup;

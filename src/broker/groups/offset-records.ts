@@ -5,7 +5,7 @@
  */
 import { NO_UUID, uuidFromBytes, type Uuid } from "../../platform/base/ids.js";
 import { OffsetCommitValue } from "../../protocol/wire/internal/offset-commit.js";
-import { LEGACY_OFFSET_COMMIT_KEY, OFFSET_COMMIT_KEY } from "../../protocol/wire/internal/prefix.js";
+import { LEGACY_OFFSET_COMMIT_KEY, OFFSET_COMMIT_KEY } from "../../protocol/wire/internal/version-prefix.js";
 import { ProtocolError, Reader } from "../../protocol/wire/schema.js";
 import type { StoredRecord } from "../shards/shard.js";
 import type { Committed } from "./offsets.js";

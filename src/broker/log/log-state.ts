@@ -19,12 +19,12 @@ import { LogError, type LogSettings, type RecoveryReport } from "./types.js";
 import type { QueuedBatch } from "./append/write-queue.js";
 import { readMarker, type Marker } from "./producers/transactions.js";
 import type { Producers } from "./producers/producer-state.js";
-import { Tail } from "./read/tail.js";
+import { RecentBatches } from "./read/recent-batches.js";
 import type { DirectoryServices } from "./directory/directory-services.js";
 import type { Segment } from "./segment.js";
 import { RecentWrites } from "./read/recent-writes.js";
-import { StaleSearch, type Search } from "./read/search.js";
-import { Bookmarks } from "./read/bookmarks.js";
+import { StaleSearch, type Search } from "./read/search-runner.js";
+import { ReadPositionCache } from "./read/read-position-cache.js";
 
 /** The state that recovery found in a partition directory. */
 export interface RecoveredLog {
@@ -54,8 +54,8 @@ class MutableLogState {
   readonly segments: readonly Segment[];
   readonly epochs: Pick<LeaderEpochCache, "entries" | "last" | "endOf" | "epochAt" | "encode">;
   /** The positions of the newest batches. Cleared whenever positions change. */
-  readonly tail: Pick<Tail, "find" | "at">;
-  readonly bookmarks = new Bookmarks();
+  readonly tail: Pick<RecentBatches, "find" | "at">;
+  readonly bookmarks = new ReadPositionCache();
   /** Reflects the batches below `end`, except during a truncation. */
   producers: Producers;
 
@@ -98,7 +98,7 @@ class MutableLogState {
 
   readonly #segments: Segment[];
   readonly #epochs: LeaderEpochCache;
-  readonly #tail = new Tail();
+  readonly #tail = new RecentBatches();
   readonly #recent: RecentWrites;
   /** Open files outside `segments`: removed segments that may still be read, and the output of compaction. */
   readonly #otherFiles = new Set<OpenFile>();

@@ -18,11 +18,11 @@
  *   directory/   one `log.dirs` entry: its lock, meta.properties, checkpoints and logs
  *
  * These components share one `LogState`. No call fails because the disk is full: batches stay queued, and truncations
- * wait (log-lane.ts).
+ * wait (log-task-queue.ts).
  */
 import { epoch as epochOf, offset, type Epoch, type Offset, type Uuid } from "../../platform/base/ids.js";
 import { unlessExhausted } from "../../platform/world/full-disk.js";
-import type { Slice } from "../../platform/world/slices.js";
+import type { Slice } from "../../platform/world/time-slices.js";
 import { LogAppender } from "./append/log-appender.js";
 import { LogWriter } from "./append/log-writer.js";
 import { LogCompaction } from "./compact/log-compaction.js";
@@ -36,9 +36,9 @@ import { DerivedFiles } from "./files/derived-files.js";
 import { partitionDirName } from "./files/file-names.js";
 import { LogSaver } from "./files/log-saver.js";
 import { LogCloser } from "./log-closer.js";
-import { LogLane } from "./log-lane.js";
+import { LogTaskQueue } from "./log-task-queue.js";
 import { LogState, type RecoveredLog } from "./log-state.js";
-import type { Pacer } from "./pace/pacer.js";
+import type { Pacer } from "./pace/background-io-pacer.js";
 import type { AbortedTransaction } from "./producers/transactions.js";
 import { readNow } from "./read/log-reads.js";
 import { findAborted } from "./read/find-aborted.js";
@@ -76,7 +76,7 @@ export class PartitionLog implements CheckpointedLog {
   readonly parts: CompactionParts & { readonly appender: LogAppender; readonly logStart: LogStart };
   readonly #services: DirectoryServices;
   readonly #state: LogState;
-  readonly #lane: LogLane;
+  readonly #lane: LogTaskQueue;
   readonly #saver: LogSaver;
   readonly #writer: LogWriter;
   readonly #appender: LogAppender;
@@ -96,7 +96,7 @@ export class PartitionLog implements CheckpointedLog {
     const state = (this.#state = new LogState(this.key, services, options.settings, recovered));
     const files = new DerivedFiles(services, options.directory, recovered.snapshots);
     const writer = (this.#writer = new LogWriter(services, state, files, this, recovered.lostMarker));
-    const lane = (this.#lane = new LogLane(state, () => this.#closer.giveUp()));
+    const lane = (this.#lane = new LogTaskQueue(state, () => this.#closer.giveUp()));
     const appender = (this.#appender = new LogAppender(services, state, files, writer, this));
     const logStart = (this.#logStart = new LogStart(services, state, files, writer, lane));
     this.#saver = new LogSaver(services, state, files);

@@ -16,7 +16,7 @@ export interface Indexes {
 }
 
 /**
- * How thoroughly the largest timestamp was verified (read/max-check.ts). "partial": it matches its batch, and neither
+ * How thoroughly the largest timestamp was verified (read/max-timestamp-check.ts). "partial": it matches its batch, and neither
  * the following nor the final batches have a larger one. "unreadable": a corrupt batch prevented the check.
  */
 export type MaxCheck = "complete" | "partial" | "unreadable";

@@ -1,7 +1,7 @@
 /**
  * Prevents disks from filling up. When free space approaches the reserve, normal retention and compaction run
  * immediately. If that is not enough, the oldest segments of topics with `kontiki.retention.under.pressure=delete` are
- * deleted, as chosen by log/delete/under-pressure.ts. Leaders and followers do this independently, each for its own
+ * deleted, as chosen by log/delete/disk-pressure-deletion.ts. Leaders and followers do this independently, each for its own
  * disk.
  */
 import { offset } from "../../platform/base/ids.js";
@@ -18,7 +18,7 @@ import {
   SHRINKABLE_SHARE,
   type Doomed,
   type PressedLog,
-} from "../log/delete/under-pressure.js";
+} from "../log/delete/disk-pressure-deletion.js";
 import type { DiskSpaceState } from "../log/directory/disk-space.js";
 import type { LogDirectory } from "../log/directory/log-directory.js";
 import { isUrgent } from "./compaction/choose-log.js";
@@ -26,7 +26,7 @@ import type { ReplicaCompaction } from "./compaction/replica-compaction.js";
 import { DeferredTask } from "./deferred-task.js";
 import { EarlyDeletions, type EarlyDeletion } from "./disks/early-deletions.js";
 import type { LocalReplicas } from "./local-replicas.js";
-import type { ReplicaManagerParts } from "./parts.js";
+import type { ReplicaManagerParts } from "./replica-manager-dependencies.js";
 import type { ReplicaSignal } from "./replica-signal.js";
 import type { Replica } from "./replica.js";
 

@@ -15,15 +15,15 @@ import type { LogDirectory } from "../log/directory/log-directory.js";
 import { DeferredTask } from "./deferred-task.js";
 import type { DirectorySlot } from "./disks/directory-slot.js";
 import { DirectoriesWithoutTopicId } from "./disks/directories-without-topic-id.js";
-import { Lanes } from "./lanes.js";
+import { PartitionTaskQueues } from "./partition-task-queues.js";
 import { NonDurableReplicas } from "./non-durable-replicas.js";
 import { openLogs, openWithRetries } from "./open-logs.js";
 import { marksOf } from "./replica-counts.js";
-import type { ReplicaManagerParts } from "./parts.js";
+import type { ReplicaManagerParts } from "./replica-manager-dependencies.js";
 import type { ReplicaSignal } from "./replica-signal.js";
 import { keyOf, Replica, topicRules, type TopicRules } from "./replica.js";
-import type { PartitionRef } from "./replicas.js";
-import { Traffic } from "./traffic.js";
+import type { PartitionRef } from "./request-types.js";
+import { Traffic } from "./traffic-counters.js";
 
 /**
  * As in Kafka, the first retention check comes early, or frequent restarts would postpone it indefinitely. Operators
@@ -50,7 +50,7 @@ type NewLog = Parameters<LogDirectory["openLog"]>[0];
 export class LocalReplicas {
   readonly traffic: Traffic;
   /** The serial task queue of each partition. */
-  readonly lanes: Lanes;
+  readonly lanes: PartitionTaskQueues;
   readonly nonDurable: NonDurableReplicas;
   /** Called when a replica's log cannot be created because the disk is full. */
   onWaitForSpace: (which: LostLog) => void = () => undefined;
@@ -79,7 +79,7 @@ export class LocalReplicas {
   ) {
     const { settings, directories } = parts;
     this.traffic = new Traffic(world.clock.wallMs());
-    this.lanes = new Lanes(world);
+    this.lanes = new PartitionTaskQueues(world);
     this.nonDurable = new NonDurableReplicas(directories);
     this.#withoutId = new DirectoriesWithoutTopicId(directories, world.logger);
     this.#checkpointLater = new DeferredTask(

@@ -5,7 +5,7 @@
 import { assert } from "../../platform/base/assert.js";
 import { Coalesced } from "../../platform/base/coalesced.js";
 import type { Uuid } from "../../platform/base/ids.js";
-import { errorMessage } from "../../platform/base/realm.js";
+import { errorMessage } from "../../platform/base/cross-realm.js";
 import { isSamePath } from "../../platform/base/same-path.js";
 import type { Rejection } from "../../controller/coordination/admin.js";
 import { isDirectoryCordoned } from "../../controller/metadata/cordon.js";
@@ -29,7 +29,7 @@ import {
   writeList,
 } from "./disks/directory-list.js";
 import { DirectorySlot, place, type SlotOptions } from "./disks/directory-slot.js";
-import { noteFailure, takeNotes } from "./disks/failure-notes.js";
+import { noteFailure, takeNotes } from "./disks/sync-failure-notes.js";
 
 /** A log's directory is identified by the `DiskSpaceState` object that the two share. */
 type OnDisk = Pick<PartitionLog, "space">;

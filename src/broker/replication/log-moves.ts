@@ -4,14 +4,14 @@
  */
 import type { NodeId, Uuid } from "../../platform/base/ids.js";
 import type { MetadataImage } from "../../controller/metadata/image.js";
-import { lacksAwaitedDirectory } from "../../controller/metadata/replica-condition.js";
+import { lacksAwaitedDirectory } from "../../controller/metadata/replica-disk-condition.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { DiskFault } from "../../platform/world/disk.js";
 import type { World } from "../../platform/world/world.js";
 import { partitionDirName } from "../log/files/file-names.js";
 import { finishMoves } from "../log/move/finish-moves.js";
 import { LogMove } from "../log/move/log-move.js";
-import { MoveEnded, Side } from "../log/move/side.js";
+import { MoveEnded, MoveDirectory } from "../log/move/move-directory.js";
 import type { LogDirectory } from "../log/directory/log-directory.js";
 import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
 import { IoRate } from "./compaction/io-rate.js";
@@ -80,7 +80,7 @@ export class LogMoves {
   /** The moves by replica key, in execution order. */
   readonly #moves = new Map<string, Move>();
   readonly #failures = new WeakMap<Replica, string>();
-  readonly #sides = new WeakMap<LogDirectory, Side>();
+  readonly #sides = new WeakMap<LogDirectory, MoveDirectory>();
   #running: Move | null = null;
   #closed = false;
 
@@ -274,9 +274,9 @@ export class LogMoves {
     return this.parts.replicas.get(replica.key) === replica;
   }
 
-  #side(directory: LogDirectory): Side {
+  #side(directory: LogDirectory): MoveDirectory {
     let side = this.#sides.get(directory);
-    if (side === undefined) this.#sides.set(directory, (side = new Side(directory)));
+    if (side === undefined) this.#sides.set(directory, (side = new MoveDirectory(directory)));
     return side;
   }
 }

@@ -4,7 +4,7 @@
  */
 import type { NodeId } from "../../platform/base/ids.js";
 import type { MetadataImage } from "../../controller/metadata/image.js";
-import { conditionOf } from "../../controller/metadata/replica-condition.js";
+import { conditionOf } from "../../controller/metadata/replica-disk-condition.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { World } from "../../platform/world/world.js";
 import type { CatchUp, IncomingResponse, StalledPartition } from "../../protocol/wire/internal/describe-replication.js";

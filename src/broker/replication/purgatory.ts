@@ -1,9 +1,9 @@
 /**
  * Holds delayed requests, like Kafka's purgatory. Each request waits until partitions reach given offsets, its deadline
  * passes, or its client disconnects. All requests share one timer. Requests that may have become complete are checked
- * at the end of the event loop turn (pass.ts).
+ * at the end of the event loop turn (event-loop-pass.ts).
  */
-import { Later } from "../../platform/base/later.js";
+import { Later } from "../../platform/base/later-value.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { World } from "../../platform/world/world.js";
 import type { Replica, Role } from "./replica.js";

@@ -15,7 +15,7 @@ import type { FetcherManager } from "./follower/fetcher-manager.js";
 import type { LeaderView } from "./leader/leader-view.js";
 import type { LocalReplicas } from "./local-replicas.js";
 import { keyOf, type Replica } from "./replica.js";
-import type { ConsumerRack, PartitionRef } from "./replicas.js";
+import type { ConsumerRack, PartitionRef } from "./request-types.js";
 
 export const FROM_FOLLOWERS = "kontiki.fetch.from.followers";
 

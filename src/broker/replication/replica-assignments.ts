@@ -5,23 +5,23 @@
  */
 import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
 import { same } from "../../controller/coordination/decide/partition-change.js";
-import { firstNewOffset } from "../../controller/metadata/given-up.js";
+import { firstNewOffset } from "../../controller/metadata/offset-after-data-loss.js";
 import {
   replicationFactor,
   type ImageChanges,
   type MetadataImage,
   type PartitionImage,
 } from "../../controller/metadata/image.js";
-import { conditionOf } from "../../controller/metadata/replica-condition.js";
+import { conditionOf } from "../../controller/metadata/replica-disk-condition.js";
 import { effectiveMinIsr } from "../../controller/metadata/topic-settings.js";
 import type { World } from "../../platform/world/world.js";
 import { ReplicaDisks } from "./disks/replica-disks.js";
 import type { FetcherManager } from "./follower/fetcher-manager.js";
 import { mayLead, reportIfRepairable } from "./leader/corruption.js";
-import { skipLostOffsets } from "./leader/given-up.js";
+import { skipLostOffsets } from "./leader/skip-lost-offsets.js";
 import type { IsrProposals } from "./leader/isr-proposals.js";
 import type { LocalReplicas } from "./local-replicas.js";
-import type { ReplicaManagerParts } from "./parts.js";
+import type { ReplicaManagerParts } from "./replica-manager-dependencies.js";
 import { keyOf, type Replica } from "./replica.js";
 
 /** Called for each leader epoch. @param leadership null if this broker is no longer the partition's leader */

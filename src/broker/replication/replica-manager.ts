@@ -7,7 +7,7 @@
  */
 import { assert } from "../../platform/base/assert.js";
 import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
-import type { Eventually } from "../../platform/base/later.js";
+import type { Eventually } from "../../platform/base/later-value.js";
 import type { Rejection } from "../../controller/coordination/admin.js";
 import { unreachableMs } from "../../controller/coordination/peer-reports.js";
 import type { ProducerState, TransactionEnd } from "../log/partition-log.js";
@@ -31,10 +31,10 @@ import {
   type ListOffsetOutcome,
 } from "./leader/offset-queries.js";
 import { IsrProposals } from "./leader/isr-proposals.js";
-import { type LeaderLog, LedPartitionLog } from "./leader/leader-log.js";
+import { type LeaderLog, LedPartitionLog } from "./leader/coordinator-leader-log.js";
 import { openTransactions, type OpenTransaction } from "./leader/open-transactions.js";
 import { CONFIRM_MS, Reader } from "./leader/read.js";
-import { UNREACHABLE_MS } from "./leader/successor.js";
+import { UNREACHABLE_MS } from "./leader/leadership-handover.js";
 import { TailFeed, type TailFeedParts, type TailLink } from "./leader/tail-feed.js";
 import { TransactionGate } from "./leader/transaction-gate.js";
 import { LocalReplicas, type FoundLeader } from "./local-replicas.js";
@@ -56,11 +56,11 @@ import type {
   ProduceItem,
   ProduceOptions,
   ReplicasInspection,
-} from "./replicas.js";
-import type { Traffic } from "./traffic.js";
+} from "./request-types.js";
+import type { Traffic } from "./traffic-counters.js";
 import { FollowerThrottle, Throttle, type ThrottleParts } from "./throttle.js";
 import type { TransactionVerifier } from "./transaction-verifier.js";
-import type { ReplicaManagerParts } from "./parts.js";
+import type { ReplicaManagerParts } from "./replica-manager-dependencies.js";
 
 const NO_TRANSACTIONS: TransactionVerifier = { verify: () => Promise.resolve("COORDINATOR_NOT_AVAILABLE") };
 

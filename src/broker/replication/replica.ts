@@ -9,7 +9,7 @@ import {
   type Uuid,
 } from "../../platform/base/ids.js";
 import type { PartitionImage } from "../../controller/metadata/image.js";
-import { slowReplicas } from "../../controller/metadata/replica-condition.js";
+import { slowReplicas } from "../../controller/metadata/replica-disk-condition.js";
 import { demandsSchema, type EffectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
 import type { CodecName } from "../../protocol/records/batch.js";
 import type { LogSettings, PartitionLog } from "../log/partition-log.js";
@@ -21,7 +21,7 @@ import {
   settleIsr,
   type LeaderView,
 } from "./leader/leader-view.js";
-import { countIsrChange, type TopicTraffic } from "./traffic.js";
+import { countIsrChange, type TopicTraffic } from "./traffic-counters.js";
 
 /** The topic's settings that replication needs, read again only when they change. */
 export interface TopicRules {

@@ -1,5 +1,5 @@
 /** The check that a leader runs before appending to a topic that requires registered schemas. */
-import type { SchemaUse } from "../../protocol/records/schema-uses.js";
+import type { SchemaUse } from "../../protocol/records/batch-schema-ids.js";
 import type { Rejected } from "../../protocol/records/validate.js";
 
 export interface SchemaVerifier {

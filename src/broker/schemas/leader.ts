@@ -8,17 +8,17 @@
  *
  * The state contains only committed records, so a read never waits for a write or returns data that could be lost.
  */
-import { isPromise } from "../../platform/base/realm.js";
+import { isPromise } from "../../platform/base/cross-realm.js";
 import type { Clock } from "../../platform/world/clock.js";
 import type { World } from "../../platform/world/world.js";
 import { asBuffer } from "../../protocol/records/batch.js";
-import { type RegistryCall, registryError, type RegistryResponse } from "../../protocol/schemas/call.js";
+import { type RegistryCall, registryError, type RegistryResponse } from "../../protocol/schemas/registry-call.js";
 import type { ApiRequest, Decision } from "./api/request.js";
 import { route } from "./api/routes.js";
 import { BYTES_MAX_SETTING, FINGERPRINT_BYTES, memoryLimits, REGISTRY_LIMITS } from "./limits.js";
 import { SchemaParser } from "./parsing/parser.js";
 import { ParserThread } from "./parsing/thread.js";
-import { CallQueue, type PendingCall } from "./queue.js";
+import { CallQueue, type PendingCall } from "./call-queue.js";
 import { rejectCall, RegistryRejection } from "./errors.js";
 import type { RegistryLeader, RegistryLog, Rights } from "./registry.js";
 import { addedBytes, batchOf, checkCapacity } from "./state/batch.js";

@@ -3,11 +3,11 @@
  * so a new schema is accepted immediately, and a deleted schema is rejected after a delay.
  */
 import { Coalesced } from "../../platform/base/coalesced.js";
-import { validationSetting, type SchemaUse } from "../../protocol/records/schema-uses.js";
+import { validationSetting, type SchemaUse } from "../../protocol/records/batch-schema-ids.js";
 import type { Rejected } from "../../protocol/records/validate.js";
 import type { SchemaId } from "../../protocol/schemas/framing.js";
 import { NODE } from "../../protocol/security/principal.js";
-import { within } from "../../platform/world/within.js";
+import { within } from "../../platform/world/promise-timeout.js";
 import type { World } from "../../platform/world/world.js";
 import { schemasUnchecked, type SchemaVerifier } from "../replication/schema-verifier.js";
 import type { SchemaRegistry } from "./registry.js";

@@ -1,5 +1,5 @@
 /** The schema registry's interfaces to the broker and to its log. */
-import type { RegistryCall, RegistryResponse } from "../../protocol/schemas/call.js";
+import type { RegistryCall, RegistryResponse } from "../../protocol/schemas/registry-call.js";
 import type { Principal } from "../../protocol/security/principal.js";
 import type { CoordinatorRecord } from "../shards/shard.js";
 

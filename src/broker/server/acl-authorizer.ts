@@ -16,7 +16,7 @@ import { NODE, principalTexts } from "../../protocol/security/principal.js";
 import { AuditLog } from "./audit-log.js";
 import type { World } from "../../platform/world/world.js";
 import { ALLOW_ALL, type Authorizer, type Requester, type AccessCache } from "./authorizer.js";
-import type { Admission } from "./admission.js";
+import type { Admission } from "./startup-admission.js";
 
 export interface AccessConfig {
   /** Principals in ACL notation, such as `User:admin`. */

@@ -6,9 +6,9 @@
  *                           └▶ a follower's TailFeed ────────────────────┘
  */
 import { assert } from "../../platform/base/assert.js";
-import { Later } from "../../platform/base/later.js";
+import { Later } from "../../platform/base/later-value.js";
 import { FrameSplitter, ProtocolError } from "../../protocol/wire/frame.js";
-import { decodeReport } from "../../protocol/wire/internal/tail.js";
+import { decodeReport } from "../../protocol/wire/internal/tail-replication.js";
 import { ProduceRequest } from "../../protocol/wire/messages/00-produce.js";
 import type { TailFeed } from "../replication/leader/tail-feed.js";
 import { OPEN_LISTENER, type ListenerSecurity } from "../../protocol/security/listener-security.js";
@@ -25,11 +25,11 @@ import { apiKeyOf } from "./memory/api-classes.js";
 import { ConnectionMemory } from "./memory/connection-memory.js";
 import type { HeldRequest } from "./memory/held-request.js";
 import type { Reply } from "./reply.js";
-import { provesReplica } from "./peers/node-proof.js";
+import { provesReplica } from "./peers/node-authentication.js";
 import type { RejectionLog } from "./rejection-log.js";
 import type { ConnectionContext } from "./request-context.js";
 import { RequestQueue, type Slot } from "./request-queue.js";
-import type { Gate } from "./sasl/gate.js";
+import type { Gate } from "./sasl/authentication-gate.js";
 import type { BrokerServices } from "./services.js";
 
 const FRAME_LIMIT = "socket.request.max.bytes";

@@ -1,6 +1,6 @@
 /** Handles one request: decodes the header, calls the API's handler, and encodes its response. */
-import { Later, type Eventually } from "../../platform/base/later.js";
-import { isPromise } from "../../platform/base/realm.js";
+import { Later, type Eventually } from "../../platform/base/later-value.js";
+import { isPromise } from "../../platform/base/cross-realm.js";
 import { APIS, type ApiName } from "../../protocol/wire/apis.js";
 import { errorCode } from "../../protocol/wire/errors.js";
 import {
@@ -29,9 +29,9 @@ import { short } from "./quotas/accounts.js";
 import type { RejectionLog } from "./rejection-log.js";
 import type { HandlerResult, Reply } from "./reply.js";
 import { RequestContext, type RequestParts } from "./request-context.js";
-import type { Gate } from "./sasl/gate.js";
+import type { Gate } from "./sasl/authentication-gate.js";
 import type { BrokerServices } from "./services.js";
-import { HANDLERS } from "./table.js";
+import { HANDLERS } from "./handler-table.js";
 
 /** The parts of a connection that the handling of a request uses. */
 export interface Arrival extends Pick<RequestParts, "connection" | "admit" | "held"> {

@@ -1,5 +1,5 @@
 /** Joins the messages of an API with the function that handles it: decode, handle, encode. */
-import type { Eventually } from "../../platform/base/later.js";
+import type { Eventually } from "../../platform/base/later-value.js";
 import { messagesOf, type ApiName, type Messages, type OwnApiName } from "../../protocol/wire/apis.js";
 import { encodeResponse } from "../../protocol/wire/frame.js";
 import { Reader } from "../../protocol/wire/reader.js";

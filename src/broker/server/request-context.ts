@@ -14,9 +14,9 @@ import type { MemoryClient } from "../../platform/world/memory.js";
 import type { TlsPeer } from "../../platform/world/tls.js";
 import type { AccessCheck } from "./audit-log.js";
 import type { Addressed } from "./dialled-address.js";
-import type { ReadMemory } from "../replication/replicas.js";
+import type { ReadMemory } from "../replication/request-types.js";
 import type { HeldRequest } from "./memory/held-request.js";
-import type { Gate } from "./sasl/gate.js";
+import type { Gate } from "./sasl/authentication-gate.js";
 import type { RequestTrace } from "./trace/request-trace.js";
 
 /** A connection and its client. */

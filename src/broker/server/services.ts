@@ -15,7 +15,7 @@ import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { World } from "../../platform/world/world.js";
 import type { BrokerSettings } from "./broker-settings-view.js";
 import type { AutoTopicCreation } from "./auto-create.js";
-import type { Admission } from "./admission.js";
+import type { Admission } from "./startup-admission.js";
 import type { ClientMemory } from "./memory/client-memory.js";
 import type { Reporting } from "./metrics/node-report.js";
 import type { PeerLinks } from "./peers/peer-links.js";

@@ -6,8 +6,8 @@ import type { TransactionEnd, VerificationGuard } from "../log/partition-log.js"
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { asBuffer, baseOffsetAt, recordCountAt, splitBatches } from "../../protocol/records/batch.js";
 import { buildBatch } from "../../protocol/records/builder.js";
-import type { Outcome } from "../replication/replicas.js";
-import type { LeaderLog, LeaderLogAppend } from "../replication/leader/leader-log.js";
+import type { Outcome } from "../replication/request-types.js";
+import type { LeaderLog, LeaderLogAppend } from "../replication/leader/coordinator-leader-log.js";
 import type { TransactionalProducer } from "../replication/transaction-verifier.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { World } from "../../platform/world/world.js";

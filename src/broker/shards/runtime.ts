@@ -25,7 +25,7 @@ import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { ShareName } from "../../platform/world/memory-shares.js";
 import { Signal } from "../../platform/world/signal.js";
-import { within } from "../../platform/world/within.js";
+import { within } from "../../platform/world/promise-timeout.js";
 import type { World } from "../../platform/world/world.js";
 import { CoordinatorContext, type ContextOptions } from "./context.js";
 import { CoordinatorMemory, ShardMemory } from "./memory.js";

@@ -1,9 +1,9 @@
 /** Reads batches for a share fetch in the same way as a consumer Fetch, and extracts those with acquired records. */
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { HEADER_BYTES, readBatchHeader } from "../../protocol/records/batch.js";
-import type { StoredRead } from "../log/read/stored-bytes.js";
+import type { StoredRead } from "../log/read/deferred-record-bytes.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
-import type { FetchedPartition, Isolation, PartitionRef } from "../replication/replicas.js";
+import type { FetchedPartition, Isolation, PartitionRef } from "../replication/request-types.js";
 import type { LogBatch, LogRead } from "./in-flight/acquire.js";
 import type { Span } from "./in-flight/ranges.js";
 

@@ -7,7 +7,7 @@
  * (state/state-batches.ts). A retried or late write therefore undoes nothing.
  */
 import type { Uuid } from "../../platform/base/ids.js";
-import type { GivenUp } from "../../protocol/wire/internal/given-up.js";
+import type { GivenUp } from "../../protocol/wire/internal/given-up-share-records.js";
 
 export interface SharePartitionKey {
   readonly groupId: string;

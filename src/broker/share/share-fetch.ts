@@ -9,9 +9,9 @@
 import { bytesTotal } from "../../platform/base/bytes.js";
 import { offset } from "../../platform/base/ids.js";
 import { LogError } from "../log/partition-log.js";
-import type { StoredRead } from "../log/read/stored-bytes.js";
+import type { StoredRead } from "../log/read/deferred-record-bytes.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
-import type { ReadMemory } from "../replication/replicas.js";
+import type { ReadMemory } from "../replication/request-types.js";
 import { DiskFault } from "../../platform/world/disk.js";
 import type { World } from "../../platform/world/world.js";
 import { acquire, heldBy, readEnd, type Demand } from "./in-flight/acquire.js";

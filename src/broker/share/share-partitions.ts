@@ -17,7 +17,7 @@ import type { ReplicaManager } from "../replication/replica-manager.js";
 import { keyOf, type Replica } from "../replication/replica.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { World } from "../../platform/world/world.js";
-import { ShareCounts } from "./counts.js";
+import { ShareCounts } from "./metric-counts.js";
 import type { DeadLetters } from "./dead-letters/dead-letters.js";
 import type { Acknowledgement } from "./in-flight/acknowledge.js";
 import type { ShareInspection, SharePartitionInspection } from "./inspection.js";

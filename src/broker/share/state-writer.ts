@@ -7,10 +7,10 @@
  * committed state is written again.
  */
 import { backoffMs } from "../../platform/base/backoff.js";
-import type { GivenUp } from "../../protocol/wire/internal/given-up.js";
+import type { GivenUp } from "../../protocol/wire/internal/given-up-share-records.js";
 import type { World } from "../../platform/world/world.js";
 import { countOf, isDone, type InFlight } from "./in-flight/ranges.js";
-import { changedBatches, toStored, type Stored } from "./in-flight/stored.js";
+import { changedBatches, toStored, type Stored } from "./in-flight/stored-state.js";
 import type { Persisted, ShareState, StateWrite } from "./persister.js";
 
 const RETRY = { firstMs: 20, maxMs: 100 };

@@ -4,7 +4,7 @@
  */
 import { someNames } from "../../platform/format/lists.js";
 import type { Clock } from "../../platform/world/clock.js";
-import { within } from "../../platform/world/within.js";
+import { within } from "../../platform/world/promise-timeout.js";
 import { eachPartition } from "./transaction.js";
 import type { TransactionShard } from "./transaction-shard.js";
 

@@ -5,7 +5,7 @@
 import type { MemoryClient } from "../../platform/world/memory.js";
 import type { NodeId } from "../../platform/base/ids.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
-import { NeededFeatures } from "../../controller/coordination/needed-features.js";
+import { NeededFeatures } from "../../controller/coordination/on-demand-feature-upgrade.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { coordinatorPartition } from "../../protocol/wire/hashes.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
@@ -14,10 +14,10 @@ import { findCoordinator, coordinatorUnknown, type CoordinatorLocation } from ".
 import { InternalTopicCreation } from "../shards/internal-topic.js";
 import { CLIENT_ERRORS } from "../shards/pending-replies.js";
 import { CoordinatorRuntime, type Outcome, type Unavailable } from "../shards/runtime.js";
-import { within } from "../../platform/world/within.js";
+import { within } from "../../platform/world/promise-timeout.js";
 import type { World } from "../../platform/world/world.js";
 import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
-import { begin } from "./begin.js";
+import { begin } from "./init-producer-id.js";
 import { CommitHolds, HOLD_MAX_MS, unmarkedAfter } from "./commit-holds.js";
 import {
   describeTransaction,
@@ -33,12 +33,12 @@ import {
   type TransactionFilter,
   type ListedTransaction,
 } from "./requests.js";
-import { abortOpen, end, isOverdue } from "./end.js";
+import { abortOpen, end, isOverdue } from "./end-transaction.js";
 import { Housekeeping } from "./housekeeping.js";
 import { HangingTransactions, type CoordinatorLinks } from "./hanging-transactions.js";
 import { markersFit } from "./marker-memory.js";
 import { MarkerWriter, type MarkerLinks } from "./markers.js";
-import { addPartitions, verifyPartitions } from "./partitions.js";
+import { addPartitions, verifyPartitions } from "./add-partitions.js";
 import {
   NEEDS_PRODUCER_ID,
   reject,

@@ -4,7 +4,7 @@ import type { CoordinatorRuntime } from "../shards/runtime.js";
 import { expiryOf } from "../../platform/world/expiry.js";
 import type { World } from "../../platform/world/world.js";
 import type { SettingsReader, BrokerNumberName } from "../../controller/metadata/broker-settings.js";
-import { isOverdue } from "./end.js";
+import { isOverdue } from "./end-transaction.js";
 import type { TransactionShard } from "./transaction-shard.js";
 
 /** Expiry waits for its tombstones to be committed after this many: each takes memory until then. */

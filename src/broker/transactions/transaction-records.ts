@@ -3,7 +3,7 @@
  * the state `Empty` the partitions are null.
  */
 import { TransactionLogKey, TransactionLogValue } from "../../protocol/wire/internal/transaction-log.js";
-import { encodeKey, encodeVersioned, TRANSACTION_LOG_KEY } from "../../protocol/wire/internal/prefix.js";
+import { encodeKey, encodeVersioned, TRANSACTION_LOG_KEY } from "../../protocol/wire/internal/version-prefix.js";
 import { ProtocolError, Reader } from "../../protocol/wire/schema.js";
 import type { CoordinatorRecord, StoredRecord } from "../shards/shard.js";
 import { STATUS_NAMES, type Partitions, type Transaction } from "./transaction.js";

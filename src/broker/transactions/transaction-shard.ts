@@ -12,7 +12,7 @@ import { ShardMemory } from "../shards/memory.js";
 import { PendingReplies } from "../shards/pending-replies.js";
 import type { CoordinatorLog, CoordinatorShard, StoredRecord } from "../shards/shard.js";
 import type { World } from "../../platform/world/world.js";
-import { complete } from "./end.js";
+import { complete } from "./end-transaction.js";
 import type { MarkerWriter } from "./markers.js";
 import { decodeTransactionRecord, transactionRecord } from "./transaction-records.js";
 import {

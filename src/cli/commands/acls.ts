@@ -1,5 +1,5 @@
 /** `kontiki acls`. */
-import { filtersOf, operations, rulesOf, type RuleWords } from "../../tools/access/rules.js";
+import { filtersOf, operations, rulesOf, type RuleWords } from "../../tools/access/acl-options.js";
 import { type Command, offering, parsed, repeatable } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { confirmation } from "../output/confirm.js";

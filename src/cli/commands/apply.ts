@@ -1,5 +1,5 @@
 /** `kontiki apply` and `kontiki export`. */
-import type { ApplyGiven } from "../runs/apply.js";
+import type { ApplyGiven } from "../command-runners/apply.js";
 import { type Command, count, throttleOption, timeOption } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { type RegistryOptions, registryOptions } from "./registry-options.js";
@@ -37,7 +37,7 @@ export function applyCommands(program: Command): void {
     .action(async (given: ApplyGiven) => {
       if (given.preflight === true && given.brokers === undefined)
         throw new UsageError("--preflight requires --brokers");
-      await (await import("../runs/apply.js")).runApply(given);
+      await (await import("../command-runners/apply.js")).runApply(given);
     });
 
   storedUsersOptions(registryOptions(program.command("export")), "Include the users' password hashes")

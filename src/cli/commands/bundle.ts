@@ -1,5 +1,5 @@
 /** `kontiki bundle`. */
-import type { BundleOptions } from "../runs/bundle.js";
+import type { BundleOptions } from "../command-runners/bundle.js";
 import { type Command, integerBetween, timeOption } from "../command-line.js";
 import { positiveDuration } from "../options.js";
 
@@ -26,5 +26,5 @@ export function bundleCommand(program: Command): void {
       "kontiki bundle --out - | less",
     )
     .clusterOptions()
-    .action(async (options: BundleOptions) => (await import("../runs/bundle.js")).runBundle(options));
+    .action(async (options: BundleOptions) => (await import("../command-runners/bundle.js")).runBundle(options));
 }

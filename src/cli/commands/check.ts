@@ -50,7 +50,7 @@ export function checkCommand(program: Command): void {
         return checkProduction(client, { skip, bootstrap }, note);
       }
       return test
-        ? (await import("../../tools/cluster/test-cluster.js")).testCluster(client, note)
-        : (await import("../../tools/cluster/check.js")).check(client, { requireAuth });
+        ? (await import("../../tools/cluster/smoke-test.js")).testCluster(client, note)
+        : (await import("../../tools/cluster/check-connectivity.js")).check(client, { requireAuth });
     });
 }

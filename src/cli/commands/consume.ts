@@ -7,7 +7,7 @@ import type { From } from "../../tools/records/read-topics.js";
 import { type Command, integerBetween, offering, Option, parsed } from "../command-line.js";
 import { place, separator } from "../options.js";
 import { registryOptions } from "./registry-options.js";
-import type { Given } from "../runs/consume.js";
+import type { Given } from "../command-runners/consume.js";
 
 /** Limits reads relative to the log end, because those records or their offsets are held in memory. */
 const LAST_MAX = 1_000_000;
@@ -141,7 +141,7 @@ export function consumeCommand(program: Command): void {
         const committed = options.isolationLevel === "read_committed";
         const isStartNamed = ["from", "fromBeginning"].some((name) => command.getOptionValueSource(name) === "cli");
         const isLevelNamed = command.getOptionValueSource("isolationLevel") !== "default";
-        const { runConsume } = await import("../runs/consume.js");
+        const { runConsume } = await import("../command-runners/consume.js");
         await runConsume(topics, { ...options, committed, isStartNamed, isLevelNamed });
       },
     );

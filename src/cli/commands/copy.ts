@@ -85,7 +85,7 @@ export function copyCommand(program: Command): void {
     .clusterOptions()
     .action(async (given: Given) => {
       const from = await sourceOf(given);
-      const { topicWords } = await import("../../tools/copy/selection.js");
+      const { topicWords } = await import("../../tools/copy/topic-selection.js");
       const named = (given.topic ?? []).flatMap(topicWords);
       const exclude = (given.exclude ?? []).flatMap(topicWords);
       const needsTopics = [given.follow, given.final, given.group, given.exclude].some((value) => value !== undefined);
@@ -95,7 +95,7 @@ export function copyCommand(program: Command): void {
       const topics = given.allTopics === true ? null : named;
       const groups = given.groups ? (given.group ?? null) : [];
       const users = await storedUsersOf(given);
-      const { runCopy } = await import("../runs/copy.js");
+      const { runCopy } = await import("../command-runners/copy.js");
       command.aimSuggestionsAt(null); // only errors identify which cluster a suggested command should target
       await runCopy(from, given, { ...given, topics, exclude, groups, users }).catch((error: unknown) => {
         if (error instanceof UserError && error.cluster !== null)

@@ -4,7 +4,7 @@ import { type Command, integerBetween, repeatable } from "../command-line.js";
 import type { ListOptions } from "../../tools/dead-letters/list.js";
 import { type RegistryOptions, registryOptions } from "./registry-options.js";
 import { confirmation } from "../output/confirm.js";
-import { withProgress } from "../output/live-line.js";
+import { withProgress } from "../output/progress-line.js";
 
 interface RedriveGiven {
   readonly from?: string;

@@ -1,7 +1,7 @@
 /** `kontiki dev`. */
 import { environment, printError } from "../../platform/host/process/process.js";
 import { type Command, count, integerBetween, offering, Option, parsed, repeatable } from "../command-line.js";
-import type { ControlledOptions } from "../dev/controlled.js";
+import type { ControlledOptions } from "../dev/test-cluster.js";
 import type { DevOptions } from "../dev/dev.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { intendedCommand } from "../dev/npm-start.js";
@@ -91,7 +91,7 @@ export function devCommand(program: Command): void {
       if (advice() !== "") printError(`note: ${advice()}`);
       if ("control" in options) {
         const hasData = dev.getOptionValueSource("data") === "cli";
-        return (await import("../dev/controlled.js")).runControlled(options, { hasData });
+        return (await import("../dev/test-cluster.js")).runControlled(options, { hasData });
       }
       for (const name of ["clock", "host", "idle"])
         if (name in options) throw new UsageError(`--${name}: applies only to a test cluster: add --control PORT`);

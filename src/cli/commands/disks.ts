@@ -1,6 +1,6 @@
 /** `kontiki disks`. */
 import { type Command, numberFromZero } from "../command-line.js";
-import { withProgress } from "../output/live-line.js";
+import { withProgress } from "../output/progress-line.js";
 import { note } from "../output/note.js";
 
 export function disksCommands(program: Command): void {

@@ -3,7 +3,7 @@ import { type Command, integerBetween } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { numberRanges } from "../../platform/format/lists.js";
 import { typedYes } from "../output/confirm.js";
-import type { Ask } from "../../tools/common/operator.js";
+import type { Ask } from "../../tools/common/prompts-and-progress.js";
 import { printLine } from "../output/note.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 

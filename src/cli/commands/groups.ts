@@ -1,5 +1,5 @@
 /** `kontiki groups`. */
-import { forPeople } from "../../platform/host/foreign-text.js";
+import { forPeople } from "../../platform/host/untrusted-text.js";
 import { printBytes } from "../../platform/host/process/process.js";
 import { type Command, offering, Option, parsed, repeatable, repeated } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";

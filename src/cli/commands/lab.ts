@@ -28,7 +28,7 @@ export function labCommands(program: Command): void {
     .examples("kontiki lab old-consumer", "kontiki lab old-consumer --members 20 --partitions 100")
     .action(async (given: Given) => {
       const { members, partitions, session: sessionMs, zookeeper = null, json = false } = given;
-      const { oldConsumerLab } = await import("../runs/old-consumer.js");
+      const { oldConsumerLab } = await import("../command-runners/old-consumer.js");
       await oldConsumerLab({ members, partitions, sessionMs, zookeeper, json });
     });
 }

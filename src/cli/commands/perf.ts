@@ -75,6 +75,6 @@ At a fixed rate, latency is measured from each record's scheduled send time, so 
     .clusterOptions()
     .action(async (named: readonly string[], given: ClusterOptions & Omit<PerfOptions, "tests">) => {
       const tests = TESTS.filter((one) => named.length === 0 || named.includes("all") || named.includes(one));
-      await (await import("../runs/perf.js")).runPerf(given, { ...given, tests });
+      await (await import("../command-runners/perf.js")).runPerf(given, { ...given, tests });
     });
 }

@@ -4,7 +4,7 @@ import { INT32_MAX, oneOf, wholeNumber } from "../../tools/common/input-values.j
 import { type Command, Option, parsed, repeatable, repeated } from "../command-line.js";
 import { moment, separator, subjectAndVersion } from "../options.js";
 import { registryOptions } from "./registry-options.js";
-import type { ProduceWords } from "../runs/produce.js";
+import type { ProduceWords } from "../command-runners/produce.js";
 
 export function produceCommand(program: Command): void {
   const produce = program
@@ -112,7 +112,7 @@ export function produceCommand(program: Command): void {
       (words.schema ?? words.keySchema) === undefined
     )
       throw new UsageError("--registry requires --schema or --key-schema");
-    return async (client) => (await import("../runs/produce.js")).produceFromInput(client, topic, words);
+    return async (client) => (await import("../command-runners/produce.js")).produceFromInput(client, topic, words);
   });
 }
 

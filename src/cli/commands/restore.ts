@@ -1,7 +1,7 @@
 /** `kontiki restore`. */
 import { PARTS } from "../../tools/backup/parts.js";
-import type { runRestore } from "../runs/restore.js";
-import { addStoreOptions } from "./store-options.js";
+import type { runRestore } from "../command-runners/restore.js";
+import { addStoreOptions } from "./backup-store-options.js";
 import { type Command, parsed, repeatable, replicaCount } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { moment } from "../options.js";
@@ -69,6 +69,6 @@ export function restoreCommand(program: Command): void {
         throw new UsageError("--delete-schemas requires --replace");
       const both = given.with?.find((part) => given.without?.includes(part));
       if (both !== undefined) throw new UsageError(`--with and --without both list ${both}`);
-      await (await import("../runs/restore.js")).runRestore({ ...given, topics });
+      await (await import("../command-runners/restore.js")).runRestore({ ...given, topics });
     });
 }

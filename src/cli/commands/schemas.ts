@@ -1,12 +1,12 @@
 /** `kontiki schemas`. */
-import { LEVELS } from "../../protocol/schemas/levels.js";
+import { LEVELS } from "../../protocol/schemas/compatibility-levels.js";
 import { oneOf } from "../../tools/common/input-values.js";
 import { schemaReference } from "../../tools/common/subject-values.js";
 import { type Command, count, numberFromZero, parsed, repeated } from "../command-line.js";
-import type { DeleteGiven, FileGiven, Given, ShowGiven } from "../runs/schemas.js";
+import type { DeleteGiven, FileGiven, Given, ShowGiven } from "../command-runners/schemas.js";
 import { registryOptions } from "./registry-options.js";
 
-const runs = () => import("../runs/schemas.js");
+const runs = () => import("../command-runners/schemas.js");
 
 export function schemasCommands(program: Command): void {
   const schemas = program

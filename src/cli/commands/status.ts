@@ -14,7 +14,7 @@ export function statusCommand(program: Command): void {
     .option("--all", "List each unhealthy partition instead of a summary by cause")
     .examples("kontiki status", "kontiki status --bootstrap kafka-1:9092 --all --json")
     .onCluster("nothing", async (client, { all = false, bootstrap }: ClusterOptions & { all?: boolean }) => {
-      const revive = await (await import("../../tools/common/revive.js")).reviveAdvice(bootstrap);
+      const revive = await (await import("../../tools/common/find-dev-cluster.js")).reviveAdvice(bootstrap);
       return (await import("../../tools/cluster/status.js")).status(client, { all, note, revive, bootstrap });
     });
 }

@@ -66,7 +66,9 @@ export function takeoverCommands(program: Command): void {
     .option("--yes", "Do not ask for confirmation")
     .json()
     .examples("kontiki takeover undo --config server.properties")
-    .action(async (given: DirectoryOptions) => (await import("../takeover/ending.js")).runEnding("undo", given));
+    .action(async (given: DirectoryOptions) =>
+      (await import("../takeover/undo-finish.js")).runUndoOrFinish("undo", given),
+    );
   withConfig(takeover.command("finish"))
     .summary("Remove Kafka's files, making rollback impossible")
     .description(
@@ -77,5 +79,7 @@ export function takeoverCommands(program: Command): void {
     .option("--yes", "Do not ask for confirmation")
     .json()
     .examples("kontiki takeover finish --config server.properties")
-    .action(async (given: DirectoryOptions) => (await import("../takeover/ending.js")).runEnding("finish", given));
+    .action(async (given: DirectoryOptions) =>
+      (await import("../takeover/undo-finish.js")).runUndoOrFinish("finish", given),
+    );
 }

@@ -5,11 +5,11 @@ import { UsageError } from "../../client/cluster/errors.js";
 import { numberRanges } from "../../platform/format/lists.js";
 import { type Moment, withDay } from "../../platform/format/times.js";
 import { wallMs } from "../../platform/host/disk/input-file.js";
-import { offsetOrTime as readOffsetOrTime } from "../../tools/cluster/empty-plan.js";
-import { withBootstrapAdvice } from "../../tools/common/advice.js";
+import { offsetOrTime as readOffsetOrTime } from "../../tools/cluster/empty-topic-plan.js";
+import { withBootstrapAdvice } from "../../tools/common/suggested-commands.js";
 import { nodeIds } from "../../tools/common/input-values.js";
 import { confirmation, confirmationOnTerminal } from "../output/confirm.js";
-import { withProgress } from "../output/live-line.js";
+import { withProgress } from "../output/progress-line.js";
 import { note } from "../output/note.js";
 import type { ClusterOptions } from "../run-command.js";
 import { giveUpCommand } from "./give-up.js";
@@ -89,7 +89,7 @@ export function topicsCommands(program: Command): void {
     .option("--if-exists", "Do not fail if the topic does not exist")
     .examples("kontiki topics delete orders --dry-run", "kontiki topics delete orders")
     .onCluster("write", async (client, name: string, given: DeleteGiven) => {
-      const { deleteAfterAsking, deleteIfExists } = await import("../../tools/apply/one-topic.js");
+      const { deleteAfterAsking, deleteIfExists } = await import("../../tools/apply/confirm-topic-change.js");
       const result = await (given.ifExists ? deleteIfExists : deleteAfterAsking)(client, name, cautionOf(given));
       if (!given.json && (result.data as { readonly deleted: boolean }).deleted) note(DELAYED_DELETION);
       return result;
@@ -117,7 +117,7 @@ export function topicsCommands(program: Command): void {
     )
     .onCluster("leaders", async (client, name: string, given: EmptyGiven) => {
       const { partition: partitions = null, before = null, dryRun = false, yes, deleteSchemas } = given;
-      const { emptyAfterAsking } = await import("../../tools/cluster/empty.js");
+      const { emptyAfterAsking } = await import("../../tools/cluster/empty-topic.js");
       return emptyAfterAsking(client, name, { partitions, before }, { dryRun, deleteSchemas, ask: confirmation(yes) });
     });
 
@@ -135,7 +135,12 @@ export function topicsCommands(program: Command): void {
       "kontiki topics alter prices --config cleanup.policy=compact",
     )
     .onCluster("write", async (client, name: string, given: AlterOptions & CautionGiven) =>
-      (await import("../../tools/apply/one-topic.js")).alterAfterAsking(client, name, given, cautionOf(given)),
+      (await import("../../tools/apply/confirm-topic-change.js")).alterAfterAsking(
+        client,
+        name,
+        given,
+        cautionOf(given),
+      ),
     );
 
   topics

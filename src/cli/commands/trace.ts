@@ -2,7 +2,7 @@
 import { type Command, timeOption } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { duration, latency } from "../options.js";
-import { withProgress } from "../output/live-line.js";
+import { withProgress } from "../output/progress-line.js";
 
 const FOR_MAX_MS = 600_000;
 

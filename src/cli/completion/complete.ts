@@ -1,9 +1,9 @@
 /** Handles one Tab completion request from a shell. */
 import { environment, exit, homePath, pause, printBytes } from "../../platform/host/process/process.js";
 import type { Command } from "../command-line.js";
-import { type Candidate, type Place, placeOf } from "./expected.js";
+import { type Candidate, type Place, placeOf } from "./cursor-context.js";
 import { candidateLines, type Request } from "./shells.js";
-import { splitWords } from "./words.js";
+import { splitWords } from "./split-words.js";
 
 /** The timeout for fetching names from the cluster. It is short because the shell blocks meanwhile. */
 const CLUSTER_MAX_MS = 1_000;
@@ -32,7 +32,7 @@ async function candidatesAt(
     values.get(name),
   );
   if (expected.kind === "files" || expected.kind === "folders") return [];
-  const { namesInCluster } = await import("./names.js");
+  const { namesInCluster } = await import("./cluster-names.js");
   const [registry = "", registryCa] = [values.get("registry"), values.get("registryCa")];
   const { openClientFile } = await import("../connect/client-options.js");
   const clientFile = config === undefined ? undefined : openClientFile(homePath(config));

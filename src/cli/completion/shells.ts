@@ -3,8 +3,8 @@
  * first line of "words", "files" or "folders", then one line per candidate. Users keep these scripts across upgrades,
  * so this protocol must not change.
  */
-import type { Candidate } from "./expected.js";
-import { splitWords } from "./words.js";
+import type { Candidate } from "./cursor-context.js";
+import { splitWords } from "./split-words.js";
 
 export type Shell = "bash" | "zsh" | "fish";
 

@@ -21,7 +21,7 @@ import { UsageError } from "../../client/cluster/errors.js";
 import { SettingsError } from "../../node/settings.js";
 import { addressText } from "../../platform/world/address.js";
 import { addresses } from "../../tools/common/input-values.js";
-import { UNSUPPORTED_TLS, unusedNames } from "./client-keys.js";
+import { UNSUPPORTED_TLS, unusedNames } from "./client-setting-categories.js";
 import { type ClientSettings, readClientProperties, tlsValue, withJavaNames } from "./librdkafka.js";
 import { isNodeFile, nodeFile } from "./node-settings.js";
 import type { Address, ClientSecurity } from "../../client/cluster/kafka-client.js";

@@ -11,7 +11,7 @@ import {
   OF_REGISTRY,
   significantNames,
   unusedNames,
-} from "./client-keys.js";
+} from "./client-setting-categories.js";
 
 /** Defers errors until `security` is called, because some commands never connect. */
 export function openClientFile(path: string): ClientFile {

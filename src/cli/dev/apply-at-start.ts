@@ -8,8 +8,8 @@ import { addresses } from "../../tools/common/input-values.js";
 import { note, printLine } from "../output/note.js";
 import { inWorld } from "../run-command.js";
 import { applyFile } from "../../tools/apply/apply.js";
-import { summaryOf } from "../runs/apply.js";
-import { commandWording } from "../connect/wording.js";
+import { summaryOf } from "../command-runners/apply.js";
+import { commandWording } from "../connect/error-messages.js";
 
 const TIMEOUT_MS = 30_000;
 

@@ -21,7 +21,7 @@ import {
 } from "../../platform/host/process/process.js";
 import { NodeEvents } from "../../platform/host/process/node-events.js";
 import { listDirectory, makeTemporaryDirectory, removeDirectory } from "../../platform/host/disk/temporary.js";
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { addressText } from "../../platform/world/address.js";
 import { DevProcesses } from "./processes.js";
 import { UserError, UsageError } from "../../client/cluster/errors.js";

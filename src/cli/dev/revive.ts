@@ -7,7 +7,7 @@ import { environment } from "../../platform/host/process/process.js";
 import { addressText } from "../../platform/world/address.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { CommandResult } from "../../tools/common/result.js";
-import { devAmong, devSocketName, reviveCommand as commandOf } from "../../tools/common/revive.js";
+import { devAmong, devSocketName, reviveCommand as commandOf } from "../../tools/common/find-dev-cluster.js";
 import { typedProgram } from "./npm-start.js";
 
 /** The outcome for a node or ZooKeeper server that was not ready when `kontiki revive` ran. */

@@ -3,10 +3,10 @@
  * one address works while any node is down.
  */
 import { serveRegistry } from "../../node/schemas/serve.js";
-import { errorCode, errorMessage } from "../../platform/base/realm.js";
+import { errorCode, errorMessage } from "../../platform/base/cross-realm.js";
 import { HttpClient } from "../../platform/host/http/client.js";
 import { NetworkFault } from "../../platform/world/network.js";
-import { type RegistryCall, registryError, type RegistryResponse } from "../../protocol/schemas/call.js";
+import { type RegistryCall, registryError, type RegistryResponse } from "../../protocol/schemas/registry-call.js";
 import { note } from "../output/note.js";
 
 /** Longer than a node takes to respond that the registry has no leader. */

@@ -1,7 +1,7 @@
 /** `kontiki stop`: asks a node on this machine to prepare its shutdown, shows what it waits for, and stops it. */
 import { isWildcard, readAddress, type Address } from "../../node/addresses.js";
 import { loadSettings } from "../../node/load-settings.js";
-import type { StopResponse } from "../../node/stopping.js";
+import type { StopResponse } from "../../node/shutdown.js";
 import { commandOverHttp } from "../../platform/host/http/command.js";
 import { environment, exit, pause, print, printError } from "../../platform/host/process/process.js";
 import { addressText } from "../../platform/world/address.js";

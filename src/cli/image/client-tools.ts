@@ -17,7 +17,14 @@ import { containerBroker } from "../connect/container-broker.js";
 import { note } from "../output/note.js";
 import { CONSOLE_CONSUMER, consumerOptions } from "./console-consumer.js";
 import { GET_OFFSETS, getOffsets } from "./get-offsets.js";
-import { ACLS, CONFIGS, CONSOLE_PRODUCER, CONSUMER_GROUPS, LEADER_ELECTION, type Script } from "./script-words.js";
+import {
+  ACLS,
+  CONFIGS,
+  CONSOLE_PRODUCER,
+  CONSUMER_GROUPS,
+  LEADER_ELECTION,
+  type Script,
+} from "./script-translations.js";
 import { insteadOfZooKeeper, type Syntax, ToolArguments } from "./tool-arguments.js";
 
 /** The same connection timeout as in Kafka's tools, which scripts rely on to wait for a broker. */
@@ -78,7 +85,7 @@ export function kafkaTopics(given: readonly string[]): Promise<void> {
     }
     if (name !== undefined && names.length === 0) throw new UserError(`topic ${name} does not exist`);
     if (name !== undefined && action === "alter") {
-      const { alterAfterAsking } = await import("../../tools/apply/one-topic.js");
+      const { alterAfterAsking } = await import("../../tools/apply/confirm-topic-change.js");
       return (
         await alterAfterAsking(
           client,
@@ -163,7 +170,7 @@ export async function consumerGroups(given: readonly string[]): Promise<void> {
 
 export async function consoleConsumer(given: readonly string[]): Promise<void> {
   const line = read(given, CONSOLE_CONSUMER);
-  const { runConsume } = await import("../runs/consume.js");
+  const { runConsume } = await import("../command-runners/consume.js");
   const cluster = clusterOf(line, environment()["KONTIKI_COMMAND_CONFIG"]);
   const file = line.one(...FILES) === undefined ? undefined : cluster.clientFile;
   const options = consumerOptions(line, file?.values ?? new Map(), note);
@@ -178,7 +185,7 @@ function runScript(script: Script, given: readonly string[]): Promise<void> {
 async function runCommand(line: ToolArguments, words: readonly string[]): Promise<void> {
   const [{ makeProgram }, { inOurWords }] = await Promise.all([
     import("../program.js"),
-    import("../habits/translate.js"),
+    import("../kafka-tool-compat/translate.js"),
   ]);
   const program = makeProgram();
   const ours = inOurWords(program, words);

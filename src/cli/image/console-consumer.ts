@@ -2,8 +2,8 @@
 import { UsageError } from "../../client/cluster/errors.js";
 import { INT32_MAX, oneOf, wholeNumber } from "../../tools/common/input-values.js";
 import type { LineFormat, Printed } from "../../tools/records/line-format.js";
-import type { Given } from "../runs/consume.js";
-import { isTrue } from "./script-words.js";
+import type { Given } from "../command-runners/consume.js";
+import { isTrue } from "./script-translations.js";
 import type { Syntax, ToolArguments } from "./tool-arguments.js";
 
 const FORMATTER_OPTIONS: readonly string[] = ["property", "formatter-property"];

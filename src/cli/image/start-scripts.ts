@@ -1,7 +1,7 @@
 /** Emulations of the scripts that prepare and start Kafka and ZooKeeper in other container images. */
-import { imageSettings, imageSource } from "../../node/image/image-settings.js";
-import { createInitialState } from "../../node/image/initial-state.js";
-import type { InitialUser } from "../../node/image/initial-users.js";
+import { imageSettings, imageSource } from "../../node/container-image/image-settings.js";
+import { createInitialState } from "../../node/container-image/initial-state.js";
+import type { InitialUser } from "../../node/container-image/initial-users.js";
 import { applyMemoryLimit } from "../../node/memory-limit.js";
 import { readProperties } from "../../node/properties.js";
 import { runNode } from "../../node/run-node.js";

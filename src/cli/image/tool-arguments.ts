@@ -1,5 +1,5 @@
 /** Parses command lines in the syntax of Kafka's scripts. */
-import type { Environment } from "../../node/image/defaults.js";
+import type { Environment } from "../../node/container-image/defaults.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
 export interface Syntax {

@@ -2,7 +2,7 @@
 import { printError } from "../../platform/host/process/process.js";
 import { standardInput } from "../../platform/host/terminal/standard-input.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { Ask } from "../../tools/common/operator.js";
+import type { Ask } from "../../tools/common/prompts-and-progress.js";
 import { printLine } from "./note.js";
 
 /** @param yes the --yes option, which skips the prompt */

@@ -2,7 +2,7 @@
  * Adds --bootstrap to the commands that messages suggest, so that a pasted command reaches the same cluster. This
  * happens when text is printed, because brokers and the client library do not know how the user named the cluster.
  */
-import { isLocalDefault, withBootstrap } from "../../tools/common/advice.js";
+import { isLocalDefault, withBootstrap } from "../../tools/common/suggested-commands.js";
 
 export interface SuggestionTarget {
   readonly bootstrap: string;

@@ -18,22 +18,22 @@ import {
   writeTextLines,
 } from "../../platform/host/process/process.js";
 import { FAULT_INJECTORS, ZOOKEEPER_KINDS } from "../../testing/simulator/faults/fault-injectors.js";
-import { drawPlan, type DrawOptions } from "../../testing/simulator/plan/draw.js";
-import { PARTS } from "../../testing/simulator/parts.js";
+import { drawPlan, type DrawOptions } from "../../testing/simulator/plan/random-plan.js";
+import { PARTS } from "../../testing/simulator/default-run-parts.js";
 import type { Plan } from "../../testing/simulator/plan/plan.js";
 import { PlanFault, readPlan } from "../../testing/simulator/plan/read.js";
-import type { RunResult, Violation } from "../../testing/simulator/run.js";
+import type { RunResult, Violation } from "../../testing/simulator/run-types.js";
 import { type Parts, type Progress, runPlan, type Watcher } from "../../testing/simulator/run-plan.js";
 import { shrink } from "../../testing/simulator/shrink.js";
-import { listed, Tally } from "../../testing/simulator/tally.js";
-import { LESSON_TITLE, lessonPlan, requestTopics } from "../../testing/simulator/watch/lesson.js";
+import { listed, Tally } from "../../testing/simulator/seed-results-tally.js";
+import { LESSON_TITLE, lessonPlan, requestTopics } from "../../testing/simulator/watch/failover-lesson.js";
 import { Recorder } from "../../testing/simulator/watch/recorder.js";
 import { Workload } from "../../testing/simulator/workload/workload.js";
-import { counted } from "../../platform/base/counted.js";
-import { errorMessage } from "../../platform/base/realm.js";
+import { counted } from "../../platform/base/plurals.js";
+import { errorMessage } from "../../platform/base/cross-realm.js";
 import { UserError, UsageError } from "../../client/cluster/errors.js";
 import { readFileOf } from "../../tools/common/input-file.js";
-import { LiveLine } from "../output/live-line.js";
+import { LiveLine } from "../output/progress-line.js";
 import { quoted } from "../../platform/format/shell.js";
 import { clock, describeViolation, progressText, seedsProgress, seedsTable } from "./view.js";
 
@@ -61,7 +61,7 @@ export interface SimulateOptions {
   /** Record the run, and serve a page that plays it. */
   readonly watch?: boolean;
   readonly port?: number;
-  /** Whether to run the demonstration scenario in simulator/watch/lesson.ts. */
+  /** Whether to run the demonstration scenario in simulator/watch/failover-lesson.ts. */
   readonly isLesson?: boolean;
 }
 

@@ -1,10 +1,10 @@
 /** The output of `kontiki simulate`: progress, a violation's timeline, and a summary table for multiple seeds. */
 import { groupBy } from "../../platform/base/group-by.js";
-import type { Violation } from "../../testing/simulator/run.js";
+import type { Violation } from "../../testing/simulator/run-types.js";
 import type { Progress } from "../../testing/simulator/run-plan.js";
-import type { Tally } from "../../testing/simulator/tally.js";
+import type { Tally } from "../../testing/simulator/seed-results-tally.js";
 import { table } from "../../platform/base/table.js";
-import { counted, thousands } from "../../platform/base/counted.js";
+import { counted, thousands } from "../../platform/base/plurals.js";
 
 const BAR_WIDTH = 24;
 

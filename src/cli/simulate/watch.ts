@@ -1,7 +1,7 @@
 /** `kontiki simulate --watch`: serves the console's page on loopback, with a recorded run to play. */
 import { serveLocalConsole } from "../../node/console/local.js";
 import { onStopSignal, print, printError } from "../../platform/host/process/process.js";
-import type { Recording } from "../../protocol/reports/recording.js";
+import type { Recording } from "../../protocol/reports/simulation-recording.js";
 
 /**
  * Resolves when the command is interrupted.

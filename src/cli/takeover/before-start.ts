@@ -1,10 +1,10 @@
 /** The entry point for `kontiki.takeover=true`. This is the only takeover code that a node's main thread loads. */
 import type { GivenSettings, SettingsSource } from "../../node/load-settings.js";
-import { applyTakeover } from "../../node/taken-over.js";
+import { applyTakeover } from "../../node/takeover-record.js";
 import type { LogLevel } from "../../platform/host/logging/logger.js";
 import { exit, onNpmGone, onParentGone, pathBeside } from "../../platform/host/process/process.js";
 import { startThread } from "../../platform/host/threads/thread.js";
-import type { From } from "./source.js";
+import type { From } from "./settings-source.js";
 import type { ThreadData } from "./thread.js";
 
 /**

@@ -2,26 +2,26 @@
 import { VERSION } from "../../client/connection/version.js";
 import type { NodeConfig } from "../../node/config.js";
 import { SettingsError } from "../../node/settings.js";
-import { ourDirectoryIn } from "../../node/taken-over.js";
+import { ourDirectoryIn } from "../../node/takeover-record.js";
 import { nodeId } from "../../platform/base/ids.js";
 import { numberRanges } from "../../platform/format/lists.js";
 import { openLog } from "../../platform/host/logging/logger.js";
 import { ownerIfReadOnly } from "../../platform/host/process/container.js";
 import { RpcHub } from "../../platform/host/rpc/hub.js";
-import { NO_RPC } from "../../platform/host/rpc/none.js";
+import { NO_RPC } from "../../platform/host/rpc/no-rpc.js";
 import type { Untrusted } from "../../platform/host/rpc/security.js";
 import { makeWorld } from "../../platform/host/world.js";
 import type { Carrier } from "../../platform/world/rpc-carrier.js";
 import type { World } from "../../platform/world/world.js";
 import type { TakeoverReport } from "../../tools/takeover/plan/report.js";
-import { allDirectories } from "../../tools/takeover/record.js";
+import { allDirectories } from "../../tools/takeover/state-file.js";
 import { checkCertificates } from "../../tools/takeover/settings/certificates.js";
 import { checkNetwork } from "../../tools/takeover/settings/network-checks.js";
 import { oldClientNotes } from "../../tools/takeover/settings/old-clients.js";
 import { cameLater, prepareTakeover, type Prepared, type SetupOptions } from "../../tools/takeover/setup.js";
 import { dryRun, takeOver, type TakeoverOutcome } from "../../tools/takeover/take-over.js";
 import { TakeoverRejected, type OnProgress, type Rejection } from "../../tools/takeover/types.js";
-import { type From, sourceOf } from "./source.js";
+import { type From, sourceOf } from "./settings-source.js";
 
 const WITHOUT = "kontiki.takeover.without";
 

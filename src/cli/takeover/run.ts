@@ -7,11 +7,11 @@ import { reportLines } from "../../tools/takeover/plan/report.js";
 import { readVoters } from "../../tools/takeover/setup.js";
 import { TakeoverRejected, type Rejection, type Voter } from "../../tools/takeover/types.js";
 import type { TakeoverFlags } from "./flags.js";
-import { withProgress } from "../output/live-line.js";
+import { withProgress } from "../output/progress-line.js";
 import { show } from "../run-command.js";
 import { dryRunHere, type HostOptions, takeOverHere } from "./on-host.js";
-import { commandWith, type From, fromOption } from "./source.js";
-import { DID, isWarning, lossNames, progressText } from "./words.js";
+import { commandWith, type From, fromOption } from "./settings-source.js";
+import { DID, isWarning, lossNames, progressText } from "./messages.js";
 
 export async function runTakeover(given: TakeoverFlags): Promise<void> {
   const from = fromOption(given.config);

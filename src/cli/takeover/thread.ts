@@ -8,8 +8,8 @@ import { uptimeMs } from "../../platform/host/process/process.js";
 import { threadSide } from "../../platform/host/threads/thread.js";
 import { reportLines } from "../../tools/takeover/plan/report.js";
 import { cameLaterHere, takeOverHere } from "./on-host.js";
-import type { From } from "./source.js";
-import { DID, isWarning, progressText } from "./words.js";
+import type { From } from "./settings-source.js";
+import { DID, isWarning, progressText } from "./messages.js";
 
 export interface ThreadData {
   readonly from: From;

@@ -1,8 +1,8 @@
 /** Renders a page as terminal lines or as plain text. */
-import { thousands } from "../../platform/base/counted.js";
+import { thousands } from "../../platform/base/plurals.js";
 import { width } from "../../platform/base/table.js";
-import { forPeople } from "../../platform/host/foreign-text.js";
-import { cut, graphLines, tableLines, wrap } from "./fit.js";
+import { forPeople } from "../../platform/host/untrusted-text.js";
+import { cut, graphLines, tableLines, wrap } from "./layout.js";
 import { type Page, type Table, type Tone, totalOf } from "./page.js";
 import { isSearchable, type Selection, selectionOf, type Shown, type State } from "./state.js";
 

@@ -1,18 +1,18 @@
 /** Fetches the data for a `kontiki top` view from the cluster. */
-import type { ListQuery, Span } from "../../protocol/reports/live.js";
+import type { ListQuery, Span } from "../../protocol/reports/common-view-types.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { advised } from "../../tools/explain/explain.js";
 import { groupRebalances } from "../../tools/explain/explain.js";
 import { explanationText } from "../../tools/explain/text.js";
 import { unknownGroup } from "../../tools/groups/show.js";
-import type { ViewMemory } from "../../tools/overview/activity/memory.js";
-import { GROUP_PARTITION_SORTS, GROUP_SORTS, groupsView, groupView } from "../../tools/overview/groups.js";
+import type { ViewCache } from "../../tools/console-views/activity/view-cache.js";
+import { GROUP_PARTITION_SORTS, GROUP_SORTS, groupsView, groupView } from "../../tools/console-views/groups.js";
 import { UnknownGroup } from "../../tools/groups/coordinator.js";
-import { overview } from "../../tools/overview/overview.js";
-import { PAGE_ROWS, sortsOf } from "../../tools/overview/paging.js";
-import { PARTITION_SORTS, topicView } from "../../tools/overview/topics.js";
-import { TOPIC_SORTS, topicsView } from "../../tools/overview/topics.js";
+import { overview } from "../../tools/console-views/overview.js";
+import { PAGE_ROWS, sortsOf } from "../../tools/console-views/paging.js";
+import { PARTITION_SORTS, topicView } from "../../tools/console-views/topics.js";
+import { TOPIC_SORTS, topicsView } from "../../tools/console-views/topics.js";
 import type { Page, Place } from "./page.js";
 import { clusterPage, groupPage, groupsPage, topicPage, topicsPage } from "./pages.js";
 import { HELP, type State } from "./state.js";
@@ -44,7 +44,7 @@ export function requestOf({ here: { place, table, cursor, search, sort, reverse 
 
 export const HELP_PAGE: Page = { lines: [], graphs: [], tables: [], text: HELP };
 
-export async function load(client: KafkaClient, memory: ViewMemory, request: Request): Promise<Loaded> {
+export async function load(client: KafkaClient, memory: ViewCache, request: Request): Promise<Loaded> {
   const { place } = request;
   const queryOf = <Sort extends string>(keys: { readonly [sort in Sort]: unknown }) => {
     const sorts = sortsOf(keys); // the first sort key is the view's default

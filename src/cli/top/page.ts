@@ -1,7 +1,7 @@
 /** The content model of a `kontiki top` page, independent of the terminal's size. */
 import type { Cell } from "../../platform/base/table.js";
 import type { Subject } from "../../protocol/reports/explanation.js";
-import type { Series } from "../../protocol/reports/live.js";
+import type { Series } from "../../protocol/reports/common-view-types.js";
 
 export type Place =
   | { readonly kind: "cluster" | "topics" | "groups" | "help" }

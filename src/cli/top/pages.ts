@@ -1,8 +1,8 @@
 /** Converts the cluster, topic and group views into pages of text lines, graphs and tables. */
-import { counted, thousands } from "../../platform/base/counted.js";
+import { counted, thousands } from "../../platform/base/plurals.js";
 import type { Cell } from "../../platform/base/table.js";
 import type { GroupRow, GroupsView, GroupView, MemberRow } from "../../protocol/reports/groups.js";
-import type { Live, Paged, Traffic } from "../../protocol/reports/live.js";
+import type { Live, Paged, Traffic } from "../../protocol/reports/common-view-types.js";
 import type { Overview } from "../../protocol/reports/overview.js";
 import type { Rebalances } from "../../protocol/reports/rebalances.js";
 import type { PartitionHealth, TopicRow, TopicsView, TopicView } from "../../protocol/reports/topics.js";

@@ -1,5 +1,5 @@
 /** The navigation state and key bindings of `kontiki top`. */
-import type { Span } from "../../protocol/reports/live.js";
+import type { Span } from "../../protocol/reports/common-view-types.js";
 import { type Page, type Place, type Row, type Table, totalOf } from "./page.js";
 
 export interface Position {

@@ -11,7 +11,7 @@ import { UserError } from "../../client/cluster/errors.js";
 import { ConnectionPool, type Lease } from "../../client/cluster/pool.js";
 import { type ClusterOptions, show, withCluster } from "../run-command.js";
 import { addresses } from "../../tools/common/input-values.js";
-import { ViewMemory } from "../../tools/overview/activity/memory.js";
+import { ViewCache } from "../../tools/console-views/activity/view-cache.js";
 import { type Content, frame, plainText } from "./frame.js";
 import { HELP_PAGE, load, requestOf } from "./load.js";
 import type { Place } from "./page.js";
@@ -40,7 +40,7 @@ export async function top(options: TopOptions): Promise<void> {
   const state = initialState(placeOf(options), options.span);
   if (options.once === true || options.json === true || !hasScreen()) {
     const { page, data } = await withCluster(options, "nothing", (client) =>
-      load(client, new ViewMemory(), requestOf(state)),
+      load(client, new ViewCache(), requestOf(state)),
     );
     return show(options, { text: plainText(page, terminalColumns() || WIDE_COLUMNS), data });
   }
@@ -60,7 +60,7 @@ function placeOf({ topics, groups, topic, group }: TopOptions): Place {
 
 class Top {
   readonly ended: Promise<void>;
-  readonly #memory = new ViewMemory();
+  readonly #memory = new ViewCache();
   readonly #pool: ConnectionPool;
   readonly #screen: Screen;
   /** The known brokers, starting with the broker that responded most recently. */

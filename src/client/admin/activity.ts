@@ -2,7 +2,7 @@
  * DescribeActivity, a Kontiki-specific API. It summarizes a broker's partitions, groups and last hour of traffic, and
  * is cheap even with 100,000 partitions.
  */
-import type { Flows, Span } from "../../protocol/reports/live.js";
+import type { Flows, Span } from "../../protocol/reports/common-view-types.js";
 import { DescribeActivityRequest, DescribeActivityResponse } from "../../protocol/wire/internal/describe-activity.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
 import { errorOf } from "../cluster/error-responses.js";

@@ -2,7 +2,7 @@
 import type { EventFilter, EventsView } from "../../platform/base/events.js";
 import { DescribeEventsRequest, DescribeEventsResponse } from "../../protocol/wire/internal/describe-events.js";
 import { DescribeMetricsRequest, DescribeMetricsResponse } from "../../protocol/wire/internal/describe-metrics.js";
-import { TraceSlowRequest, TraceSlowResponse } from "../../protocol/wire/internal/trace-slow.js";
+import { TraceSlowRequest, TraceSlowResponse } from "../../protocol/wire/internal/trace-slow-requests.js";
 import {
   UnregisterBrokerRequest,
   UnregisterBrokerResponse,

@@ -1,7 +1,12 @@
 /** Fetches, commits and deletes a group's offsets on its coordinator. Share groups have start offsets instead. */
 import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 import { OffsetCommitKey, OffsetCommitValue } from "../../protocol/wire/internal/offset-commit.js";
-import { decodeKey, decodeVersioned, OFFSET_COMMIT_KEY, prefixOf } from "../../protocol/wire/internal/prefix.js";
+import {
+  decodeKey,
+  decodeVersioned,
+  OFFSET_COMMIT_KEY,
+  prefixOf,
+} from "../../protocol/wire/internal/version-prefix.js";
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../protocol/wire/messages/08-offset-commit.js";
 import { OffsetFetchRequest, OffsetFetchResponse } from "../../protocol/wire/messages/09-offset-fetch.js";
 import { OffsetDeleteRequest, OffsetDeleteResponse } from "../../protocol/wire/messages/47-offset-delete.js";

@@ -2,7 +2,7 @@
 import type { GroupType } from "../../protocol/reports/groups.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { ConsumerProtocolAssignment } from "../../protocol/wire/internal/consumer-protocol.js";
-import { decodeVersioned } from "../../protocol/wire/internal/prefix.js";
+import { decodeVersioned } from "../../protocol/wire/internal/version-prefix.js";
 import { DescribeGroupsRequest, DescribeGroupsResponse } from "../../protocol/wire/messages/15-describe-groups.js";
 import { ListGroupsRequest, ListGroupsResponse } from "../../protocol/wire/messages/16-list-groups.js";
 import { DeleteGroupsRequest, DeleteGroupsResponse } from "../../protocol/wire/messages/42-delete-groups.js";

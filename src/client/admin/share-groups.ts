@@ -4,14 +4,14 @@
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import { errorName } from "../../protocol/wire/errors.js";
-import { DescribeHeldRequest, DescribeHeldResponse } from "../../protocol/wire/internal/describe-held.js";
+import { DescribeHeldRequest, DescribeHeldResponse } from "../../protocol/wire/internal/describe-held-share-records.js";
 import {
   DismissGivenUpRequest,
   DismissGivenUpResponse,
   type GivenUp,
   givenUpFromWire,
   openGivenUp,
-} from "../../protocol/wire/internal/given-up.js";
+} from "../../protocol/wire/internal/given-up-share-records.js";
 import {
   DescribeShareGroupOffsetsRequest,
   DescribeShareGroupOffsetsResponse,

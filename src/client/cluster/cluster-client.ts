@@ -13,7 +13,7 @@ import { assert } from "../../platform/base/assert.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 import type { Clock } from "../../platform/world/clock.js";
-import { within } from "../../platform/world/within.js";
+import { within } from "../../platform/world/promise-timeout.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import type { MetadataResponse } from "../../protocol/wire/messages/03-metadata.js";
 import { ClusterMetadata } from "../connection/cluster-metadata.js";

@@ -5,7 +5,7 @@
 import type { MetadataResponse } from "../../protocol/wire/messages/03-metadata.js";
 import { Retriable } from "./errors.js";
 import { SEE_CHECK } from "./fault-text.js";
-import { gather } from "./gather.js";
+import { concurrentFlatMap } from "./concurrent-flat-map.js";
 import type { KafkaClient } from "./kafka-client.js";
 import { visibleTopics } from "./similar-names.js";
 
@@ -36,14 +36,14 @@ export async function listAtCoordinators<T>(
   // Requesting the topic by name without the permission would put a denial in the audit log.
   const isVisible = first !== undefined && (await visibleTopics(first)).includes(topic);
   const views = (): Promise<readonly View[]> =>
-    gather(isVisible ? clients : [], async ([broker, client]) =>
+    concurrentFlatMap(isVisible ? clients : [], async ([broker, client]) =>
       (await client.metadata([topic])).topics.flatMap(({ partitions }) =>
         partitions.map((one) => ({ ...one, broker })),
       ),
     );
 
   const before = await views();
-  const found = await gather(clients, ([broker, client]) => list(client, broker));
+  const found = await concurrentFlatMap(clients, ([broker, client]) => list(client, broker));
   const after = await views();
 
   const led = ledBySelf(after);

@@ -1,5 +1,5 @@
 /** Errors that a user can act on. The class determines whether a retry may help, and `fault` holds the cause. */
-import { isError } from "../../platform/base/realm.js";
+import { isError } from "../../platform/base/cross-realm.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { Fault, RejectionFault } from "./faults.js";
 

@@ -1,5 +1,5 @@
 /** One connection to one broker of any Kafka-compatible cluster. Failures are thrown as UserErrors with a fault. */
-import { errorMessage } from "../../platform/base/realm.js";
+import { errorMessage } from "../../platform/base/cross-realm.js";
 import { BrokerClient, type Reach as ClientReach } from "../connection/broker-client.js";
 import { ConnectionLost } from "../connection/connection.js";
 import type { ReportedState } from "../connection/handshake.js";

@@ -11,7 +11,7 @@
 import { Coalesced } from "../../platform/base/coalesced.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
-import { toError } from "../../platform/base/realm.js";
+import { toError } from "../../platform/base/cross-realm.js";
 import type { CodecName } from "../../protocol/records/batch.js";
 import type { NewRecord } from "../../protocol/records/builder.js";
 import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
@@ -25,7 +25,7 @@ import type { KafkaClient } from "../cluster/kafka-client.js";
 import { errorOf, grantAdvice, rejectionOf, permissionFor } from "../cluster/error-responses.js";
 import { SHORT } from "../cluster/retry.js";
 import { PAUSE_MS } from "../cluster/topic-leaders.js";
-import { Lane } from "./lane.js";
+import { PartitionQueue } from "./partition-queue.js";
 import { USUAL_BATCH_BYTES } from "./limits.js";
 
 const ALL_IN_SYNC = -1;
@@ -81,7 +81,7 @@ export interface ProducerOptions {
 }
 
 interface Partition {
-  readonly lane: Lane<Entry>;
+  readonly lane: PartitionQueue<Entry>;
   /** All ids that the topic has had while producing. A broker with stale metadata may report an earlier id again. */
   readonly topicIds: Set<Uuid>;
   /** True from the start of a request to the end of the pause after its failure. */
@@ -120,7 +120,7 @@ export class Producer {
     if (this.#closedBy !== null) return entry.settle({ kind: "failed", error: this.#closedBy, isInDoubt: false });
     let state = this.#partitions.get(partition);
     if (state === undefined) {
-      const lane = new Lane<Entry>(partition, this.id, this.options.codec);
+      const lane = new PartitionQueue<Entry>(partition, this.id, this.options.codec);
       state = { lane, topicIds: new Set(), isBusy: false, failingSinceMs: null };
       this.#partitions.set(partition, state);
     }
@@ -217,7 +217,7 @@ export class Producer {
     return faults;
   }
 
-  #onResult(lane: Lane<Entry>, result: Result | undefined): Error | null {
+  #onResult(lane: PartitionQueue<Entry>, result: Result | undefined): Error | null {
     const { topic, cluster } = this.route;
     const { partition } = lane;
     if (result === undefined) return new Retriable(`the response lacks partition ${partition} of ${topic}`);

@@ -7,12 +7,12 @@ import { MetadataRequest, MetadataResponse } from "../../protocol/wire/messages/
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import { addressText } from "../../platform/world/address.js";
 import type { Remote } from "../../platform/world/network.js";
-import { within } from "../../platform/world/within.js";
+import { within } from "../../platform/world/promise-timeout.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../cluster/cluster-client.js";
 import type { KafkaClient, ConnectOptions } from "../cluster/kafka-client.js";
 import { Retriable } from "../cluster/errors.js";
-import { errorMessage } from "../../platform/base/realm.js";
-import { brokerError, connectionError, isPassing } from "./advice.js";
+import { errorMessage } from "../../platform/base/cross-realm.js";
+import { brokerError, connectionError, isPassing } from "./error-messages.js";
 import type { Context } from "./context.js";
 import type { ClientSettings } from "./options.js";
 import { QueueError } from "./queue-error.js";

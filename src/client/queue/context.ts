@@ -1,6 +1,6 @@
 /** The shared context of a worker loop's components, and their retry backoff. */
 import type { World } from "../../platform/world/world.js";
-import { isPassing } from "./advice.js";
+import { isPassing } from "./error-messages.js";
 import type { LoopSettings, QueueSettings } from "./options.js";
 import type { QueueError } from "./queue-error.js";
 

@@ -2,7 +2,7 @@
  * Extracts the acquired records from one partition of a ShareFetch response. Brokers send whole batches, with the
  * offset ranges that this member has acquired.
  */
-import { errorMessage } from "../../platform/base/realm.js";
+import { errorMessage } from "../../platform/base/cross-realm.js";
 import { isIntact, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
 import { CodecError } from "../../protocol/records/codecs.js";
 import { readRecords, RecordFault, type RecordView } from "../../protocol/records/record.js";

@@ -1,5 +1,5 @@
 /** The Job implementation, which combines a record with its acquisition lock. */
-import { errorMessage, isError } from "../../platform/base/realm.js";
+import { errorMessage, isError } from "../../platform/base/cross-realm.js";
 import { asBuffer } from "../../protocol/records/batch.js";
 import type { RecordView } from "../../protocol/records/record.js";
 import type { Lock } from "./lock.js";

@@ -10,7 +10,7 @@ import {
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
 } from "../../protocol/wire/messages/76-share-group-heartbeat.js";
-import { brokerError, commandText, connectionError, rejectionText } from "./advice.js";
+import { brokerError, commandText, connectionError, rejectionText } from "./error-messages.js";
 import type { Brokers } from "./brokers.js";
 import { type Context, Outage } from "./context.js";
 import { QueueError } from "./queue-error.js";

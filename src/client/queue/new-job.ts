@@ -2,7 +2,7 @@
  * Converts the arguments of `queue.send()` to a record. Bytes are copied, so the caller may reuse its buffer
  * immediately.
  */
-import { errorMessage } from "../../platform/base/realm.js";
+import { errorMessage } from "../../platform/base/cross-realm.js";
 import type { RecordToWrite } from "../producer/write-record.js";
 import { isName, rejectUnknownOptions, whole, wrong } from "./options.js";
 import type { SendOptions } from "./types.js";

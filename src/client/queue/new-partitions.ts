@@ -9,9 +9,9 @@ import { fetchStartOffsets } from "../admin/share-groups.js";
 import { SHORT } from "../cluster/retry.js";
 import type { Brokers } from "./brokers.js";
 import type { Context } from "./context.js";
-import type { Fetched } from "./held.js";
+import type { Fetched } from "./held-locks.js";
 import { QueueError } from "./queue-error.js";
-import { RESET, startSetting } from "./start.js";
+import { RESET, startSetting } from "./startup-checks.js";
 
 const POLL_MS = 500;
 /** If the group has not fetched from all new partitions by then, the warning has no count. */

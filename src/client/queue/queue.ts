@@ -1,9 +1,9 @@
 /**
- * The Queue implementation: any number of worker loops (loop.ts), which share only their settings, and one sender
+ * The Queue implementation: any number of worker loops (worker-loop.ts), which share only their settings, and one sender
  * (sender.ts).
  */
-import { errorMessage } from "../../platform/base/realm.js";
-import { Loop, type LoopHost } from "./loop.js";
+import { errorMessage } from "../../platform/base/cross-realm.js";
+import { Loop, type LoopHost } from "./worker-loop.js";
 import { newJob } from "./new-job.js";
 import { type GivenSettings, loopSettings, NO_GROUP, queueSettings } from "./options.js";
 import { QueueError } from "./queue-error.js";

@@ -2,7 +2,7 @@
  * Implements `queue.send()` with shared connections and one Producer per topic. Nothing is opened before the first
  * send.
  */
-import { toError } from "../../platform/base/realm.js";
+import { toError } from "../../platform/base/cross-realm.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { isDenied, rejectionIn, Retriable, UserError } from "../cluster/errors.js";
 import { errorOf, permissionFor } from "../cluster/error-responses.js";
@@ -10,13 +10,13 @@ import { retryFor } from "../cluster/retry.js";
 import { maxBytesOf, missingPartition } from "../producer/limits.js";
 import { type Entry, newProducerId, NotAcknowledged, type Outcome, Producer } from "../producer/producer.js";
 import type { RecordToWrite } from "../producer/write-record.js";
-import { isPassing } from "./advice.js";
+import { isPassing } from "./error-messages.js";
 import { Brokers } from "./brokers.js";
 import { type LoopWorld, WARN_AFTER_MS, WARN_EVERY_MS } from "./context.js";
-import type { LoopHost } from "./loop.js";
+import type { LoopHost } from "./worker-loop.js";
 import type { ClientSettings } from "./options.js";
 import { QueueError } from "./queue-error.js";
-import { missingText, NEWS_MS } from "./start.js";
+import { missingText, NEWS_MS } from "./startup-checks.js";
 import type { Sent } from "./types.js";
 
 /** The maximum total size of unacknowledged jobs, which is below a broker's request size limit. */

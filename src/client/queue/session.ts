@@ -18,11 +18,11 @@ import { addressText } from "../../platform/world/address.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { Remote } from "../../platform/world/network.js";
 import { type Acknowledgements, acknowledgementsOf } from "./acknowledgements.js";
-import { brokerError, connectionError, type Rejection } from "./advice.js";
+import { brokerError, connectionError, type Rejection } from "./error-messages.js";
 import type { Brokers } from "./brokers.js";
 import { type Context, Outage } from "./context.js";
 import { deliveriesOf } from "./deliveries.js";
-import { type Fetched, HeldLocks } from "./held.js";
+import { type Fetched, HeldLocks } from "./held-locks.js";
 import { keyOf, type Place } from "./lock.js";
 import { QueueError } from "./queue-error.js";
 

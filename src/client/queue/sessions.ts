@@ -3,14 +3,14 @@ import { groupBy } from "../../platform/base/group-by.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { Brokers } from "./brokers.js";
 import { type Context, Outage } from "./context.js";
-import type { Demand } from "./demand.js";
-import type { Fetched } from "./held.js";
+import type { Demand } from "./prefetch-demand.js";
+import type { Fetched } from "./held-locks.js";
 import type { Place } from "./lock.js";
 import { Membership } from "./membership.js";
 import { NewPartitions } from "./new-partitions.js";
 import { QueueError } from "./queue-error.js";
 import { Session, type SessionHost } from "./session.js";
-import { missingText } from "./start.js";
+import { missingText } from "./startup-checks.js";
 
 /** The minimum interval between metadata lookups. */
 const LOOKUP_PAUSE_MS = 10;

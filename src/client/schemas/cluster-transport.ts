@@ -1,5 +1,5 @@
 /** Calls the cluster's built-in schema registry over the Kafka protocol, with the connection's credentials. */
-import type { RegistryCall, RegistryResponse } from "../../protocol/schemas/call.js";
+import type { RegistryCall, RegistryResponse } from "../../protocol/schemas/registry-call.js";
 import { CallRegistryRequest, CallRegistryResponse } from "../../protocol/wire/internal/call-registry.js";
 import type { ClusterClient } from "../cluster/cluster-client.js";
 import { Retriable, UserError } from "../cluster/errors.js";

@@ -4,12 +4,12 @@
  * Each method throws NoRegistry if the cluster has no registry, RegistryResponseError for an error response, and the errors
  * of its transport. `unlessMissing` turns "not found" into null.
  */
-import type { RegistryResponse } from "../../protocol/schemas/call.js";
+import type { RegistryResponse } from "../../protocol/schemas/registry-call.js";
 import { SCHEMA_LIMITS, type SchemaImport, type SchemaSource } from "../../protocol/schemas/format.js";
 import { UserError } from "../cluster/errors.js";
 import { hasRegistryCode, NoRegistry, REGISTRY_CODES, RegistryResponseError, unlessMissing } from "./errors.js";
 import * as shapes from "./responses.js";
-import type { Level } from "../../protocol/schemas/levels.js";
+import type { Level } from "../../protocol/schemas/compatibility-levels.js";
 import type { Compatibility, RegisteredSchema, Schema, Shape, SubjectVersion } from "./responses.js";
 import type { RegistryTransport } from "./transport.js";
 

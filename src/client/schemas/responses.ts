@@ -1,5 +1,5 @@
 /** Types and validators for registry responses. Responses are untrusted, because a user can specify any server. */
-import { LEVELS, type Level } from "../../protocol/schemas/levels.js";
+import { LEVELS, type Level } from "../../protocol/schemas/compatibility-levels.js";
 import { SCHEMA_TYPES, type SchemaType } from "../../protocol/schemas/format.js";
 
 export interface SubjectVersion {

@@ -4,7 +4,7 @@
  */
 import type { Span } from "../../protocol/reports/quorum.js";
 import { circle, type Point, type Shape, shape, text } from "./svg.js";
-import { ROLES } from "./words.js";
+import { ROLES } from "./caption-text.js";
 
 export const RADIUS = 44;
 /** The maximum number of nodes drawn. Further nodes appear only in the caption. */

@@ -2,7 +2,7 @@
 import type { RaftMoment, RaftState } from "../../protocol/reports/quorum.js";
 import { termAt } from "./raft-logs.js";
 import { isCut, majorityOf, votersFor } from "./raft-nodes.js";
-import { type Caption, named } from "./words.js";
+import { type Caption, named } from "./caption-text.js";
 
 interface Change {
   readonly id: number;

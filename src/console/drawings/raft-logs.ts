@@ -18,7 +18,7 @@ import {
   text,
   textWidth,
 } from "./svg.js";
-import { ABSENCES, capital, idsOf, named, ROLES } from "./words.js";
+import { ABSENCES, capital, idsOf, named, ROLES } from "./caption-text.js";
 
 const LEFT = 92;
 const CELL = 26;

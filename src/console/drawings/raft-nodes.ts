@@ -16,7 +16,7 @@ import {
   type Shapes,
   text,
 } from "./svg.js";
-import { absences, capital, idsOf, named } from "./words.js";
+import { absences, capital, idsOf, named } from "./caption-text.js";
 
 const MIN_WIDTH = 340;
 /** Space above and below the ring for the looped arrow of a node that votes for itself. */

@@ -6,7 +6,7 @@
  *     Moment      ──▶ raft-nodes.ts, raft-logs.ts, zookeeper.ts ──▶ Picture
  *     TimeLine    ──▶ time-line.ts ──▶ Picture
  *     two Moments ──▶ raft-captions.ts, zookeeper-captions.ts ──▶ captions
- *     Recording   ──▶ story.ts ──▶ steps
+ *     Recording   ──▶ playback-steps.ts ──▶ steps
  */
 
 export interface Shape {

@@ -1,7 +1,7 @@
 /** Draws a timeline with one row of roles and terms per node, below the faults. Gaps are shown as unknown. */
 import { measuredDurationText } from "../../platform/format/durations.js";
 import type { Lane, Moment, Span } from "../../protocol/reports/quorum.js";
-import type { Period } from "./lanes.js";
+import type { Period } from "./role-history.js";
 import { DRAWN_MAX } from "./node-disc.js";
 import { roundStep } from "./scale.js";
 import {
@@ -18,7 +18,7 @@ import {
   text,
   textWidth,
 } from "./svg.js";
-import { ABSENCES, capital, ROLES } from "./words.js";
+import { ABSENCES, capital, ROLES } from "./caption-text.js";
 
 export interface TimeLine extends Period {
   readonly kind: Moment["kind"];

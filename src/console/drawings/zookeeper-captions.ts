@@ -3,7 +3,7 @@
  * each.
  */
 import type { Znodes, ZooKeeperBrokerState, ZooKeeperMoment, ZooKeeperServer } from "../../protocol/reports/quorum.js";
-import type { Caption } from "./words.js";
+import type { Caption } from "./caption-text.js";
 
 export function zookeeperCaptions(before: ZooKeeperMoment, moment: ZooKeeperMoment): readonly Caption[] {
   return [

@@ -20,7 +20,7 @@ import {
   type Shapes,
   text,
 } from "./svg.js";
-import { ABSENCES, absences, capital, idsOf, named } from "./words.js";
+import { ABSENCES, absences, capital, idsOf, named } from "./caption-text.js";
 
 const COLUMN = 113;
 const BROKER_Y = 92;

@@ -9,7 +9,7 @@ import { ConnectionPool } from "../../client/cluster/pool.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import { addressText } from "../../platform/world/address.js";
 import type { Clock, Timer } from "../../platform/world/clock.js";
-import { afterSilence } from "../../platform/world/while-progressing.js";
+import { afterSilence } from "../../platform/world/progress-timeout.js";
 import type { Dialler } from "./dialler.js";
 import { HttpError } from "./responses.js";
 import type { Call } from "./route.js";

@@ -2,11 +2,11 @@
  * The console's API. It connects to the cluster as a client with the browser user's credentials, so the brokers' ACLs
  * determine what each user can see and change.
  *
- *   call ──▶ sessions.ts ──▶ account.ts ──▶ a route of table.ts ──▶ responses.ts
+ *   call ──▶ sessions.ts ──▶ account.ts ──▶ a route of route-table.ts ──▶ responses.ts
  */
-import { errorMessage } from "../../platform/base/realm.js";
-import type { SessionView } from "../../protocol/reports/session.js";
-import { AttemptLog } from "../../protocol/security/sasl/attempt-log.js";
+import { errorMessage } from "../../platform/base/cross-realm.js";
+import type { SessionView } from "../../protocol/reports/console-session.js";
+import { AttemptLog } from "../../protocol/security/sasl/failure-log-limiter.js";
 import { BadCredentials, Retriable, traceOf, UsageError, UserError } from "../../client/cluster/errors.js";
 import { VERSION } from "../../client/connection/version.js";
 import {

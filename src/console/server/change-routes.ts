@@ -3,9 +3,9 @@
  * plan.
  */
 import { addressText } from "../../platform/world/address.js";
-import type { Applied, Preview } from "../../protocol/reports/changes.js";
+import type { Applied, Preview } from "../../protocol/reports/change-requests.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { aimedAt } from "../../tools/common/advice.js";
+import { aimedAt } from "../../tools/common/suggested-commands.js";
 import { type Body, required } from "./body.js";
 import type { Route, Routes } from "./route.js";
 

@@ -1,5 +1,5 @@
 /** Console login. The console has no user database, so it verifies credentials by authenticating to a broker. */
-import type { LoginRequest, SessionView } from "../../protocol/reports/session.js";
+import type { LoginRequest, SessionView } from "../../protocol/reports/console-session.js";
 import { ANY_USER } from "../../protocol/security/acl/acl.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import { nullOnError, BadCredentials, UsageError } from "../../client/cluster/errors.js";

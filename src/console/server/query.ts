@@ -1,7 +1,7 @@
 /** Parses a request's query parameters. An empty value counts as absent, and an invalid value throws a `UsageError`. */
-import type { ListQuery, Span } from "../../protocol/reports/live.js";
+import type { ListQuery, Span } from "../../protocol/reports/common-view-types.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { PAGE_ROWS } from "../../tools/overview/paging.js";
+import { PAGE_ROWS } from "../../tools/console-views/paging.js";
 
 export class Query {
   constructor(readonly values: URLSearchParams) {}

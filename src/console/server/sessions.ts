@@ -1,6 +1,6 @@
 /** Login sessions. They are stored only in this thread's memory, so they are valid on one node and lost on restart. */
 import { createHash } from "node:crypto";
-import { sameText } from "../../protocol/security/same-text.js";
+import { sameText } from "../../protocol/security/constant-time-compare.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import type { Account } from "./account.js";
 import type { ClientWorld } from "./dialler.js";

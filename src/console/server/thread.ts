@@ -7,7 +7,7 @@ import type { NumberedCall } from "../../node/console/api-thread.js";
 import { makeClientWorld } from "../../platform/host/client-world.js";
 import { threadSide, type ThreadSide } from "../../platform/host/threads/thread.js";
 import { ConsoleApi } from "./api.js";
-import { ROUTES } from "./table.js";
+import { ROUTES } from "./route-table.js";
 
 function run(side: ThreadSide): void {
   const world = makeClientWorld((cause) => side.failed(cause));

@@ -13,7 +13,7 @@ import type { DecideContext } from "./decide/context.js";
 import { BrokerLifecycle } from "./lifecycle/broker-lifecycle.js";
 import { FeatureUpgrade } from "./lifecycle/feature-upgrade.js";
 import { LeaderRebalance, type RebalanceSettings } from "./lifecycle/leader-rebalance.js";
-import { BrokerSessions, type SessionHost, type SessionParts } from "./sessions.js";
+import { BrokerSessions, type SessionHost, type SessionParts } from "./broker-session-server.js";
 import { ShutdownQueue, type StopFacts } from "./shutdown/shutdown-queue.js";
 
 export interface ActiveControllerParts {

@@ -1,11 +1,11 @@
 /** Handles broker heartbeats on the active controller: decides when a broker is unfenced, and when it may shut down. */
 import type { NodeId } from "../../platform/base/ids.js";
-import { within } from "../../platform/world/within.js";
+import { within } from "../../platform/world/promise-timeout.js";
 import type { World } from "../../platform/world/world.js";
 import type { Publisher } from "../metadata/publisher.js";
 import type { LogEnd } from "./coordination.js";
 import { recoverRecords } from "./decide/elections.js";
-import { ReportedEnds } from "./decide/reported-ends.js";
+import { ReportedEnds } from "./decide/reported-log-ends.js";
 import type { Heartbeat, HeartbeatResponse } from "./wire.js";
 import type { DecisionLog } from "./decision-log.js";
 import type { BrokerLifecycle } from "./lifecycle/broker-lifecycle.js";

@@ -1,5 +1,5 @@
 /**
- * A broker's interface to cluster coordination. session.ts implements it for both Raft and ZooKeeper mode. Raft
+ * A broker's interface to cluster coordination. broker-session-client.ts implements it for both Raft and ZooKeeper mode. Raft
  * concepts such as terms and voters appear only in the optional `quorum` member.
  *
  * Metadata positions and broker epochs are opaque to callers, which may only store them, forward them, and compare them
@@ -8,13 +8,13 @@
 import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
 import type { ClusterImage } from "../metadata/cluster-image.js";
 import type { ImageChanges, ListenerImage, MetadataImage } from "../metadata/image.js";
-import type { ReplicaCondition } from "../metadata/replica-condition.js";
+import type { ReplicaCondition } from "../metadata/replica-disk-condition.js";
 import type { AdminCommand, AdminReply, Rejection } from "./admin.js";
 import type { ProducerIdBlock } from "./decide/producer-ids.js";
 import type { PeerReports } from "./peer-reports.js";
 import type { ControlledShutdown } from "./shutdown/controlled-shutdown.js";
 import type { QuorumAdministration } from "./quorum-administration.js";
-import type { Reporter } from "./report.js";
+import type { Reporter } from "./status-report.js";
 
 export interface Coordination {
   /**
@@ -114,7 +114,7 @@ export interface ConditionReport extends TopicIdPartition {
   readonly condition: Exclude<ReplicaCondition, "slow">;
   /** Qualifies "online". This is a separate field, because older controllers cannot store an unknown condition. */
   readonly isSlow?: true;
-  /** The replica has its log, so it no longer waits for missing log directories. See metadata/replica-condition.ts. */
+  /** The replica has its log, so it no longer waits for missing log directories. See metadata/replica-disk-condition.ts. */
   readonly hasLog?: true;
 }
 

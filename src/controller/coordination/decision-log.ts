@@ -1,5 +1,5 @@
 /**
- * The storage to which the controller commits metadata records: the Raft log (controller/quorum/machine.ts), or znodes
+ * The storage to which the controller commits metadata records: the Raft log (controller/quorum/metadata-state-machine.ts), or znodes
  * (zookeeper/coordination/znode-log.ts).
  */
 import type { NodeId } from "../../platform/base/ids.js";

@@ -8,7 +8,7 @@ import { LeaseClock } from "../../platform/world/lease-clock.js";
 import type { World } from "../../platform/world/world.js";
 import type { CallStream } from "./calls/call-stream.js";
 import type { SessionState } from "./coordination.js";
-import { DiskHealth, LogEnds } from "./heartbeat-facts.js";
+import { DiskHealth, LogEnds } from "./heartbeat-disk-status.js";
 import type { Membership } from "./membership.js";
 import type { PeerReports } from "./peer-reports.js";
 import type { ShutdownRequest } from "./shutdown/controlled-shutdown.js";

@@ -2,15 +2,15 @@
  * The mode-specific part of a broker's cluster membership: locating the active controller, renewing the lease, and
  * receiving metadata. In Raft mode, heartbeats to the controller renew the lease
  * (controller/quorum/quorum-membership.ts). In ZooKeeper mode, the ZooKeeper session does
- * (zookeeper/coordination/membership.ts). Both modes share the broker-controller protocol in session.ts.
+ * (zookeeper/coordination/membership.ts). Both modes share the broker-controller protocol in broker-session-client.ts.
  */
 import type { NodeId } from "../../platform/base/ids.js";
 import type { ClusterImage } from "../metadata/cluster-image.js";
-import type { Advance } from "../metadata/followed-image.js";
+import type { Advance } from "../metadata/image-follower.js";
 import type { CallStream } from "./calls/call-stream.js";
 import type { BrokerRegistration, Coordination } from "./coordination.js";
 import type { Registering } from "./decide/brokers.js";
-import type { Reporter } from "./report.js";
+import type { Reporter } from "./status-report.js";
 import type { ControllerResponse, HeartbeatResponse, ResponseOf } from "./wire.js";
 
 export interface Lease {

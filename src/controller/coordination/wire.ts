@@ -10,10 +10,10 @@ import type { AdminCommand, AdminReply } from "./admin.js";
 import { WireError } from "./calls/envelope.js";
 import type { ConditionReport, IsrChange, IsrOutcome, LogEnd } from "./coordination.js";
 import type { Registering } from "./decide/brokers.js";
-import type { OlderCommand } from "./older-commands.js";
+import type { OlderCommand } from "./legacy-admin-commands.js";
 import { isPeerReport, type PeerReport, type RelayedReport } from "./peer-reports.js";
 import type { QuorumDescription, VoterCommand } from "./quorum-administration.js";
-import type { StopVerdict } from "./shutdown/verdict.js";
+import type { ShutdownDecision } from "./shutdown/shutdown-approval.js";
 import type { ShutdownWish } from "./shutdown/controlled-shutdown.js";
 
 /** A broker's session with the active controller of a quorum. */
@@ -97,7 +97,7 @@ export type HeartbeatResponse = {
   readonly fenced: boolean;
   readonly safeToStop: boolean;
   readonly position: bigint;
-  readonly stop?: StopVerdict;
+  readonly stop?: ShutdownDecision;
   /**
    * No majority has confirmed this controller recently. The session continues, but another controller may be moving the
    * broker's leadership.

@@ -1,6 +1,6 @@
 /** All broker settings: Apache Kafka's, the ZooKeeper settings of older Kafka versions, and Kontiki's own. */
 import { KAFKA_SETTINGS, type KafkaRow } from "./kafka-settings.js";
-import { OWN_SETTINGS, type OwnRow } from "./own-settings.js";
+import { KONTIKI_SETTINGS, type OwnRow } from "./kontiki-settings.js";
 import { ZOOKEEPER_SETTINGS, type ZooKeeperRow } from "./zookeeper-settings.js";
 import type { Coordinator, BrokerSetting } from "./setting-layers.js";
 import type { FlagName, ListName, NumberName } from "./setting-types.js";
@@ -44,7 +44,7 @@ export function isFor(setting: BrokerSetting, coordinator: Coordinator): boolean
 /** Sorted by name. */
 export const BROKER_SETTINGS: readonly BrokerSetting[] = [
   ...KAFKA_SETTINGS,
-  ...OWN_SETTINGS,
+  ...KONTIKI_SETTINGS,
   ...ZOOKEEPER_SETTINGS,
 ].sort((a, b) => (a.name < b.name ? -1 : 1));
 

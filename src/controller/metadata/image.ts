@@ -29,7 +29,7 @@ export type ConfigType = "topic" | "broker" | "group" | "client-metrics";
 
 /**
  * The types of security data, which is stored as name-value pairs like settings: ACLs by resource, user credentials and
- * quotas, and client and IP quotas. The config APIs do not expose them. kept-names.ts defines the encoding.
+ * quotas, and client and IP quotas. The config APIs do not expose them. security-entry-names.ts defines the encoding.
  */
 export const SECURITY_TYPES = ["acl", "user", "client", "user-client", "ip"] as const;
 export type SecurityType = (typeof SECURITY_TYPES)[number];
@@ -75,7 +75,7 @@ export interface BrokerImage {
   readonly epoch: bigint; // broker epoch: position of its registration
   readonly incarnation: Uuid;
   readonly directories: readonly Uuid[];
-  /** The `directories` of earlier registrations, newest first, from feature level 6: see replica-condition.ts. */
+  /** The `directories` of earlier registrations, newest first, from feature level 6: see replica-disk-condition.ts. */
   readonly formerDirectories?: readonly (readonly Uuid[])[];
   readonly rack: string | null;
   readonly listeners: readonly ListenerImage[];
@@ -99,7 +99,7 @@ export interface BrokerImage {
   /** The paths of `directories`. Absent if the broker, or the controller that registered it, runs an older build. */
   readonly logDirs?: readonly string[];
   /**
-   * The heartbeat timeout after which leadership moves off the broker (coordination/failure-detector/verdict.ts). If
+   * The heartbeat timeout after which leadership moves off the broker (coordination/failure-detector/broker-liveness.ts). If
    * the field is absent or the controller runs an older build, the full lease applies.
    */
   readonly patienceMs?: number;

@@ -1,7 +1,7 @@
 /** Finds a broker's replicas that have yet to rejoin their ISR. A rolling restart waits for them before continuing. */
 import type { NodeId } from "../../platform/base/ids.js";
 import type { ClusterImage } from "./cluster-image.js";
-import { conditionOf } from "./replica-condition.js";
+import { conditionOf } from "./replica-disk-condition.js";
 
 export interface OutOfSyncReplicas {
   readonly count: number;

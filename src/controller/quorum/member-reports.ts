@@ -2,7 +2,7 @@
  * Every controller reports its own role, term, vote and log, so that a broker can describe a quorum that has no leader.
  */
 import { callOnce, serveCalls } from "../coordination/calls/single-call.js";
-import { REPORT_MS, type ReportScope } from "../coordination/report.js";
+import { REPORT_MS, type ReportScope } from "../coordination/status-report.js";
 import type { ControllerAddress } from "../coordination/wire.js";
 import { everyone } from "../raft/members.js";
 import type { MemberReport, Quorum } from "../raft/quorum.js";

@@ -8,8 +8,8 @@ import { CallStream } from "../coordination/calls/call-stream.js";
 import type { BrokerRegistration } from "../coordination/coordination.js";
 import type { Registering } from "../coordination/decide/brokers.js";
 import type { Lease, Membership, SessionPort } from "../coordination/membership.js";
-import type { ReportScope } from "../coordination/report.js";
-import { BrokerSession } from "../coordination/session.js";
+import type { ReportScope } from "../coordination/status-report.js";
+import { BrokerSession } from "../coordination/broker-session-client.js";
 import {
   SESSION,
   type ControllerAddress,
@@ -21,10 +21,10 @@ import type { ClusterImage } from "../metadata/cluster-image.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { World } from "../../platform/world/world.js";
 import type { AdminReply, Rejection } from "../coordination/admin.js";
-import { heartbeatTimeoutMs, undisputedMs } from "../coordination/failure-detector/verdict.js";
+import { heartbeatTimeoutMs, undisputedMs } from "../coordination/failure-detector/broker-liveness.js";
 import type { QuorumAdministration, QuorumDescription, VoterCommand } from "../coordination/quorum-administration.js";
 import { ControllerSearch } from "./controller-search.js";
-import { FeedClient } from "./feed-client.js";
+import { FeedClient } from "./metadata-feed-client.js";
 import { findLeader, quorumReport } from "./member-reports.js";
 
 export interface QuorumMembershipConfig {

@@ -12,13 +12,13 @@ import { Applier, type ApplierHooks, type SnapshotEvery } from "./applier.js";
 import type { Effect, Event, Message, Timing } from "./core/messages.js";
 import { heartbeat } from "./core/progress.js";
 import { step } from "./core/raft.js";
-import { mayRenew, renewalMs } from "./core/renewal.js";
+import { mayRenew, renewalMs } from "./core/lease-renewal.js";
 import { makeRaft, nextTickMs, type Raft } from "./core/state.js";
 import type { StateMachine } from "./quorum.js";
-import { roleOf } from "./report.js";
+import { roleOf } from "./member-state-report.js";
 import type { OpenedDisk } from "./store/open-disk.js";
 import type { RaftStore } from "./store/raft-store.js";
-import { WriteLane } from "./store/write-lane.js";
+import { GroupCommitQueue } from "./store/group-commit-queue.js";
 import type { Index, Member, MemberKey } from "./types.js";
 
 /**
@@ -49,7 +49,7 @@ export class CoreLoop {
   #stepping = false;
   #timer: Timer | null = null;
   #armedForMs = 0;
-  readonly #writes: WriteLane;
+  readonly #writes: GroupCommitQueue;
   readonly #applier: Applier;
   readonly #heartbeat = () => heartbeat(this.raft);
   #installing: Promise<void> | null = null;
@@ -69,7 +69,7 @@ export class CoreLoop {
     this.#leaseClock = new LeaseClock(world);
     this.roles = new RoleHistory(world.clock);
     this.raft = makeRaft(self, restored, timing, () => world.random.fraction(), world.clock.nowMs());
-    this.#writes = new WriteLane(world, store, STALLED_TIMEOUTS * timing.electionMs, {
+    this.#writes = new GroupCommitQueue(world, store, STALLED_TIMEOUTS * timing.electionMs, {
       onSynced: (writes) => this.event({ kind: "synced", writes }),
       onStalled: (stalled) => this.event({ kind: "disk", stalled }),
     });

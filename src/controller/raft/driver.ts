@@ -6,7 +6,7 @@
 import { assert, unreachable } from "../../platform/base/assert.js";
 import type { NodeId } from "../../platform/base/ids.js";
 import type { DiskLock } from "../../platform/world/disk.js";
-import { Reminder } from "../../platform/world/reminder.js";
+import { Reminder } from "../../platform/world/warning-reminder.js";
 import { Signal } from "../../platform/world/signal.js";
 import type { World } from "../../platform/world/world.js";
 import { Bootstrap } from "./bootstrap.js";
@@ -21,7 +21,7 @@ import { lockDisk, openDisk, type OpenedDisk, type DiskOptions } from "./store/o
 import type { Identity } from "./store/identity.js";
 import { QuorumDiskSpace } from "./store/quorum-disk-space.js";
 import { PeerRegistry } from "./peer-registry.js";
-import { logLeadership } from "./leadership-log.js";
+import { logLeadership } from "./leadership-logging.js";
 import { logNewLearner, logReplacement } from "./learner-events.js";
 import { encodeMembership } from "./members.js";
 import { LogCounters } from "./log-counters.js";
@@ -39,13 +39,13 @@ import type {
   StateMachine,
   VoterChange,
 } from "./quorum.js";
-import { memberReport } from "./report.js";
+import { memberReport } from "./member-state-report.js";
 import { describeQuorum, idOf } from "./status.js";
-import { chooseSuccessor, UndialedLeader } from "./successor.js";
+import { chooseSuccessor, UndialedLeader } from "./leadership-transfer.js";
 import { memberKey, NO_MEMBERS, type Entry, type Index, type LogPoint } from "./types.js";
 import type { MemberKey, Membership } from "./types.js";
 import { IN_PROGRESS, nextMembership } from "./voter-change.js";
-import { PendingChanges, PendingReads } from "./pending.js";
+import { PendingChanges, PendingReads } from "./pending-requests.js";
 import type { Hello } from "./wire.js";
 
 const SNAPSHOT_ENTRIES = 20_000;

@@ -1,7 +1,7 @@
 /**
  * Quorum metrics, under both Kontiki's and Kafka's names. Rates and averages are based on the last minute's scrapes.
  */
-import { Recent } from "../../platform/base/recent.js";
+import { Recent } from "../../platform/base/recent-totals.js";
 import type { World } from "../../platform/world/world.js";
 import type { Raft } from "./core/state.js";
 import type { LogCounters, LogTotals } from "./log-counters.js";

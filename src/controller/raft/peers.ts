@@ -12,7 +12,7 @@ import type { Timer } from "../../platform/world/clock.js";
 import type { RpcAddress, RpcEnd, RpcStream } from "../../platform/world/rpc.js";
 import type { World } from "../../platform/world/world.js";
 import type { Message } from "./core/messages.js";
-import { EnvelopeReader, inParts, PART_BYTES, type WholeEnvelope } from "./parts.js";
+import { EnvelopeReader, inParts, PART_BYTES, type WholeEnvelope } from "./message-fragments.js";
 import { memberKey, type MemberKey } from "./types.js";
 import { encodeEnvelope, METHOD, WireError, type Hello } from "./wire.js";
 

@@ -2,7 +2,7 @@
  * Manages the console's worker thread. The thread starts on the first request and stops when idle. If it fails or
  * hangs, the next request starts a new thread.
  */
-import { isError } from "../../platform/base/realm.js";
+import { isError } from "../../platform/base/cross-realm.js";
 import { deadline, pathBeside } from "../../platform/host/process/process.js";
 import { processLimit } from "../../platform/host/process/memory-limits.js";
 import { type RoleThread, startThread } from "../../platform/host/threads/thread.js";

@@ -2,7 +2,7 @@
  * The console's HTTP listener. It serves the static files itself, so the page appears while the worker thread is still
  * starting, and forwards API requests to that thread.
  *
- *   browser ──▶ guard.ts ──▶ dist/page
+ *   browser ──▶ origin-checks.ts ──▶ dist/page
  *                  └──▶ api-thread.ts ──▶ src/console/server ──Kafka protocol, as the logged-in user──▶ brokers
  */
 import { createHash } from "node:crypto";
@@ -27,7 +27,7 @@ import {
   isLocal,
   originRejection,
   type Site,
-} from "./guard.js";
+} from "./origin-checks.js";
 
 export interface ConsoleOptions extends Omit<Site, "hasTls"> {
   readonly at: Address;

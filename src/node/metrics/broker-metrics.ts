@@ -3,7 +3,7 @@
  * exporter rules and kafka_exporter. Each value is reported by exactly one node, so sums across nodes are correct.
  */
 import { producerMemory } from "../../broker/log/producers/producer-memory.js";
-import { Recent } from "../../platform/base/recent.js";
+import { Recent } from "../../platform/base/recent-totals.js";
 import type { BrokerListener } from "../../broker/server/broker-listener.js";
 import { quantileMs, type Times } from "../../broker/server/request-times.js";
 import type { BrokerServices } from "../../broker/server/services.js";
@@ -11,7 +11,7 @@ import { API_NAMES } from "../../protocol/wire/apis.js";
 import type { PeerTls } from "../../broker/replication/follower/replica-client.js";
 import { countReplicas, type ReplicaCounts } from "../../broker/replication/replica-counts.js";
 import type { ReplicaManager } from "../../broker/replication/replica-manager.js";
-import type { TrafficCounts } from "../../broker/replication/traffic.js";
+import type { TrafficCounts } from "../../broker/replication/traffic-counters.js";
 import { labelText, samples, type Labels, type MetricType, type Read } from "../../platform/world/meter.js";
 import { observeAuthentication } from "./authentication-metrics.js";
 import { observeCompaction } from "./compaction-metrics.js";

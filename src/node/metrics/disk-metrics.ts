@@ -5,7 +5,7 @@
 import type { DiskSpaceState } from "../../broker/log/directory/disk-space.js";
 import type { ReplicaManager } from "../../broker/replication/replica-manager.js";
 import { samples, type Scrape } from "../../platform/world/meter.js";
-import { within } from "../../platform/world/within.js";
+import { within } from "../../platform/world/promise-timeout.js";
 import type { World } from "../../platform/world/world.js";
 
 /** The timeout for measuring a disk. A hung disk is omitted instead of blocking the scrape. */

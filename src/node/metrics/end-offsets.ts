@@ -7,7 +7,7 @@ import type { NodeId } from "../../platform/base/ids.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
 import { ConnectionLost, ReplicaClient, type PeerTls } from "../../broker/replication/follower/replica-client.js";
 import type { ReplicaManager } from "../../broker/replication/replica-manager.js";
-import type { PartitionRef } from "../../broker/replication/replicas.js";
+import type { PartitionRef } from "../../broker/replication/request-types.js";
 import { NetworkFault } from "../../platform/world/network.js";
 import type { World } from "../../platform/world/world.js";
 

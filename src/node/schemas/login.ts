@@ -1,8 +1,8 @@
 /** Authenticates a registry request as the broker's listener would, and forwards it to the registry service. */
 import type { BrokerServices } from "../../broker/server/services.js";
-import { type RegistryCall, registryError, type RegistryResponse } from "../../protocol/schemas/call.js";
+import { type RegistryCall, registryError, type RegistryResponse } from "../../protocol/schemas/registry-call.js";
 import { ANONYMOUS, type Principal } from "../../protocol/security/principal.js";
-import { readAuthorization } from "../../protocol/security/sasl/authorization.js";
+import { readAuthorization } from "../../protocol/security/sasl/http-authorization-header.js";
 import type { ListenerConfig } from "../config.js";
 import { isGuarded } from "../web-listener.js";
 import type { Sender } from "./serve.js";

@@ -1,14 +1,14 @@
 /**
  * The schema registry's HTTP listener. All errors use Confluent's format, because clients parse no other.
  *
- *   client ──HTTP(S)──▶ guard.ts ──▶ login.ts ──▶ services.schemas ──▶ the leader of _schemas
+ *   client ──HTTP(S)──▶ origin-checks.ts ──▶ login.ts ──▶ services.schemas ──▶ the leader of _schemas
  */
 import type { HttpServer } from "../../platform/host/http/http.js";
 import { serveWeb, type WebLimits, type WebRequest, type WebResponse } from "../../platform/host/http/web-server.js";
 import type { TlsServerOptions } from "../../platform/world/tls.js";
-import { type RegistryCall, registryError, type RegistryResponse } from "../../protocol/schemas/call.js";
+import { type RegistryCall, registryError, type RegistryResponse } from "../../protocol/schemas/registry-call.js";
 import { type Address, isLoopback } from "../addresses.js";
-import { browserRejection, type RegistrySite } from "./guard.js";
+import { browserRejection, type RegistrySite } from "./origin-checks.js";
 
 /** The credentials and address of a request's sender. */
 export interface Sender {

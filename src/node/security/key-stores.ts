@@ -3,7 +3,7 @@
  * invalid.
  */
 import { X509Certificate } from "node:crypto";
-import { errorMessage } from "../../platform/base/realm.js";
+import { errorMessage } from "../../platform/base/cross-realm.js";
 import { wallMs } from "../../platform/host/disk/input-file.js";
 import type { TlsMaterial } from "../../platform/world/tls.js";
 import type { World } from "../../platform/world/world.js";

@@ -3,7 +3,7 @@
  * inline PEM. Error messages name the setting and the fix, and never contain part of a key or password.
  */
 import { createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
-import { errorMessage } from "../../platform/base/realm.js";
+import { errorMessage } from "../../platform/base/cross-realm.js";
 import { decodeText } from "../../platform/base/text-file.js";
 import { readStoreFile } from "../../platform/host/disk/input-file.js";
 import { subjectOf } from "../../platform/host/tls/subject.js";

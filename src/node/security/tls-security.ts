@@ -1,5 +1,5 @@
 /** The TLS settings of one listener. Certificates are reloaded when their files change. */
-import { isErrorNamed } from "../../platform/base/realm.js";
+import { isErrorNamed } from "../../platform/base/cross-realm.js";
 import { cipherList } from "../../platform/host/tls/context.js";
 import type { ListenerTls, SecurityProtocol } from "../../protocol/security/listener-security.js";
 import { readPrincipalRules, type PrincipalRules } from "../../protocol/security/principal-mapping.js";

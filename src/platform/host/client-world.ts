@@ -2,7 +2,7 @@
 import { WorldRandom } from "../world/random.js";
 import type { World } from "../world/world.js";
 import { HostClock } from "./clock.js";
-import { Life } from "./process/life.js";
+import { HostLifetime } from "./process/host-lifetime.js";
 import { HostNetwork } from "./network/network.js";
 import { SYSTEM_RANDOM } from "./random.js";
 import { realProcess } from "./real-timers.js";
@@ -11,7 +11,7 @@ import { realProcess } from "./real-timers.js";
 export function makeClientWorld(
   onFault: (cause: unknown) => void,
 ): Pick<World, "clock" | "network" | "random" | "own" | "halt"> {
-  const life = new Life(({ cause }) => (cause === undefined ? undefined : onFault(cause)));
+  const life = new HostLifetime(({ cause }) => (cause === undefined ? undefined : onFault(cause)));
   return {
     clock: new HostClock(life),
     network: new HostNetwork(life, () => undefined, {}),

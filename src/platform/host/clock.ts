@@ -5,7 +5,7 @@
 import { Heap } from "../base/heap.js";
 import type { Clock, Timer } from "../world/clock.js";
 import { never } from "../world/lifetime.js";
-import type { Life } from "./process/life.js";
+import type { HostLifetime } from "./process/host-lifetime.js";
 import { clearTimeout, realNowMs, setImmediate, setTimeout } from "./real-timers.js";
 
 const LONGEST_WAIT_MS = 0x7fffffff; // setTimeout's maximum; longer timers are re-armed
@@ -36,7 +36,7 @@ export class HostClock implements Clock {
 
   /** @param options.unref if true, timers do not keep the process alive */
   constructor(
-    private readonly life: Life,
+    private readonly life: HostLifetime,
     private readonly options: { readonly unref?: boolean } = {},
   ) {
     life.keep(() => this.#end());

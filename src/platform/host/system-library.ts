@@ -1,7 +1,7 @@
 /** Access to the C library on 64-bit Linux through an optional native package, for system calls that Node lacks. */
 import { fsyncSync } from "node:fs";
 import { isMainThread } from "node:worker_threads";
-import { errorCode } from "../base/realm.js";
+import { errorCode } from "../base/cross-realm.js";
 import { realProcess } from "./real-timers.js";
 
 export type Library = ReturnType<typeof import("koffi").load>;

@@ -9,13 +9,13 @@ import { MemoryBudget } from "../world/memory.js";
 import type { Labels } from "../world/meter.js";
 import { WorldRandom } from "../world/random.js";
 import { type Carrier, CarrierRpc } from "../world/rpc-carrier.js";
-import { Slices } from "../world/slices.js";
+import { Slices } from "../world/time-slices.js";
 import type { World } from "../world/world.js";
 import { HostClock } from "./clock.js";
 import { HostDisk } from "./disk/disk.js";
 import { MORE_FILES } from "./disk/fault.js";
-import type { SyncClass } from "./disk/traffic.js";
-import { Life } from "./process/life.js";
+import type { SyncClass } from "./disk/io-scheduler.js";
+import { HostLifetime } from "./process/host-lifetime.js";
 import { memoryLimits } from "./process/memory-limits.js";
 import type { LogSink } from "./logging/logger.js";
 import { HostMeter, type MetricSnapshot } from "./metrics/meter.js";
@@ -52,7 +52,7 @@ export interface HostWorld extends World {
 
 export function makeWorld(options: WorldOptions): HostWorld {
   const lastWords = options.log.logger(options.logFields ?? {}, null);
-  const life = new Life(({ reason, cause }) => {
+  const life = new HostLifetime(({ reason, cause }) => {
     if (cause === undefined) lastWords.info({ event: "role-stopped", reason }, "stopped");
     else lastWords.error({ event: "role-halted", reason, cause }, "halted");
     options.onHalt({ reason, cause });

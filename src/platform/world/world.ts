@@ -14,10 +14,10 @@ import type { Logger } from "./logger.js";
 import type { MemoryBudget } from "./memory.js";
 import type { Meter } from "./meter.js";
 import type { Network } from "./network.js";
-import type { Pass } from "./pass.js";
+import type { Pass } from "./event-loop-pass.js";
 import type { Random } from "./random.js";
 import type { Rpc } from "./rpc.js";
-import type { Slices } from "./slices.js";
+import type { Slices } from "./time-slices.js";
 
 export interface World {
   readonly clock: Clock;
@@ -34,7 +34,7 @@ export interface World {
   readonly memoryBudget: MemoryBudget;
   readonly slices: Slices;
   /**
-   * Runs work in a pool of threads. `job` names a pure function over bytes that node/jobs.ts has registered. Rejects
+   * Runs work in a pool of threads. `job` names a pure function over bytes that node/in-process-jobs.ts has registered. Rejects
    * with the job's error.
    */
   offload(job: string, input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array>;

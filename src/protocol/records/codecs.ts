@@ -3,15 +3,15 @@
  * fallback in JavaScript. Every output has a limit, whatever size a header claims.
  */
 import { gunzipSync, gzipSync } from "node:zlib";
-import { isErrorNamed } from "../../platform/base/realm.js";
+import { isErrorNamed } from "../../platform/base/cross-realm.js";
 import { asBuffer, CODECS, type CodecName } from "./batch.js";
 import { lz4Compress, lz4Decompress } from "./lz4.js";
-import { Scratch, unpooledBytes } from "./scratch.js";
+import { Scratch, unpooledBytes } from "./scratch-buffer.js";
 import { snappyCompress, snappyDecompress } from "./snappy.js";
 import { zstdCompress, zstdDecompress } from "./zstd.js";
-import { CodecError } from "./codec-support.js";
+import { CodecError } from "./codec-error.js";
 
-export { CodecError } from "./codec-support.js";
+export { CodecError } from "./codec-error.js";
 export { initZstd as initCodecs } from "./zstd.js";
 
 export function codecName(code: number): CodecName {

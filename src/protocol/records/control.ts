@@ -1,6 +1,6 @@
 /** Control records, such as transaction markers. A control batch holds one, and applications never see it. */
 import { ControlRecordTypeSchema, EndTxnMarker } from "../wire/internal/control-records.js";
-import { decodeVersioned, encodeVersioned } from "../wire/internal/prefix.js";
+import { decodeVersioned, encodeVersioned } from "../wire/internal/version-prefix.js";
 import { buildBatch } from "./builder.js";
 import type { RecordView } from "./record.js";
 

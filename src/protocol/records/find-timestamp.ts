@@ -2,8 +2,8 @@
 import type { OffloadParameters, World } from "../../platform/world/world.js";
 import { readBatchHeader } from "./batch.js";
 import { CodecError, initCodecs } from "./codecs.js";
-import { hasManyFrames, INLINE_BYTES } from "./inline-limits.js";
-import { packOutput, unpackOutput } from "./job-output.js";
+import { hasManyFrames, INLINE_BYTES } from "./inline-decompression-limits.js";
+import { packOutput, unpackOutput } from "./worker-job-output.js";
 import { DECOMPRESSED_MAX_BYTES, RecordCursor, withRecordsSection } from "./record.js";
 
 export const FIND_TIMESTAMP_JOB = "find-timestamp";

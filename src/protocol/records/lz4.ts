@@ -4,10 +4,10 @@
  */
 import { lazy } from "../../platform/base/lazy.js";
 import { asBuffer } from "./batch.js";
-import { CodecError } from "./codec-support.js";
+import { CodecError } from "./codec-error.js";
 import { decodeBlock, encodeBlock } from "./lz4-block.js";
-import { Scratch } from "./scratch.js";
-import { wasmLz4Block } from "./wasm-blocks.js";
+import { Scratch } from "./scratch-buffer.js";
+import { wasmLz4Block } from "./wasm-block-decoders.js";
 
 const MAGIC = 0x184d2204;
 const BLOCK_BYTES = 64 * 1024;

@@ -5,9 +5,9 @@
  */
 import { lazy } from "../../platform/base/lazy.js";
 import { asBuffer } from "./batch.js";
-import { CodecError } from "./codec-support.js";
-import { Scratch } from "./scratch.js";
-import { wasmSnappyBlock } from "./wasm-blocks.js";
+import { CodecError } from "./codec-error.js";
+import { Scratch } from "./scratch-buffer.js";
+import { wasmSnappyBlock } from "./wasm-block-decoders.js";
 
 const MAGIC = Buffer.from([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00]);
 const HEADER_BYTES = 16;

@@ -3,12 +3,12 @@
  * re-encoded batch if there is one.
  */
 import type { Clock } from "../../platform/world/clock.js";
-import { SLICE_STEPS } from "../../platform/world/slices.js";
+import { SLICE_STEPS } from "../../platform/world/time-slices.js";
 import type { OffloadParameters, World, ZstdDecoder } from "../../platform/world/world.js";
 import { attributesAt, CODECS } from "./batch.js";
 import { initCodecs } from "./codecs.js";
-import { hasManyFrames, INLINE_BYTES, queueFullError } from "./inline-limits.js";
-import { packOutput, unpackOutput } from "./job-output.js";
+import { hasManyFrames, INLINE_BYTES, queueFullError } from "./inline-decompression-limits.js";
+import { packOutput, unpackOutput } from "./worker-job-output.js";
 import {
   decompressionMemoryBytes,
   isExpensive,

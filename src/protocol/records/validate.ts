@@ -24,7 +24,7 @@ import {
 import { assembleBatch, Section, varintBytes } from "./builder.js";
 import { CodecError, compress } from "./codecs.js";
 import { DECOMPRESSED_MAX_BYTES, RecordCursor, RecordFault, withRecordsSection } from "./record.js";
-import { schemaUses, type SchemaUse } from "./schema-uses.js";
+import { schemaUses, type SchemaUse } from "./batch-schema-ids.js";
 import { zstdDecodeReusing } from "./zstd.js";
 
 export interface ProduceRules {

@@ -8,9 +8,9 @@
  * Results arrive in any order. A request appends once it has all its results, and the next request on its connection
  * waits until then.
  */
-import { errorMessage } from "../../platform/base/realm.js";
+import { errorMessage } from "../../platform/base/cross-realm.js";
 import type { OwnWorker, World } from "../../platform/world/world.js";
-import { type GroupMember, type GroupVerdict, validateGroup } from "./validate-group.js";
+import { type GroupMember, type GroupVerdict, validateGroup } from "./validate-batch-group.js";
 import { isExpensive, type ProduceRules } from "./validate.js";
 
 /** Validating this many compressed bytes takes about half a millisecond. */

@@ -7,12 +7,12 @@
  * first frame.
  */
 import * as zlib from "node:zlib";
-import { isErrorNamed } from "../../platform/base/realm.js";
+import { isErrorNamed } from "../../platform/base/cross-realm.js";
 import { lazy } from "../../platform/base/lazy.js";
 import type { ZstdDecoder } from "../../platform/world/world.js";
 import { asBuffer } from "./batch.js";
-import { CodecError } from "./codec-support.js";
-import { reusedMemory, type Scratch, unpooledBytes } from "./scratch.js";
+import { CodecError } from "./codec-error.js";
+import { reusedMemory, type Scratch, unpooledBytes } from "./scratch-buffer.js";
 import { BLOCK_MAX_BYTES, zstdFrames, type ZstdFrame } from "./zstd-frames.js";
 
 export interface Zstd {

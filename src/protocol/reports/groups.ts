@@ -1,5 +1,5 @@
 /** The console's API responses for the group list and for group details. */
-import type { ListQuery, Live, Paged, Series, Span } from "./live.js";
+import type { ListQuery, Live, Paged, Series, Span } from "./common-view-types.js";
 
 export type GroupType = "classic" | "consumer" | "share" | "streams";
 

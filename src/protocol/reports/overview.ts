@@ -1,6 +1,6 @@
 /** `GET api/overview?span=&quick=`: the cluster at a glance. */
 import type { GroupRow } from "./groups.js";
-import type { Live, Span, Traffic } from "./live.js";
+import type { Live, Span, Traffic } from "./common-view-types.js";
 import type { PartitionHealth } from "./topics.js";
 
 export interface OverviewQuery {

@@ -1,5 +1,5 @@
 /** The subjects of the schema registry, as the console shows them. */
-import type { Paged } from "./live.js";
+import type { Paged } from "./common-view-types.js";
 
 export type SchemaTypeName = "AVRO" | "PROTOBUF" | "JSON";
 

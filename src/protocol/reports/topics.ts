@@ -1,6 +1,6 @@
 /** The console's API responses for the topic list and for topic details. */
 import type { GroupRow } from "./groups.js";
-import type { Flows, ListQuery, Live, Paged, Span, Traffic } from "./live.js";
+import type { Flows, ListQuery, Live, Paged, Span, Traffic } from "./common-view-types.js";
 
 /**
  * `degraded`: clients are served, but a replica is missing. `impaired`: writes fail or block, or records are corrupt.

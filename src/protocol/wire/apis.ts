@@ -126,11 +126,11 @@ import { DescribeActivityRequest, DescribeActivityResponse } from "./internal/de
 import { DescribeReplicationRequest, DescribeReplicationResponse } from "./internal/describe-replication.js";
 import { DescribeMetricsRequest, DescribeMetricsResponse } from "./internal/describe-metrics.js";
 import { CallRegistryRequest, CallRegistryResponse } from "./internal/call-registry.js";
-import { DescribeHeldRequest, DescribeHeldResponse } from "./internal/describe-held.js";
-import { DismissGivenUpRequest, DismissGivenUpResponse } from "./internal/given-up.js";
+import { DescribeHeldRequest, DescribeHeldResponse } from "./internal/describe-held-share-records.js";
+import { DismissGivenUpRequest, DismissGivenUpResponse } from "./internal/given-up-share-records.js";
 import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "./internal/replace-log-dir.js";
 import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "./internal/give-up-partition.js";
-import { TraceSlowRequest, TraceSlowResponse } from "./internal/trace-slow.js";
+import { TraceSlowRequest, TraceSlowResponse } from "./internal/trace-slow-requests.js";
 import type { Infer, Input, Message } from "./schema.js";
 
 function api<const Name extends string, Q, R>(name: Name, request: Q, response: R) {

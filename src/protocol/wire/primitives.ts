@@ -1,5 +1,5 @@
 /** Version checks for fields, and the codecs for strings and bytes. */
-import { isBytes } from "../../platform/base/realm.js";
+import { isBytes } from "../../platform/base/cross-realm.js";
 import type { AnyField } from "./field.js";
 import { ProtocolError, type Reader } from "./reader.js";
 import { UnsupportedError, type Writer } from "./writer.js";

@@ -1,8 +1,8 @@
 /** The clock that tests control. It provides all nodes' wall-clock time and their expiry timers (world/expiry.ts). */
-import type { Life } from "../sim-host/life.js";
+import type { SimLifetime } from "../sim-host/world-lifetime.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { Expiry } from "../../platform/world/expiry.js";
-import type { OtherTimers, Runner } from "./runner.js";
+import type { OtherTimers, Runner } from "./simulation-runner.js";
 
 /** The tolerance for record timestamps from clients in other processes, whose clock readings differ slightly. */
 const STAMP_SLACK_MS = 1_000;
@@ -71,7 +71,7 @@ export class BrokersClock implements OtherTimers {
   }
 
   /** Creates the expiry timers for one node's `World`. */
-  expiry(life: Life): Expiry {
+  expiry(life: SimLifetime): Expiry {
     const check = (delayMs: number, fn: () => void) => this.#after(life, "check", delayMs, fn);
     return {
       sessions: { nowMs: this.nowMs, after: (delayMs, fn) => this.#after(life, "session", delayMs, fn) },
@@ -92,7 +92,7 @@ export class BrokersClock implements OtherTimers {
     return Math.max(timestampMs, appendedMs);
   }
 
-  #after(life: Life, kind: Planned["kind"], delayMs: number, fn: () => void): Timer {
+  #after(life: SimLifetime, kind: Planned["kind"], delayMs: number, fn: () => void): Timer {
     life.check();
     let isCancelled = false;
     const remove = () => {

@@ -5,15 +5,15 @@
  *     client ──TCP──▶ port ──▶ wire: faults, history ──▶ the broker's thread
  */
 import type { ListenerConfig } from "../../node/config.js";
-import type { Life } from "../sim-host/life.js";
+import type { SimLifetime } from "../sim-host/world-lifetime.js";
 import type { Connection, Listener, ListenOptions, Network } from "../../platform/world/network.js";
-import type { Exchange } from "./exchange.js";
-import type { Runner } from "./runner.js";
+import type { Exchange } from "./recording-types.js";
+import type { Runner } from "./simulation-runner.js";
 import { onThread } from "./thread-connection.js";
 import type { Wire } from "./wire/wire.js";
 
 interface Listening {
-  readonly life: Life;
+  readonly life: SimLifetime;
   readonly broker: Exchange["broker"];
   readonly options: ListenOptions;
   readonly onConnection: (connection: Connection) => void;

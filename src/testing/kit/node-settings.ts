@@ -74,7 +74,7 @@ function* defaults(options: TestClusterOptions): Generator<readonly [string, str
   yield ["group.streams.initial.rebalance.delay.ms", "0"];
   if (protocolOf(options).startsWith("SASL_")) yield ["sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"];
   if (options.schemas === true) {
-    // registry.ts opens the real port for this listener.
+    // schema-registry.ts opens the real port for this listener.
     yield [SCHEMAS_LISTENER, `${protocolOf(options).endsWith("SSL") ? "https" : "http"}://${HOST}:0`];
     yield ["kontiki.schemas.login.listener", protocolOf(options)];
   }

@@ -2,11 +2,11 @@
 import { startBroker, type BrokerRole } from "../../node/broker-role.js";
 import type { NodeConfig } from "../../node/config.js";
 import { startController, type ControllerRole } from "../../node/controller-role.js";
-import { jobs } from "../../node/jobs.js";
+import { jobs } from "../../node/in-process-jobs.js";
 import { quorumCoordination } from "../../node/quorum-coordination.js";
 import type { Uuid } from "../../platform/base/ids.js";
-import type { MetadataMachine } from "../../controller/quorum/machine.js";
-import type { Life } from "../sim-host/life.js";
+import type { MetadataMachine } from "../../controller/quorum/metadata-state-machine.js";
+import type { SimLifetime } from "../sim-host/world-lifetime.js";
 import type { Machine, SimProcess } from "../sim-host/machine.js";
 import type { SimWorld } from "../sim-host/world.js";
 import type { Network } from "../../platform/world/network.js";
@@ -50,7 +50,7 @@ export class TestNode {
   }
 
   /** The lifecycle handle of the broker's simulated thread. */
-  get brokerLife(): Life | null {
+  get brokerLife(): SimLifetime | null {
     return this.#alive?.process.worlds.get("broker")?.life ?? null;
   }
 

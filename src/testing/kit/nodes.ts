@@ -3,13 +3,13 @@ import type { BrokerRole } from "../../node/broker-role.js";
 import type { ListenerConfig, NodeConfig } from "../../node/config.js";
 import type { AdminCommand } from "../../controller/coordination/admin.js";
 import { HostClock } from "../../platform/host/clock.js";
-import { Life } from "../../platform/host/process/life.js";
+import { HostLifetime } from "../../platform/host/process/host-lifetime.js";
 import { HostNetwork } from "../../platform/host/network/network.js";
 import { SYSTEM_RANDOM } from "../../platform/host/random.js";
 import { reservePort } from "../../platform/host/network/reserved-port.js";
 import { ClusterImage } from "../../controller/metadata/cluster-image.js";
 import type { Replica } from "../../broker/replication/replica.js";
-import { Fabric } from "../sim-host/fabric.js";
+import { Fabric } from "../sim-host/network-fabric.js";
 import { fieldsText, type LogSink } from "../sim-host/logger.js";
 import { Machine, type MachineHalt } from "../sim-host/machine.js";
 import { SeededRandom } from "../sim-host/seeded-random.js";
@@ -17,7 +17,7 @@ import { BrokersClock } from "./brokers-clock.js";
 import { ClientPort } from "./client-port.js";
 import { TestNode } from "./node.js";
 import { machineName } from "./node-settings.js";
-import { Runner } from "./runner.js";
+import { Runner } from "./simulation-runner.js";
 import { SeenMetadata } from "./seen-metadata.js";
 import type { TestClusterOptions } from "./types.js";
 import { Wire } from "./wire/wire.js";
@@ -44,7 +44,7 @@ export class Nodes {
   failure: Error | null = null;
   /** The log end offsets at the last restore, by replica key. */
   restoredEnds: ReadonlyMap<string, number> = new Map();
-  readonly #real = new Life(({ reason, cause }) => this.#fail("the test cluster", reason, cause));
+  readonly #real = new HostLifetime(({ reason, cause }) => this.#fail("the test cluster", reason, cause));
   readonly #fabric: Fabric;
   readonly #cut = new Set<TestNode>();
   /** Aborts the pending `until` after a failure, which may have stopped the runner. */
@@ -100,7 +100,7 @@ export class Nodes {
     }
     this.#real.halt("closed");
     this.wire.forget();
-    await new HostClock(new Life(nothing)).yield(); // the ports are released after this event loop iteration
+    await new HostClock(new HostLifetime(nothing)).yield(); // the ports are released after this event loop iteration
   }
 
   // ---- network partitions

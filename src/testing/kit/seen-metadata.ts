@@ -6,7 +6,7 @@ import type { ClusterImage } from "../../controller/metadata/cluster-image.js";
 import type { ImageChanges, MetadataImage, TopicImage } from "../../controller/metadata/image.js";
 import { effectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
 import type { Clock } from "../../platform/world/clock.js";
-import type { TopicFacts } from "./exchange.js";
+import type { TopicFacts } from "./recording-types.js";
 import { isBrokersTopic } from "./node-settings.js";
 
 export class SeenMetadata {

@@ -7,8 +7,8 @@ import { epoch, nodeId, type Uuid } from "../../platform/base/ids.js";
 import type { ClusterImage } from "../../controller/metadata/cluster-image.js";
 import type { MetadataRecord } from "../../controller/metadata/records.js";
 import type { DiskImage } from "../sim-host/disk-image.js";
-import { readAll } from "./content.js";
-import type { PartitionContent } from "./exchange.js";
+import { readAll } from "./read-partitions.js";
+import type { PartitionContent } from "./recording-types.js";
 import { isSettled, partitionsOf } from "./health.js";
 import type { Nodes } from "./nodes.js";
 

@@ -9,18 +9,18 @@ import { isInternalTopic } from "../../controller/metadata/topic-name.js";
 import { effectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
 import { coordinatorPartition } from "../../protocol/wire/hashes.js";
 import { TRANSACTIONS_TOPIC } from "../../broker/transactions/transactions-topic.js";
-import { advance } from "./advance.js";
-import { readPartitions, topicNamed } from "./content.js";
+import { advance } from "./advance-clock.js";
+import { readPartitions, topicNamed } from "./read-partitions.js";
 import { durationMs } from "./duration.js";
-import { Recording } from "./evidence.js";
+import { Recording } from "./history-recording.js";
 import { partitionsOf, settle } from "./health.js";
-import { moveLeader } from "./moves.js";
+import { moveLeader } from "./move-leader.js";
 import type { TestNode } from "./node.js";
 import { clientAddress, nodeConfigs } from "./node-settings.js";
 import { Nodes } from "./nodes.js";
 import { checkNames, checkOneOf, checkOptions, checkTopics, checkWhole } from "./options.js";
 import { readGroups, recordsOf } from "./reads.js";
-import type { TestRegistry } from "./registry.js";
+import type { TestRegistry } from "./schema-registry.js";
 import { createTopics, setUp } from "./setup.js";
 import { type ClusterCopy, copyCluster, restoreCluster } from "./snapshot.js";
 import { testBroker } from "./test-broker.js";
@@ -28,7 +28,7 @@ import type { Snapshot, TestCluster, TestClusterOptions } from "./types.js";
 
 export async function startTestCluster(given: TestClusterOptions): Promise<TestCluster> {
   checkOptions(given);
-  const from = given.from === undefined ? null : (await import("./from.js")).readFrom(given.from, given);
+  const from = given.from === undefined ? null : (await import("./cluster-file.js")).readFrom(given.from, given);
   const options = from?.options ?? given;
   const nodes = new Nodes(nodeConfigs(options), options);
   try {
@@ -36,7 +36,7 @@ export async function startTestCluster(given: TestClusterOptions): Promise<TestC
     await from?.apply(nodes);
     const first = await copyCluster(nodes);
     const registry =
-      options.schemas === true ? await (await import("./registry.js")).serveTestRegistry(nodes, options) : null;
+      options.schemas === true ? await (await import("./schema-registry.js")).serveTestRegistry(nodes, options) : null;
     return testCluster(nodes, first, registry);
   } catch (error) {
     await nodes.close();

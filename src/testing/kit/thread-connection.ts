@@ -2,14 +2,14 @@
  * Adapts a real connection for a simulated broker. Connection events run on the broker's simulated thread, so they are
  * queued while the broker is frozen. The connection closes when the broker stops.
  */
-import type { Life } from "../sim-host/life.js";
+import type { SimLifetime } from "../sim-host/world-lifetime.js";
 import { type Connection, type ConnectionEnd, CONNECTION_MARKS } from "../../platform/world/network.js";
-import type { Runner } from "./runner.js";
+import type { Runner } from "./simulation-runner.js";
 
 const nothing = () => undefined;
 
 /** Must be called in the event loop iteration in which `real` was accepted. */
-export function onThread(real: Connection, life: Life, runner: Runner): Connection {
+export function onThread(real: Connection, life: SimLifetime, runner: Runner): Connection {
   let onData: (chunk: Uint8Array) => void = nothing;
   let onFinish: () => void = nothing;
   let onEnd: (end: ConnectionEnd) => void = nothing;

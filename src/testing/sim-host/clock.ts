@@ -1,6 +1,6 @@
 /** Simulated clocks. Each machine has one that can drift and jump; its Worlds read it and set timers on it. */
 import type { Clock, Timer } from "../../platform/world/clock.js";
-import type { Life } from "./life.js";
+import type { SimLifetime } from "./world-lifetime.js";
 import { type Scheduler, SimEvent } from "./scheduler.js";
 
 export const ERA_MS = Date.UTC(2026, 0, 1); // the wall-clock time at which every simulation starts
@@ -119,7 +119,7 @@ export class SimClock implements Clock {
   open = 0;
 
   constructor(
-    private readonly life: Life,
+    private readonly life: SimLifetime,
     private readonly machine: MachineClock,
   ) {}
 

@@ -3,7 +3,7 @@
  * and written buffers are read only when the kernel takes them.
  */
 import type { Connection, ConnectionEnd, Remote, WaterMarks } from "../../platform/world/network.js";
-import type { Life } from "./life.js";
+import type { SimLifetime } from "./world-lifetime.js";
 import type { SeededRandom } from "./seeded-random.js";
 import type { Socket, SocketFailure, SocketUser } from "./socket.js";
 
@@ -59,7 +59,7 @@ export class SimConnection implements Connection, SocketUser {
   #ended = false;
 
   constructor(
-    private readonly life: Life,
+    private readonly life: SimLifetime,
     private readonly socket: Socket,
     private readonly draws: SeededRandom,
     private readonly marks: WaterMarks,

@@ -10,7 +10,7 @@ import {
 import { bytesTotal } from "../../platform/base/bytes.js";
 import type { FileContent } from "./file-content.js";
 import { never } from "../../platform/world/lifetime.js";
-import type { Life } from "./life.js";
+import type { SimLifetime } from "./world-lifetime.js";
 import type { DiskWork, MachineDisk } from "./machine-disk.js";
 
 /** Fills a buffer while an asynchronous read into it is pending. */
@@ -22,7 +22,7 @@ export class SimDisk implements Disk {
 
   /** @param root the absolute path against which relative paths are resolved */
   constructor(
-    private readonly life: Life,
+    private readonly life: SimLifetime,
     private readonly machine: MachineDisk,
     root: string,
   ) {
@@ -233,7 +233,7 @@ class SimFile implements DiskFile {
   readonly #forget: () => void;
 
   constructor(
-    readonly life: Life,
+    readonly life: SimLifetime,
     readonly machine: MachineDisk,
     readonly path: string,
     readonly content: FileContent,

@@ -1,5 +1,5 @@
 /** Links between machines, one for each direction: their latency, their bandwidth and their faults. */
-import { Bottleneck } from "./bottleneck.js";
+import { Bottleneck } from "./bandwidth-bottleneck.js";
 import type { Scheduler } from "./scheduler.js";
 import type { SeededRandom } from "./seeded-random.js";
 

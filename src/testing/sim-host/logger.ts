@@ -1,14 +1,14 @@
 /** The simulated logger. It writes lines to the trace if text output is enabled. */
-import { isError } from "../../platform/base/realm.js";
+import { isError } from "../../platform/base/cross-realm.js";
 import type { LogFields, Logger } from "../../platform/world/logger.js";
-import type { Life } from "./life.js";
+import type { SimLifetime } from "./world-lifetime.js";
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
 
 /** Null if logging is disabled. */
 export type LogSink = ((level: LogLevel, fields: LogFields, message: string) => void) | null;
 
-export function simLogger(life: Life, sink: LogSink, own: LogFields): Logger {
+export function simLogger(life: SimLifetime, sink: LogSink, own: LogFields): Logger {
   const at = (level: LogLevel) => (fields: LogFields, message: string) => {
     life.alive();
     sink?.(level, { ...own, ...fields }, message);

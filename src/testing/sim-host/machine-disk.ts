@@ -10,8 +10,8 @@ import { type DiskFaultEffect, type DiskFaults, NO_DISK_FAULTS } from "./disk-fa
 import { type DiskImage, imageOf, restore } from "./disk-image.js";
 import type { Survival } from "./file-content.js";
 import { FileTree, type NameOrder } from "./file-tree.js";
-import type { Life } from "./life.js";
-import type { Observer } from "./observer.js";
+import type { SimLifetime } from "./world-lifetime.js";
+import type { Observer } from "./io-observer.js";
 import type { Scheduler } from "./scheduler.js";
 import type { SeededRandom } from "./seeded-random.js";
 import type { Volume } from "./volume.js";
@@ -47,7 +47,7 @@ export class MachineDisk {
   #faults: DiskFaults = NO_DISK_FAULTS;
   #boots = 0;
   #held: (() => void)[] = [];
-  readonly #locks = new Map<string, Life>();
+  readonly #locks = new Map<string, SimLifetime>();
   /** Increases with each change of the durable content, so that checks can skip unchanged disks. */
   durableVersion = 0;
 
@@ -90,7 +90,7 @@ export class MachineDisk {
    * @param path the absolute path, which determines the volume
    * @param act performs the operation. An exception rejects the promise.
    */
-  later<T>(life: Life, work: DiskWork, path: string, act: () => T): Promise<T> {
+  later<T>(life: SimLifetime, work: DiskWork, path: string, act: () => T): Promise<T> {
     return life.awaited<T>((resolve, reject) => {
       let outcome: (() => void) | null = null;
       const carryOut = () => {
@@ -121,7 +121,7 @@ export class MachineDisk {
   }
 
   /** @throws DiskFault */
-  admitWrite(life: Life, volume: Volume, path: string): void {
+  admitWrite(life: SimLifetime, volume: Volume, path: string): void {
     this.occupy(life);
     this.admit(volume, path);
     if (this.#faults.writes === "fail") {
@@ -146,7 +146,7 @@ export class MachineDisk {
   }
 
   /** Blocks the thread for the duration of a synchronous call. */
-  occupy(life: Life): void {
+  occupy(life: SimLifetime): void {
     if (this.#faults.callMs === 0) return;
     this.onEffect("call-slow");
     life.thread.spend(this.seeded.around(this.#faults.callMs));
@@ -167,7 +167,7 @@ export class MachineDisk {
   }
 
   /** Reports a failed sync to the observer, unless the volume has been replaced since the sync began. */
-  syncFailed(life: Life, volume: Volume, path: string): void {
+  syncFailed(life: SimLifetime, volume: Volume, path: string): void {
     if (this.volume(path) === volume) this.observer?.syncFailed(this, path, life);
   }
 
@@ -180,7 +180,7 @@ export class MachineDisk {
     return this.seeded.below(end);
   }
 
-  lock(life: Life, path: string): DiskLock | null {
+  lock(life: SimLifetime, path: string): DiskLock | null {
     if (this.#locks.has(path)) return null;
     this.#locks.set(path, life);
     const free = () => void (this.#locks.get(path) === life && this.#locks.delete(path));
@@ -194,7 +194,7 @@ export class MachineDisk {
     };
   }
 
-  #wait(life: Life, work: DiskWork, volume: Volume, done: () => void): void {
+  #wait(life: SimLifetime, work: DiskWork, volume: Volume, done: () => void): void {
     if (this.#faults.stalled || (volume.stalled && !volume.failed)) {
       this.onEffect("disk-stalled");
       this.#held.push(() => this.#wait(life, work, volume, done));

@@ -11,7 +11,7 @@ import type { Halt } from "../../platform/world/lifetime.js";
 import type { JobTable } from "../../platform/world/world.js";
 import { MachineClock } from "./clock.js";
 import type { DiskFaultEffect } from "./disk-faults.js";
-import type { Fabric } from "./fabric.js";
+import type { Fabric } from "./network-fabric.js";
 import type { Survival } from "./file-content.js";
 import type { LinkFaults, Station } from "./links.js";
 import type { LogSink } from "./logger.js";

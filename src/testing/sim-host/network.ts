@@ -1,6 +1,6 @@
 /** The network of one World: its listeners and connections. */
 import { addressText } from "../../platform/world/address.js";
-import type { KnownNames } from "../../platform/world/known-names.js";
+import type { DnsCache } from "../../platform/world/dns-cache.js";
 import {
   type Connection,
   CONNECTION_MARKS,
@@ -11,8 +11,8 @@ import {
   type WaterMarks,
 } from "../../platform/world/network.js";
 import { KernelMemory, SimConnection } from "./connection.js";
-import type { Bound, Fabric } from "./fabric.js";
-import type { Life } from "./life.js";
+import type { Bound, Fabric } from "./network-fabric.js";
+import type { SimLifetime } from "./world-lifetime.js";
 import type { Station } from "./links.js";
 import type { SeededRandom } from "./seeded-random.js";
 import type { Keepalive, Socket } from "./socket.js";
@@ -26,11 +26,11 @@ export class SimNetwork implements Network {
   readonly #kernel = new KernelMemory();
 
   constructor(
-    private readonly life: Life,
+    private readonly life: SimLifetime,
     private readonly fabric: Fabric,
     private readonly station: Station,
     private readonly draws: SeededRandom,
-    private readonly names: KnownNames<string>,
+    private readonly names: DnsCache<string>,
     private readonly marks: WaterMarks = CONNECTION_MARKS,
   ) {}
 

@@ -4,11 +4,11 @@
  * loopback link, which network partitions do not affect.
  */
 import { assert } from "../../platform/base/assert.js";
-import { KnownNames } from "../../platform/world/known-names.js";
+import { DnsCache } from "../../platform/world/dns-cache.js";
 import type { RpcAddress, RpcEnd } from "../../platform/world/rpc.js";
 import { type Carrier, NO_HANDLERS, type RawStream, type Served } from "../../platform/world/rpc-carrier.js";
-import type { Bound, Fabric } from "./fabric.js";
-import type { Life } from "./life.js";
+import type { Bound, Fabric } from "./network-fabric.js";
+import type { SimLifetime } from "./world-lifetime.js";
 import type { Station } from "./links.js";
 import type { Keepalive, Socket, SocketFailure, SocketUser } from "./socket.js";
 
@@ -18,13 +18,13 @@ const CLOSE_MAX_MS = 3_000;
 const KEEPALIVE: Keepalive = { everyMs: 5_000, deadMs: 10_000 };
 
 interface Method {
-  readonly life: Life;
+  readonly life: SimLifetime;
   accept(socket: Socket, remote: RpcAddress): void;
 }
 
 export class RpcHub {
   /** The DNS cache of the process. */
-  readonly names = new KnownNames<string>();
+  readonly names = new DnsCache<string>();
   readonly served = new Map<string, Method>();
   readonly bound: Bound = {
     kind: "rpc",
@@ -43,7 +43,7 @@ export class SimCarrier implements Carrier {
   readonly streams = new Set<SimStream>();
 
   constructor(
-    readonly life: Life,
+    readonly life: SimLifetime,
     private readonly fabric: Fabric,
     readonly station: Station,
     private readonly hub: RpcHub,

@@ -8,10 +8,10 @@
  *     await sim.run(60_000);
  */
 import { assert } from "../../platform/base/assert.js";
-import { Fabric } from "./fabric.js";
+import { Fabric } from "./network-fabric.js";
 import { fieldsText, type LogLevel, type LogSink } from "./logger.js";
 import { Machine, type MachineHalt, type MachineOptions } from "./machine.js";
-import { realMs, takeTurns } from "./real-world.js";
+import { realMs, takeTurns } from "./deterministic-event-loop.js";
 import { Scheduler, type Thread } from "./scheduler.js";
 import { SeededRandom } from "./seeded-random.js";
 import { Trace } from "./trace.js";

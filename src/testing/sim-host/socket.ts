@@ -8,14 +8,14 @@
  * After a kill, the peer receives the in-flight bytes and then RST. After a power loss, it receives the in-flight
  * bytes, and RST only when the machine is running again.
  */
-import type { Transmission } from "./bottleneck.js";
+import type { Transmission } from "./bandwidth-bottleneck.js";
 import type { LinkUser } from "./links.js";
-import type { Life } from "./life.js";
+import type { SimLifetime } from "./world-lifetime.js";
 import type { SimEvent } from "./scheduler.js";
 import { digestOf } from "./trace.js";
-import type { Wires } from "./wires.js";
+import type { SocketPairOptions } from "./socket-pair-options.js";
 
-export type { Keepalive, Sent, Watch, Wires } from "./wires.js";
+export type { Keepalive, Sent, Watch, SocketPairOptions } from "./socket-pair-options.js";
 
 const GIVE_UP_MS = 300_000; // the kernel closes a connection whose data stays unacknowledged for this long
 
@@ -62,14 +62,14 @@ export class Socket implements LinkUser {
   #giveUp: SimEvent | null = null;
 
   private constructor(
-    readonly owner: Life,
-    private readonly wires: Wires,
+    readonly owner: SimLifetime,
+    private readonly wires: SocketPairOptions,
   ) {
     wires.link.users.add(this);
     wires.back.users.add(this);
   }
 
-  static pair(near: Life, far: Life, wires: Wires): readonly [Socket, Socket] {
+  static pair(near: SimLifetime, far: SimLifetime, wires: SocketPairOptions): readonly [Socket, Socket] {
     const one = new Socket(near, wires);
     const other = new Socket(far, { ...wires, link: wires.back, back: wires.link });
     one.#peer = other;

@@ -5,16 +5,16 @@ import type { Halt } from "../../platform/world/lifetime.js";
 import type { LogFields, Logger } from "../../platform/world/logger.js";
 import { MemoryBudget, type ShareLimits } from "../../platform/world/memory.js";
 import type { WaterMarks } from "../../platform/world/network.js";
-import { type Pass, TurnPass } from "../../platform/world/pass.js";
+import { type Pass, TurnPass } from "../../platform/world/event-loop-pass.js";
 import { WorldRandom } from "../../platform/world/random.js";
 import type { Rpc } from "../../platform/world/rpc.js";
 import { CarrierRpc } from "../../platform/world/rpc-carrier.js";
-import { Slices } from "../../platform/world/slices.js";
-import { workerHere } from "../../platform/world/worker-here.js";
+import { Slices } from "../../platform/world/time-slices.js";
+import { inlineWorker } from "../../platform/world/inline-worker.js";
 import type { JobTable, OffloadMemory, OffloadParameters, OwnWorker, World } from "../../platform/world/world.js";
 import { SimClock, type MachineClock } from "./clock.js";
 import { SimDisk } from "./disk.js";
-import { Life } from "./life.js";
+import { SimLifetime } from "./world-lifetime.js";
 import { type LogSink, simLogger } from "./logger.js";
 import { SimNetwork } from "./network.js";
 import { type RpcHub, SimCarrier } from "./rpc.js";
@@ -22,7 +22,7 @@ import type { SeededRandom } from "./seeded-random.js";
 import type { Station } from "./links.js";
 import type { MachineDisk } from "./machine-disk.js";
 import type { Scheduler } from "./scheduler.js";
-import type { Fabric } from "./fabric.js";
+import type { Fabric } from "./network-fabric.js";
 
 /** Options of all Worlds of a run. */
 export interface WorldKnobs {
@@ -87,7 +87,7 @@ export class SimWorld implements World {
   readonly slices: Slices;
   readonly meter = { observe: () => undefined }; // metrics are not simulated
   /** The simulation uses this to crash and freeze the World. */
-  readonly life: Life;
+  readonly life: SimLifetime;
   readonly #carrier: SimCarrier;
   readonly #draws: SeededRandom;
   readonly #jobs: JobTable;
@@ -96,7 +96,7 @@ export class SimWorld implements World {
   constructor(parts: WorldParts) {
     const { machine, seeded, hub, knobs } = parts;
     const { scheduler, fabric } = parts.around;
-    const life = new Life(scheduler.thread(parts.name), parts.onHalt);
+    const life = new SimLifetime(scheduler.thread(parts.name), parts.onHalt);
     this.life = life;
     this.#draws = seeded.fork("offload");
     this.#jobs = parts.jobs;
@@ -123,7 +123,7 @@ export class SimWorld implements World {
 
   /** Creates a worker whose jobs run in simulation time instead of on a real thread. */
   readonly worker = (): OwnWorker =>
-    workerHere(
+    inlineWorker(
       (memory) =>
         (...given) =>
           this.#run(...given, memory),

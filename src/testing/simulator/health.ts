@@ -4,7 +4,7 @@
  */
 import type { NodeId } from "../../platform/base/ids.js";
 import { replicationFactor, type MetadataImage, type PartitionImage } from "../../controller/metadata/image.js";
-import { conditionOf } from "../../controller/metadata/replica-condition.js";
+import { conditionOf } from "../../controller/metadata/replica-disk-condition.js";
 import type { SimCluster } from "./cluster/cluster.js";
 import type { SimNode } from "./cluster/node.js";
 import {
@@ -14,8 +14,8 @@ import {
   controllerViews,
   electedControllers,
   partitionsOf,
-} from "./controllers.js";
-import type { Run } from "./run.js";
+} from "./active-controller.js";
+import type { Run } from "./run-types.js";
 
 const MIN_ISR = "min.insync.replicas";
 

@@ -2,11 +2,11 @@
  * In the second phase of a run, a majority of the nodes (the core) stays healthy, and every other node gets a permanent
  * fault.
  */
-import { controllerAmong } from "./controllers.js";
+import { controllerAmong } from "./active-controller.js";
 import type { ActiveFaults } from "./faults/active-faults.js";
 import type { FaultListener } from "./faults/fault-schedule.js";
-import { bothWays } from "./faults/link-faults.js";
-import type { Run } from "./run.js";
+import { bothWays } from "./faults/network-faults.js";
+import type { Run } from "./run-types.js";
 
 const PERMANENT_FAULTS = ["kill", "power-loss", "isolate", "freeze", "disk-stalled"] as const;
 

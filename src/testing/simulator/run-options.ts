@@ -1,7 +1,7 @@
 /** The limits of a run, and the ways to observe it. */
 import type { SimCluster } from "./cluster/cluster.js";
 import type { ActiveFaults } from "./faults/active-faults.js";
-import type { Phase, Violation } from "./run.js";
+import type { Phase, Violation } from "./run-types.js";
 
 export interface RunOptions {
   /** Whether to keep log lines. */

@@ -26,18 +26,18 @@ import {
   unbalancedReason,
   unhealthyReason,
 } from "./health.js";
-import { realMs } from "../sim-host/real-world.js";
+import { realMs } from "../sim-host/deterministic-event-loop.js";
 import type { Checker } from "./invariants/invariant.js";
 import { coreWithinReach, failOutsideCore } from "./permanent-faults.js";
-import { count } from "./maps.js";
+import { count } from "./map-helpers.js";
 import type { Plan } from "./plan/plan.js";
-import { machineOptions } from "./plan/draw.js";
+import { machineOptions } from "./plan/random-plan.js";
 import { leakIn } from "./leak-check.js";
-import { type Counts, type Phase, type Run, type RunResult, textOf, type Violation } from "./run.js";
+import { type Counts, type Phase, type Run, type RunResult, textOf, type Violation } from "./run-types.js";
 import { Simulation } from "../sim-host/simulation.js";
-import { Excuses } from "./excuses.js";
-import { applyHardware } from "./hardware.js";
-import { limitState } from "./memory.js";
+import { Excuses } from "./invariant-excuses.js";
+import { applyHardware } from "./slow-hardware.js";
+import { limitState } from "./memory-limits.js";
 import type { Progress, RunOptions } from "./run-options.js";
 import { sorted, timeline } from "./run-report.js";
 import type { Workload } from "./workload/workload.js";

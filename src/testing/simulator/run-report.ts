@@ -1,6 +1,6 @@
 /** Prepares the log lines and the counters of a run for its result. */
 import type { TraceLine } from "../sim-host/trace.js";
-import { count } from "./maps.js";
+import { count } from "./map-helpers.js";
 
 const LINES_MAX = 60; // the limit for each node in the timeline of a violation
 

@@ -1,5 +1,5 @@
 /** `kontiki acls`: lists, adds and deletes ACLs. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { table } from "../../platform/base/table.js";
 import { type Acl, type AclFilter, ANY } from "../../protocol/security/acl/acl.js";
 import { createAcls, deleteAcls as deleteMatching, describeAcls } from "../../client/admin/acls.js";
@@ -8,7 +8,7 @@ import { UserError } from "../../client/cluster/errors.js";
 import type { Permission } from "../../client/cluster/faults.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
-import type { Ask } from "../common/operator.js";
+import type { Ask } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/result.js";
 
 export async function listAcls(client: KafkaClient, filters: readonly AclFilter[]): Promise<CommandResult> {

@@ -2,7 +2,7 @@
  * `kontiki users`: manages SCRAM users. The cluster receives only salted password hashes, and
  * DescribeUserScramCredentials never returns them.
  */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { didYouMean } from "../../platform/base/similar-names.js";
 import { table } from "../../platform/base/table.js";
 import { SCRAM_MECHANISMS, type ScramMechanism } from "../../protocol/security/scram.js";

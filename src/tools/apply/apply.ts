@@ -2,7 +2,7 @@
  * `kontiki apply`: reads the cluster state, then plans, validates, prints and executes the changes, and waits until
  * they are visible.
  */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { someNames } from "../../platform/format/lists.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError } from "../../client/cluster/errors.js";
@@ -20,16 +20,16 @@ import {
 } from "../cluster-file/cluster-file.js";
 import { changesDefaultRetention, risksOf } from "../cluster-file/data-loss.js";
 import type { LoadedFile } from "../cluster-file/load.js";
-import { located } from "../cluster-file/places.js";
+import { located } from "../cluster-file/source-locations.js";
 import { type Change, passwordAdvice, planChanges } from "../cluster-file/plan.js";
-import { unnamedSettingsNotes, withSettingsReset } from "../cluster-file/unnamed-settings.js";
-import { commandOn } from "../common/advice.js";
-import { lossTable } from "../common/loss.js";
-import type { Ask } from "../common/operator.js";
+import { undeclaredSettingsNotes, withSettingsReset } from "../cluster-file/undeclared-settings.js";
+import { commandOn } from "../common/suggested-commands.js";
+import { lossTable } from "../common/record-loss.js";
+import type { Ask } from "../common/prompts-and-progress.js";
 import { type SchemaConsent, withSchemaAdvice } from "../common/schema-loss.js";
 import type { ReassignOptions } from "../reassign/reassign.js";
-import { carryOut, type Status, validate } from "./carry-out.js";
-import { type Interest, observe, type Observed } from "./observe.js";
+import { executePlan, type Status, validate } from "./execute-plan.js";
+import { type Interest, observe, type Observed } from "./read-cluster-state.js";
 import { compareHashes, comparePasswords } from "./passwords.js";
 import { lossesOf, misspellings, schemaLossOf, splitKeyWarnings, withRecordCounts } from "./records-at-risk.js";
 import type { SchemaChanges } from "./schemas.js";
@@ -104,7 +104,7 @@ function planAndCarryOut(client: KafkaClient, loaded: LoadedFile, options: Apply
     // that creates `_schemas`, because registering a schema would auto-create that topic.
     const steps = [
       () => schemas.carryOut(),
-      () => carryOut(cluster, plan.changes, { ...options, ...secrets, topicIds }),
+      () => executePlan(cluster, plan.changes, { ...options, ...secrets, topicIds }),
     ];
     const isTopicFirst = plan.changes.some(({ kind, name }) => kind === "create-topic" && name === SCHEMAS_TOPIC);
     const done = await inTurn(isTopicFirst ? steps.toReversed() : steps);
@@ -202,7 +202,7 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
   const growing = changes.filter(({ kind }) => kind === "add-partitions").map(({ name }) => name);
   const notes = [
     ...loaded.notes,
-    ...unnamedSettingsNotes(file, state),
+    ...undeclaredSettingsNotes(file, state),
     ...(await misspellings(cluster, file, deleted)),
     ...(deleteRecords ? losses.map(({ message }) => message) : []),
     ...(schemaLoss !== null && options.deleteSchemas === true ? [schemaLoss.message] : []),

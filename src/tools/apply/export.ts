@@ -10,7 +10,7 @@ import { checkedCredentials, type StoredUsers } from "../access/stored-users.js"
 import { describeCluster } from "../cluster-file/write.js";
 import type { CommandResult } from "../common/result.js";
 import { configuredGroups, ownSettings } from "../groups/settings.js";
-import { observe } from "./observe.js";
+import { observe } from "./read-cluster-state.js";
 
 /**
  * @param note reports anything that is not exported

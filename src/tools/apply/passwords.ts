@@ -2,7 +2,7 @@
  * Compares the file's credentials with the cluster's. Kafka's API returns neither passwords nor hashes, so a password
  * is tested by authenticating on the listener that the command uses.
  */
-import { errorMessage } from "../../platform/base/realm.js";
+import { errorMessage } from "../../platform/base/cross-realm.js";
 import type { PasswordLogin } from "../../protocol/security/sasl-client.js";
 import { isScram } from "../../protocol/security/scram.js";
 import { UserError } from "../../client/cluster/errors.js";

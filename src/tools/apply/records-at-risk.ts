@@ -1,5 +1,5 @@
 /** Estimates the data loss of a plan: deleted topics, and records that new settings would delete. */
-import { thousands } from "../../platform/base/counted.js";
+import { thousands } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { durationText } from "../../platform/format/durations.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -13,7 +13,7 @@ import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { ClusterFile, ClusterState } from "../cluster-file/cluster-file.js";
 import { type Risk, schemasRisk } from "../cluster-file/data-loss.js";
 import { type Change, mayBeMisspelled } from "../cluster-file/plan.js";
-import { countRecords, lossText, type TopicLoss } from "../common/loss.js";
+import { countRecords, lossText, type TopicLoss } from "../common/record-loss.js";
 import { schemaLoss } from "../common/schema-loss.js";
 import { logDirectories } from "../reassign/cluster-state.js";
 

@@ -13,7 +13,7 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { storeHashes } from "../access/stored-users.js";
 import type { PasswordHash } from "../cluster-file/cluster-file.js";
 import type { Change, ChangeOf, Difference } from "../cluster-file/plan.js";
-import { deleteShown } from "../common/delete-shown.js";
+import { deleteTopicsById } from "../common/delete-topics-by-id.js";
 
 const CONFIGURED = { "configure-topic": "topic", "configure-group": "group", "configure-cluster": "broker" } as const;
 
@@ -67,7 +67,7 @@ export async function send(
       return createPartitions(client, topics, options);
     }
     case "delete-topic":
-      return deleteShown(
+      return deleteTopicsById(
         client,
         batch.map(({ name }) => ({ name, id: how.topicIds?.get(name) })),
       );

@@ -7,9 +7,9 @@ import type { Problem } from "../cluster-file/cluster-file.js";
 import type { Change } from "../cluster-file/plan.js";
 import { breakProblems, planSchemas, type SubjectPlan } from "../cluster-file/schemas/plan.js";
 import { Registrar } from "../cluster-file/schemas/register.js";
-import type { WantedSubject } from "../cluster-file/schemas/wanted.js";
+import type { WantedSubject } from "../cluster-file/schemas/desired-schemas.js";
 import { latestSchemas, readableText } from "../schemas/subjects.js";
-import type { Status } from "./carry-out.js";
+import type { Status } from "./execute-plan.js";
 
 /**
  * Splits a long schema into chunks. At up to four bytes per character, each stays below the file's 32 KiB value limit.

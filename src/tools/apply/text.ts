@@ -1,13 +1,13 @@
 /** Formats a plan for display. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import { aclKey } from "../cluster-file/acls.js";
 import type { Change, Difference } from "../cluster-file/plan.js";
-import { TYPE_NAMES } from "../cluster-file/schemas/wanted.js";
+import { TYPE_NAMES } from "../cluster-file/schemas/desired-schemas.js";
 import { amountText } from "../../platform/format/amounts.js";
 import { resourceWords } from "../access/acls.js";
-import { lossText } from "../common/loss.js";
+import { lossText } from "../common/record-loss.js";
 
 const VERBS: { readonly [kind in Change["kind"]]: string } = {
   "create-topic": "create",

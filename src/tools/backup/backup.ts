@@ -1,14 +1,14 @@
 /**
  * `kontiki backup`: reads a running cluster as a client, and adds the new data to a store. See docs/operate/backup.md.
  *
- *   compacted logs ──▶ point.ts ──▶ tails of compacted logs ──▶ all other logs (log-backup.ts) ──▶ manifest.ts
+ *   compacted logs ──▶ consistent-point.ts ──▶ tails of compacted logs ──▶ all other logs (log-backup.ts) ──▶ manifest.ts
  *
  * Compaction may remove a record in favor of a newer one that lies beyond the backup's consistent point. Compacted logs
  * are therefore read before the point is taken. If the short remaining tail has a gap, or a log was truncated, the
  * backup takes a new point and keeps the data that it has already stored.
  */
 import { toHex } from "../../platform/base/bytes.js";
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -16,14 +16,14 @@ import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-c
 import { someNames } from "../../platform/format/lists.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { VERSION } from "../../client/connection/version.js";
-import { eachAtOnce, type Line, Pace } from "./at-once.js";
+import { forEachConcurrently, type Line, Pace } from "./concurrency.js";
 import { isReadable, readCatalog, readManifest, unreadableFiles } from "./catalog.js";
 import { groupSettings, readCluster, topicSettings } from "./cluster-state.js";
-import { positionOf, positions } from "./leaders.js";
+import { positionOf, positions } from "./partition-offsets.js";
 import { LONG, retryFor } from "../../client/cluster/retry.js";
 import { rejectionIn, TopicGone, UserError } from "../../client/cluster/errors.js";
 import { clusterState } from "../reassign/cluster-state.js";
-import { SCHEMAS_LEFT_OUT } from "../schemas/other-ids.js";
+import { SCHEMAS_LEFT_OUT } from "../schemas/schema-id-warnings.js";
 import { type Job, LogBackup } from "./log-backup.js";
 import {
   bytesOf,
@@ -44,12 +44,12 @@ import {
   type StoredTopic,
   sum,
 } from "./manifest.js";
-import { partitionsOf, type Point, type Scope, survey, type Survey, takePoint, within } from "./point.js";
-import { predecessors } from "./predecessors.js";
+import { partitionsOf, type Point, type Scope, survey, type Survey, takePoint, within } from "./consistent-point.js";
+import { predecessors } from "./previous-backups.js";
 import { CLUSTER_PARTS, isAccessError, type Part, PARTS } from "./parts.js";
 import { backupResult } from "./report.js";
-import { type Running, whileRunning } from "./running.js";
-import { seriesIn } from "./series.js";
+import { type Running, whileRunning } from "./lock-files.js";
+import { seriesIn } from "./retention-policy.js";
 import type { Store } from "./store/store.js";
 
 const CHUNK_BYTES = 16 * 1024 * 1024;
@@ -341,7 +341,7 @@ class Backup {
       sum(work, ({ log }) => Math.max(0, endOf(log.place).offset - Math.max(from.get(log) ?? 0, at(log))));
     const total = left(() => 0);
     const changed: string[] = [];
-    const reading = eachAtOnce(work, async ({ topic, log }, lane) => {
+    const reading = forEachConcurrently(work, async ({ topic, log }, lane) => {
       if (this.#gone.has(topic.id)) return;
       const earlier = this.#earlier.get(`${topic.id} ${log.place.partition}`)?.topic;
       const compacting = [topic, ...(earlier === undefined ? [] : [earlier])].filter(isCompacted);

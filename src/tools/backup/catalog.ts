@@ -1,8 +1,8 @@
 /** Lists the backups in a store. A backup exists once its manifest has been written. */
-import { rememberForeign } from "../../platform/host/foreign-text.js";
+import { rememberUntrusted } from "../../platform/host/untrusted-text.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { quoted } from "../../platform/format/shell.js";
-import { eachAtOnce } from "./at-once.js";
+import { forEachConcurrently } from "./concurrency.js";
 import {
   chunkKey,
   CorruptBackupError,
@@ -38,7 +38,7 @@ export async function readCatalog(store: Store): Promise<Catalog> {
   const ids = listed.filter(isReadable).flatMap(({ key }) => idOf(key) ?? []);
   const archived = listed.filter((one) => !isReadable(one)).flatMap(({ key }) => idOf(key) ?? []);
   const found = new Map<string, Header>();
-  await eachAtOnce(ids, async (id) => {
+  await forEachConcurrently(ids, async (id) => {
     const parts: Uint8Array[] = [];
     for await (const part of store.stream(manifestKey(id))) {
       parts.push(part);
@@ -50,7 +50,7 @@ export async function readCatalog(store: Store): Promise<Catalog> {
       if (!(error instanceof CorruptBackupError)) throw error;
     }
   });
-  rememberForeign([...found.values()]);
+  rememberUntrusted([...found.values()]);
   return { headers: ids.flatMap((id) => found.get(id) ?? []), damaged: ids.filter((id) => !found.has(id)), archived };
 }
 
@@ -78,7 +78,7 @@ export async function readManifest(store: Store, id: string): Promise<Manifest> 
       `${store.location} contains no backup ${id}; list the backups with ${commandFor(store, "list")}`,
     );
   const manifest = decodeManifest(id, bytes);
-  rememberForeign({ ...manifest, logs: [] }); // names are untrusted; `logs` is large and adds no names
+  rememberUntrusted({ ...manifest, logs: [] }); // names are untrusted; `logs` is large and adds no names
   return manifest;
 }
 

@@ -1,6 +1,6 @@
 /** Reads the metadata for a backup: topic, group and cluster settings, users, ACLs and quotas. */
 import { LOGGED_IN } from "../../platform/base/wire-phrases.js";
-import { observe } from "../apply/observe.js";
+import { observe } from "../apply/read-cluster-state.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import { ABOUT_RECORDS, type SourceSetting } from "../copy/settings.js";

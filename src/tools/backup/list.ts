@@ -1,12 +1,12 @@
 /** `kontiki backup list`. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { table } from "../../platform/base/table.js";
 import { timeText } from "../../platform/format/times.js";
 import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { commandFor, readCatalog } from "./catalog.js";
 import { DATA, type Header } from "./manifest.js";
-import { byCluster, clusterOf, unwantedIn } from "./series.js";
+import { byCluster, clusterOf, unwantedIn } from "./retention-policy.js";
 import type { Store } from "./store/store.js";
 
 export async function listBackups(store: Store) {

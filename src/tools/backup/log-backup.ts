@@ -14,9 +14,9 @@ import { emptyTailEnd } from "../copy/empty-tail.js";
 import { fetchError, fetchStored, type Place } from "../copy/requests.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import type { Pace } from "./at-once.js";
-import { type Batch, batchesIn, describeChunk, isSound } from "./chunk.js";
-import { type Position, positionOf, positions } from "./leaders.js";
+import type { Pace } from "./concurrency.js";
+import { type Batch, batchesIn, describeChunk, isSound } from "./data-file.js";
+import { type Position, positionOf, positions } from "./partition-offsets.js";
 import { type Chunk, chunkKey, type StoredLog } from "./manifest.js";
 import type { Store } from "./store/store.js";
 

@@ -1,12 +1,12 @@
 /** `kontiki backup prune`: removes old manifests, and then the data files that no manifest references. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import type { World } from "../../platform/world/world.js";
 import { nullOnError, UserError } from "../../client/cluster/errors.js";
 import { timeText } from "../../platform/format/times.js";
-import type { Ask } from "../common/operator.js";
+import type { Ask } from "../common/prompts-and-progress.js";
 import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
-import { eachAtOnce } from "./at-once.js";
+import { forEachConcurrently } from "./concurrency.js";
 import { readManifest, requireCatalog, withRecordBytes } from "./catalog.js";
 import {
   chunkKey,
@@ -19,8 +19,17 @@ import {
   type Measured,
   sum,
 } from "./manifest.js";
-import { whileRunning } from "./running.js";
-import { byCluster, clusterOf, expired, hasRecords, type Keep, lostTopics, ofCluster, seriesIn } from "./series.js";
+import { whileRunning } from "./lock-files.js";
+import {
+  byCluster,
+  clusterOf,
+  expired,
+  hasRecords,
+  type Keep,
+  lostTopics,
+  ofCluster,
+  seriesIn,
+} from "./retention-policy.js";
 import type { Store } from "./store/store.js";
 
 const UNFINISHED_MS = 86_400_000;
@@ -61,8 +70,8 @@ export async function prune(store: Store, world: Pick<World, "clock" | "random">
       running.check();
       if (!dryRun) await store.remove(key);
     };
-    await eachAtOnce(old, ({ id }) => remove(manifestKey(id)));
-    await eachAtOnce(files, ({ key }) => remove(key));
+    await forEachConcurrently(old, ({ id }) => remove(manifestKey(id)));
+    await forEachConcurrently(files, ({ key }) => remove(key));
     const isOurs = (key: string) => isDataFile(key) || idOf(key) !== null;
     const clearing = dryRun ? Promise.resolve(0) : store.removeUnfinished(world.clock.wallMs() - UNFINISHED_MS, isOurs);
     const bytes = sum(files, (one) => one.bytes);

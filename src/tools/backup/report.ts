@@ -1,5 +1,5 @@
 /** Formats the summary that a backup prints when it finishes. */
-import { counted, thousands } from "../../platform/base/counted.js";
+import { counted, thousands } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import { timeText } from "../../platform/format/times.js";

@@ -1,12 +1,12 @@
 /** `kontiki backup verify`: reads every file that a restore would read, without needing a cluster. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
-import { eachAtOnce, type Pace } from "./at-once.js";
+import { forEachConcurrently, type Pace } from "./concurrency.js";
 import { commandFor, readManifest, requireCatalog } from "./catalog.js";
-import { loadChunk } from "./chunk.js";
+import { loadChunk } from "./data-file.js";
 import { type Chunk, chunkKey, CorruptBackupError, type StoredLog, sum } from "./manifest.js";
-import { byCluster } from "./series.js";
+import { byCluster } from "./retention-policy.js";
 import { isArchived, type Store } from "./store/store.js";
 
 const SHOWN_MAX = 20;
@@ -18,7 +18,7 @@ export async function findCorruption(store: Store, logs: readonly StoredLog[], p
   const bytes = sum([...files.values()], ({ chunk }) => chunk.bytes);
   const faults = new Map<string, string>();
   const before = pace.bytes;
-  const reading = eachAtOnce([...files], async ([key, { of, chunk }]) => {
+  const reading = forEachConcurrently([...files], async ([key, { of, chunk }]) => {
     await loadChunk(store, of, chunk).catch((error: unknown) => {
       if (!(error instanceof CorruptBackupError) && !isArchived(error)) throw error;
       faults.set(key, error.message);

@@ -2,18 +2,18 @@
  * `kontiki bundle`: collects diagnostics for a support request. The sections are collected concurrently within a fixed
  * timeout, even from an unhealthy cluster. Secrets are redacted from all output.
  */
-import { thousands } from "../../platform/base/counted.js";
+import { thousands } from "../../platform/base/plurals.js";
 import type { EventsView } from "../../platform/base/events.js";
 import { describeEvents } from "../../client/admin/brokers.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { faultText, type FaultFormatter } from "../../client/cluster/fault-text.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { noteDuring, type ProgressLine } from "../common/operator.js";
+import { noteDuring, type ProgressLine } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/result.js";
 import { listDisks } from "../disks/list.js";
 import { listVoters } from "../voters/list-voters.js";
 import { explanationsContent, type Groups, groupsContent, groupsOf, statusContent, statusOf } from "./health.js";
-import { eventsContent, topicsContent } from "./lists.js";
+import { eventsContent, topicsContent } from "./topics-and-events.js";
 import { brokersOf, metricsContent, type Node, reportsOf, settingsContent, versionsContent } from "./nodes.js";
 import { scrubbed, scrubbedData } from "./secrets.js";
 import { type Asking, type Content, reasonOf, type Section } from "./section.js";

@@ -1,5 +1,5 @@
 /** The support bundle's sections on cluster status and groups, with explanations of the problems found. */
-import { counted, thousands } from "../../platform/base/counted.js";
+import { counted, thousands } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import type { GroupRow } from "../../protocol/reports/groups.js";
@@ -9,8 +9,8 @@ import type { UnhealthyPartition } from "../cluster/health.js";
 import { status } from "../cluster/status.js";
 import { explainGroup, explainPartition } from "../explain/explain.js";
 import { explanationText } from "../explain/text.js";
-import { ViewMemory } from "../overview/activity/memory.js";
-import { groupsView } from "../overview/groups.js";
+import { ViewCache } from "../console-views/activity/view-cache.js";
+import { groupsView } from "../console-views/groups.js";
 import { scrubbed } from "./secrets.js";
 import { type Asking, bounded, type Content, eachInTime, leftOut } from "./section.js";
 
@@ -60,7 +60,7 @@ export interface Groups {
 }
 
 export async function groupsOf(client: KafkaClient, { rowsMax }: Asking): Promise<Groups> {
-  const memory = new ViewMemory();
+  const memory = new ViewCache();
   const first = await groupsView(client, memory, { limit: rowsMax });
   const groups = [...first.groups.rows];
   const { limit, total } = first.groups;

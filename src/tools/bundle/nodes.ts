@@ -1,5 +1,5 @@
 /** The support bundle's per-node sections: versions, metrics and settings. */
-import { thousands } from "../../platform/base/counted.js";
+import { thousands } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import { sizeText } from "../../platform/format/sizes.js";

@@ -2,8 +2,8 @@
  * Types and helpers for collecting the sections of a support bundle. Each section is collected independently, so one
  * that fails or hangs does not affect the others.
  */
-import { thousands } from "../../platform/base/counted.js";
-import { errorMessage } from "../../platform/base/realm.js";
+import { thousands } from "../../platform/base/plurals.js";
+import { errorMessage } from "../../platform/base/cross-realm.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 
 export interface Content {

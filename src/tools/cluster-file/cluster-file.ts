@@ -2,19 +2,19 @@
  * A cluster file declares a cluster's topics, groups, users, ACLs, quotas, schemas and settings. Resources that it does
  * not mention are left unchanged. See docs/operate/apply.md.
  *
- *     sources.ts ─▶ yaml.ts ─┬─▶ read.ts ─────────────────────┬─▶ merge.ts ─▶ ClusterFile
+ *     input-files.ts ─▶ yaml.ts ─┬─▶ read.ts ─────────────────────┬─▶ merge.ts ─▶ ClusterFile
  *                            └─▶ kubernetes.ts ─▶ strimzi.ts ─┘
  *     ClusterFile + ClusterState ─▶ plan.ts ─▶ changes ─▶ data-loss.ts
  *     ClusterState ─▶ write.ts ─▶ text
  *
- * Several files and documents merge into one `ClusterFile`. places.ts explains how a `line` also encodes its file. Only
- * sources.ts, load.ts and schemas/ perform I/O. `tools/apply` applies the file over the Kafka protocol, and
- * `testing/kit/from.ts` applies it to a test cluster.
+ * Several files and documents merge into one `ClusterFile`. source-locations.ts explains how a `line` also encodes its file. Only
+ * input-files.ts, load.ts and schemas/ perform I/O. `tools/apply` applies the file over the Kafka protocol, and
+ * `testing/kit/cluster-file.ts` applies it to a test cluster.
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Acl } from "../../protocol/security/acl/acl.js";
 import type { ScramMechanism } from "../../protocol/security/scram.js";
-import type { SchemaEntry } from "./schemas/wanted.js";
+import type { SchemaEntry } from "./schemas/desired-schemas.js";
 
 export interface ClusterFile {
   readonly topics: readonly WantedTopic[];

@@ -8,9 +8,9 @@ import type { ClusterFile, Problem, WantedUser } from "./cluster-file.js";
 import type { Collect } from "./fields.js";
 import { type Finding, isResource, ONLY_STRIMZI, readResource, secretValue } from "./kubernetes.js";
 import { type Agree, agreement, collisions, mergeDocuments } from "./merge.js";
-import { placeText, startOf } from "./places.js";
+import { locationText, startOf } from "./source-locations.js";
 import { readSections, SECTIONS } from "./read.js";
-import type { SchemaEntry } from "./schemas/wanted.js";
+import type { SchemaEntry } from "./schemas/desired-schemas.js";
 import { attempt, Mistake, parseDocuments } from "./yaml.js";
 
 export interface Source {
@@ -68,7 +68,7 @@ export function readSources(sources: readonly Source[]): Reading {
       why: "not referenced as the password of any KafkaUser",
     })),
   ];
-  const named = ({ what, line }: { what: string; line: number }) => `${what} (${placeText(files, line)})`;
+  const named = ({ what, line }: { what: string; line: number }) => `${what} (${locationText(files, line)})`;
   if (documents.length + problems.length === 0)
     problems.push({ line: null, message: "nothing to apply: found no KafkaTopic, KafkaUser or cluster file section" });
   return {

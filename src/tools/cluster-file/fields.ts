@@ -3,7 +3,7 @@
  * shape.
  */
 import { didYouMean } from "../../platform/base/similar-names.js";
-import { lineInFile } from "./places.js";
+import { lineInFile } from "./source-locations.js";
 import { type Entry, Mistake, type Tree } from "./yaml.js";
 
 /**

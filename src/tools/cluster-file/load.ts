@@ -1,18 +1,18 @@
 /** Loads cluster files, and the passwords and schemas that they reference, from the local machine. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { decodeText } from "../../platform/base/text-file.js";
 import { someNames } from "../../platform/format/lists.js";
 import { readInputFile } from "../../platform/host/disk/input-file.js";
 import { absolutePath, environment } from "../../platform/host/process/process.js";
 import type { ClusterFile, Problem, WantedUser } from "./cluster-file.js";
 import { readSources, type Source } from "./documents.js";
-import { located, type Origin } from "./places.js";
+import { located, type Origin } from "./source-locations.js";
 import { loadSchemas } from "./schemas/files.js";
-import type { WantedSubject } from "./schemas/wanted.js";
-import { findSources, type Input } from "./sources.js";
+import type { WantedSubject } from "./schemas/desired-schemas.js";
+import { findSources, type Input } from "./input-files.js";
 import { unknownSettings } from "./unknown-settings.js";
 
-export { FILE_MAX_BYTES } from "./sources.js";
+export { FILE_MAX_BYTES } from "./input-files.js";
 const PASSWORD_MAX_BYTES = 4_096;
 
 export interface LoadedFile extends Origin {

@@ -11,8 +11,8 @@ import {
   type WantedTopic,
   type WantedUser,
 } from "./cluster-file.js";
-import { fileIndexOf, lineInFile, placeText } from "./places.js";
-import type { SchemaEntry } from "./schemas/wanted.js";
+import { fileIndexOf, lineInFile, locationText } from "./source-locations.js";
+import type { SchemaEntry } from "./schemas/desired-schemas.js";
 import { isSameValue, type Scope } from "./settings.js";
 import { amountText } from "../../platform/format/amounts.js";
 
@@ -39,7 +39,7 @@ export type Agree = <Value>(
 export function agreement(files: readonly string[], problems: Problem[]): Agree {
   return (subject, [first, ...others], { isSame = Object.is, text = String } = {}) => {
     if (first === undefined) return undefined;
-    const there = placeText(files, first.line);
+    const there = locationText(files, first.line);
     for (const { line, value } of others.filter(({ value }) => !isSame(first.value, value))) {
       const difference =
         text === null ? `is different in ${there}` : `is ${text(value)} here, but ${text(first.value)} in ${there}`;
@@ -190,7 +190,7 @@ export function collisions(topics: readonly WantedTopic[], files: readonly strin
     firsts.set(foldedTopicName(name), first);
     if (first.name === name) return [];
     const isSameFile = fileIndexOf(first.line) === fileIndexOf(line);
-    const there = isSameFile ? `line ${lineInFile(first.line)}` : placeText(files, first.line);
+    const there = isSameFile ? `line ${lineInFile(first.line)}` : locationText(files, first.line);
     const message = `topic ${name} collides with ${first.name} in ${there}: names must differ in more than . and _`;
     return [{ line, message }];
   });

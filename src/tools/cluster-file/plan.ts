@@ -1,5 +1,5 @@
 /** Computes the changes that make a cluster match its cluster file. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { nearestOf } from "../../platform/base/similar-names.js";
 import { foldedTopicName } from "../../controller/metadata/topic-name.js";

@@ -1,6 +1,6 @@
 /** Parses the sections of one cluster file document. */
 import { isInternalTopic, topicNameFault } from "../../controller/metadata/topic-name.js";
-import { CLIENT_QUOTAS, CONNECTION_RATE, readOwner } from "../../protocol/security/quotas/alteration.js";
+import { CLIENT_QUOTAS, CONNECTION_RATE, readOwner } from "../../protocol/security/quotas/alter-validation.js";
 import { NAME_MAX_LENGTH } from "../../protocol/security/sasl/exchange.js";
 import { isAcceptableCredential, SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
 import { readAcls } from "./acls.js";
@@ -16,7 +16,7 @@ import {
   type WantedUser,
 } from "./cluster-file.js";
 import { bare, type Collect, entriesOf, fieldsOf, itemsOf, namedEntries, textOf, textsOf } from "./fields.js";
-import { lineInFile } from "./places.js";
+import { lineInFile } from "./source-locations.js";
 import { readSchemaEntry, SCHEMA_EXAMPLE } from "./schemas/read.js";
 import { readSetting, type Scope } from "./settings.js";
 import { amountOf, expectedAmount, wholeNumber } from "../../platform/format/amounts.js";

@@ -4,7 +4,7 @@
  */
 import { ANY, type Resource } from "../../protocol/security/acl/acl.js";
 import { CLUSTER, OPERATIONS } from "../../protocol/security/acl/operation.js";
-import { CLIENT_QUOTAS } from "../../protocol/security/quotas/alteration.js";
+import { CLIENT_QUOTAS } from "../../protocol/security/quotas/alter-validation.js";
 import { canMatchHost } from "./acls.js";
 import { type ClusterFile, NOTHING, type SecretKey, type WantedAcl, type WantedTopic } from "./cluster-file.js";
 import { bare, type Collect, fieldsIn, itemsOf, required, textOf, textsOf } from "./fields.js";

@@ -2,7 +2,7 @@
  * Finds settings in a file that this build does not know. They may be valid on other clusters: Kafka 3 has settings
  * that Kafka 4 removed, and vendors add their own.
  */
-import { droppedText } from "../../controller/metadata/dropped-settings.js";
+import { droppedText } from "../../controller/metadata/removed-kafka-settings.js";
 import type { ClusterFile, Problem, WantedSetting } from "./cluster-file.js";
 import { ruleOf, type Scope } from "./settings.js";
 

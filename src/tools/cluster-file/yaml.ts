@@ -4,7 +4,7 @@
  */
 import * as yaml from "yaml";
 import { decodeText } from "../../platform/base/text-file.js";
-import { lineInFile } from "./places.js";
+import { lineInFile } from "./source-locations.js";
 
 export type Tree =
   | { readonly kind: "empty"; readonly line: number; readonly isNull?: boolean }

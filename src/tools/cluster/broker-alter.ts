@@ -9,17 +9,17 @@ import { type ClusterClient, withClusterClient } from "../../client/cluster/clus
 import { nullOnError, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
-import { lossesByDefaults } from "../apply/one-topic.js";
+import { lossesByDefaults } from "../apply/confirm-topic-change.js";
 import { HIDDEN, scrubbed } from "../bundle/secrets.js";
 import { changeableName } from "../cluster-file/settings.js";
-import type { Ask } from "../common/operator.js";
+import type { Ask } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/result.js";
-import { type SettingChange, settingChanges, type TypedSettings } from "../common/typed-settings.js";
+import { type SettingChange, settingChanges, type ConfigOptions } from "../common/config-options.js";
 import { brokerIds, type BrokerSetting, readBrokerSettings, settingValueText, sourceText } from "./broker-config.js";
 
 const NOTHING = "nothing was changed";
 
-export interface BrokerChange extends TypedSettings {
+export interface BrokerChange extends ConfigOptions {
   /** If omitted or null, the change is cluster-wide. */
   readonly broker?: number | null;
 }

@@ -7,7 +7,7 @@ import { type Config, type ConfigSource, describeConfigs } from "../../client/ad
 import { hasFailed } from "../../client/admin/results.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { HIDDEN, shownValue } from "../bundle/secrets.js";
@@ -60,7 +60,7 @@ export function readBrokerSettings(client: KafkaClient, choice: SettingsChoice):
     part === undefined ? choice.all || source !== "default" : name.replaceAll("_", ".").includes(part);
   return withClusterClient(client, async (cluster) => {
     const ids = await brokerIds(cluster, choice.broker);
-    const responses = await gather(ids, async (id) => {
+    const responses = await concurrentFlatMap(ids, async (id) => {
       const configs = await cluster.tryBroker(id, (broker) => configsOf(broker, id));
       return configs === null ? [] : [{ id, configs }];
     });

@@ -6,7 +6,7 @@ import { groupBy } from "../../platform/base/group-by.js";
 import { named } from "../../platform/format/lists.js";
 import { DISK_UNRESPONSIVE } from "../../platform/base/wire-phrases.js";
 import { nullOnError } from "../../client/cluster/errors.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import { type Address, KafkaClient, type ReportedState } from "../../client/cluster/kafka-client.js";
 
 const CONNECT_MS = 1_000;
@@ -15,7 +15,7 @@ const CONNECT_MS = 1_000;
 export async function brokerStates(
   clients: ReadonlyMap<number, KafkaClient>,
 ): Promise<ReadonlyMap<number, ReportedState>> {
-  const found = await gather(clients, async ([id, client]) => {
+  const found = await concurrentFlatMap(clients, async ([id, client]) => {
     const state = await nullOnError(client.reportedState());
     return state === null ? [] : [[id, state] as const];
   });
@@ -51,7 +51,7 @@ export async function rejectedBrokers(
   { reach }: KafkaClient,
   brokers: readonly (Address & { readonly brokerId: number })[],
 ): Promise<ReadonlyMap<number, string>> {
-  const found = await gather(brokers, async ({ brokerId: id, host, port }) => {
+  const found = await concurrentFlatMap(brokers, async ({ brokerId: id, host, port }) => {
     const client = await nullOnError(KafkaClient.connect(reach, [{ host, port }], CONNECT_MS));
     const state = client === null ? null : await nullOnError(client.reportedState());
     client?.close();

@@ -1,5 +1,5 @@
 /** `kontiki brokers list|unregister`: lists brokers with their replica counts, and removes brokers. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { isSamePath } from "../../platform/base/same-path.js";
 import { table } from "../../platform/base/table.js";
 import { addressText } from "../../platform/world/address.js";
@@ -8,13 +8,13 @@ import { hasFailed } from "../../client/admin/results.js";
 import { type ClusterConnections, withConnections } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { silenceText } from "../../client/cluster/fault-text.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf } from "../../client/cluster/error-responses.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { CommandResult } from "../common/result.js";
-import { askQuorum } from "../voters/election.js";
-import type { Placement } from "./layout.js";
+import { askQuorum } from "../voters/await-quorum-leader.js";
+import type { Placement } from "./partition-layout.js";
 import { brokerSettings } from "./settings.js";
 
 export interface BrokerInfo {
@@ -75,7 +75,7 @@ export async function listBrokers(
   return withConnections(client, async (reached) => {
     const silence = silenceText(reached);
     if (silence !== null) note(silence);
-    const cordoned = await gather(reached.clients, async ([id, one]) =>
+    const cordoned = await concurrentFlatMap(reached.clients, async ([id, one]) =>
       hasCordon(await brokerSettings(one, id, [CORDONED, "log.dirs", "log.dir"])) ? [id] : [],
     );
     const infos = brokerInfos(reached, await client.metadata(null));

@@ -7,7 +7,7 @@ import { sizeText } from "../../platform/format/sizes.js";
 import { canDescribeLogDirs, type Compaction, describeLogDirs } from "../../client/admin/log-dirs.js";
 import type { PartitionDescription } from "../../client/admin/topics.js";
 import { nullOnError } from "../../client/cluster/errors.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { type DeletedEarly, deletedEarlyIn } from "./deleted-early.js";
@@ -29,7 +29,7 @@ export async function topicOnDisks(
   partitions: readonly PartitionDescription[],
 ): Promise<TopicOnDisks> {
   const leaders = new Map(partitions.map((partition) => [partitionKey(partition), partition.leader]));
-  const disks = await gather(clients, async ([broker, connection]) => {
+  const disks = await concurrentFlatMap(clients, async ([broker, connection]) => {
     const described = canDescribeLogDirs(connection)
       ? await nullOnError(describeLogDirs(connection, partitions))
       : null;

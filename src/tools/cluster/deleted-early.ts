@@ -1,5 +1,5 @@
 /** Reports records that brokers deleted within the last day to free disk space, before their retention expired. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import { durationText } from "../../platform/format/durations.js";
@@ -8,7 +8,7 @@ import { sizeText } from "../../platform/format/sizes.js";
 import { addressText } from "../../platform/world/address.js";
 import type { EarlyDeletion, LogDir } from "../../client/admin/log-dirs.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { type Adviser, adviserFor, commandOn } from "../common/advice.js";
+import { type Adviser, adviserFor, commandOn } from "../common/suggested-commands.js";
 import { isDeletedEarly } from "../disks/disk-space.js";
 import { type Settings, UNDER_PRESSURE } from "./settings.js";
 

@@ -3,14 +3,14 @@
  * `diskFindings`, `assess` and `diagnose`. They are separate because the first two scan every partition, and their
  * results can be cached while nothing changes.
  */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { someNames } from "../../platform/format/lists.js";
 import type { ClusterConnections } from "../../client/cluster/cluster-client.js";
 import { nullOnError } from "../../client/cluster/errors.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
-import { type Adviser, adviserFor } from "../common/advice.js";
-import type { QuorumStatus } from "../voters/election.js";
+import { type Adviser, adviserFor } from "../common/suggested-commands.js";
+import type { QuorumStatus } from "../voters/await-quorum-leader.js";
 import { describeMembers, laggingVoters, learnerNotes } from "../voters/members.js";
 import { brokerProblems } from "./broker-states.js";
 import { type BrokerInfo, brokerInfos } from "./brokers.js";
@@ -37,7 +37,7 @@ import {
   type UnhealthyPartition,
   whyUnhealthy,
 } from "./health.js";
-import type { Layout, Placement, TopicLayout } from "./layout.js";
+import type { Layout, Placement, TopicLayout } from "./partition-layout.js";
 import { memoryNotes, memoryPressures, memoryProblems } from "./memory.js";
 import { overriddenCaveats, overriddenNotes, overriddenSettings } from "./overridden-settings.js";
 import { leaderSkew, leaderSkewNote } from "./leader-skew.js";
@@ -177,7 +177,9 @@ export async function settingFindings(clients: ReadonlyMap<number, KafkaClient>,
     ],
     exposure: await exposureNotes(clients),
     storedDefault: await deletesByStoredDefault(clients),
-    overridden: await gather(clients, async ([id, client]) => overriddenSettings(id, await visibleConfigs(client, id))),
+    overridden: await concurrentFlatMap(clients, async ([id, client]) =>
+      overriddenSettings(id, await visibleConfigs(client, id)),
+    ),
   };
 }
 

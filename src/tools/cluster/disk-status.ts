@@ -6,7 +6,7 @@ import { quoted } from "../../platform/format/shell.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { LogDir } from "../../client/admin/log-dirs.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import { type Adviser, adviserFor, commandOn } from "../common/advice.js";
+import { type Adviser, adviserFor, commandOn } from "../common/suggested-commands.js";
 import { type DeletedEarly, deletedEarlyIn } from "./deleted-early.js";
 import { type ClusterDisks, sizesIn } from "./disk-usage.js";
 

@@ -1,13 +1,13 @@
 /** Determines why partitions are unhealthy, and the impact on clients. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import { named } from "../../platform/format/lists.js";
 import type { Reason, ReasonCode } from "../../protocol/reports/overview.js";
 import type { PartitionHealth } from "../../protocol/reports/topics.js";
-import { type Adviser, commandOn } from "../common/advice.js";
+import { type Adviser, commandOn } from "../common/suggested-commands.js";
 import type { ReplicaTrouble } from "./disk-status.js";
-import type { Placement } from "./layout.js";
+import type { Placement } from "./partition-layout.js";
 import { blockerText, type Stall } from "./replication.js";
 
 export interface UnhealthyPartition extends Reason {

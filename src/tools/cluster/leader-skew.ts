@@ -1,7 +1,7 @@
 /** Finds a broker that leads more partitions than it would after a preferred leader election. */
-import { counted, thousands } from "../../platform/base/counted.js";
-import type { Adviser } from "../common/advice.js";
-import type { Placement } from "./layout.js";
+import { counted, thousands } from "../../platform/base/plurals.js";
+import type { Adviser } from "../common/suggested-commands.js";
+import type { Placement } from "./partition-layout.js";
 
 export const ELECT_LEADERS = "kontiki brokers elect-leaders";
 

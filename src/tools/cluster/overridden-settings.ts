@@ -1,7 +1,7 @@
 /** Finds settings in a broker's configuration file that have no effect, because a dynamic value overrides them. */
 import type { Config } from "../../client/admin/configs.js";
 import { quoted } from "../../platform/format/shell.js";
-import type { Adviser } from "../common/advice.js";
+import type { Adviser } from "../common/suggested-commands.js";
 import { sharedLines } from "./broker-states.js";
 
 export interface OverriddenSetting {

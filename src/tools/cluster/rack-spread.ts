@@ -1,13 +1,13 @@
 /** Finds partitions and quorums that depend too much on one rack. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { named, someNames } from "../../platform/format/lists.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { rackCount, type RackedBroker, Racks } from "../../platform/base/racks.js";
-import type { Adviser } from "../common/advice.js";
+import type { Adviser } from "../common/suggested-commands.js";
 import type { QuorumMember } from "../voters/members.js";
 import type { BrokerInfo } from "./brokers.js";
-import type { Layout } from "./layout.js";
+import type { Layout } from "./partition-layout.js";
 
 export interface SharedRack extends TopicPartition {
   readonly replicas: readonly number[];

@@ -1,13 +1,13 @@
 /** Combines what leaders and followers report about replication, for `status`, `explain` and the console. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { durationText } from "../../platform/format/durations.js";
 import { named } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { ReplicationReport } from "../../client/admin/replication.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { ReportedState } from "../../client/cluster/kafka-client.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { type Adviser, commandOn } from "../common/advice.js";
+import { type Adviser, commandOn } from "../common/suggested-commands.js";
 
 /** Long enough to cover several fetch timeouts and reconnects. */
 const NO_PROGRESS_MS = 30_000;
@@ -44,7 +44,7 @@ export async function readReplication(
   const sorted = [...states].sort(([a], [b]) => a - b);
   const ids = sorted.flatMap(([id, state]) => (state?.hasReplicationReport ? [id] : []));
   const slowDisks = sorted.flatMap(([id, state]) => (state?.hasSlowDisk === true ? [id] : []));
-  const reports = new Map(await gather(ids, async (id) => [[id, await describe(id)] as const]));
+  const reports = new Map(await concurrentFlatMap(ids, async (id) => [[id, await describe(id)] as const]));
   const stalled = new Map<string, Stall>();
   const catchUps: CatchUp[] = [];
   for (const [leader, report] of reports) {

@@ -5,7 +5,7 @@
  * choose, so the marker is created atomically with the topic, and requires no additional permission or setting.
  */
 import { someNames } from "../../platform/format/lists.js";
-import { type Adviser, commandOn } from "../common/advice.js";
+import { type Adviser, commandOn } from "../common/suggested-commands.js";
 
 export const RESTORE_MARKER = { name: "segment.ms", value: "9007199254737867" } as const;
 

@@ -5,7 +5,7 @@
 import { WAITING_FOR } from "../../platform/base/wire-phrases.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { askQuorum, type QuorumStatus } from "../voters/election.js";
+import { askQuorum, type QuorumStatus } from "../voters/await-quorum-leader.js";
 import { brokerSettings } from "./settings.js";
 
 /** Quorum members send several requests per second, so a member that is silent for this long is down. */

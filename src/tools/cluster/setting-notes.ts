@@ -1,10 +1,10 @@
 /** Checks broker settings for problems that `kontiki status` reports. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { rackCount, type RackedBroker } from "../../platform/base/racks.js";
 import { exposureOf } from "../../protocol/security/exposed-controllers.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import type { Adviser } from "../common/advice.js";
+import type { Adviser } from "../common/suggested-commands.js";
 import { sharedLines } from "./broker-states.js";
 import { brokerSettings, UNDER_PRESSURE, visibleConfigs } from "./settings.js";
 
@@ -91,7 +91,7 @@ const ABOUT_ACCESS: readonly string[] = [
 
 /** Lists brokers whose ACLs can be changed by any client that can reach the controllers. */
 export async function exposureNotes(clients: ReadonlyMap<number, KafkaClient>): Promise<readonly string[]> {
-  const found = await gather(clients, async ([id, client]) => {
+  const found = await concurrentFlatMap(clients, async ([id, client]) => {
     const settings = await brokerSettings(client, id, ABOUT_ACCESS);
     if (!settings.has("kontiki.controller.accepts")) return []; // not Kontiki
     const text = exposureOf((name) => settings.get(name) ?? null)?.why;
@@ -102,7 +102,7 @@ export async function exposureNotes(clients: ReadonlyMap<number, KafkaClient>): 
 
 /** Whether brokers delete records when disks are nearly full only because that was an earlier build's default. */
 export async function deletesByStoredDefault(clients: ReadonlyMap<number, KafkaClient>): Promise<boolean> {
-  const configs = await gather(clients, ([id, client]) => visibleConfigs(client, id, [UNDER_PRESSURE]));
+  const configs = await concurrentFlatMap(clients, ([id, client]) => visibleConfigs(client, id, [UNDER_PRESSURE]));
   return configs.some(({ value, source }) => value === "delete" && source === "default");
 }
 

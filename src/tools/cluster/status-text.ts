@@ -1,9 +1,9 @@
 /** Formats sections of the `kontiki status` output. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import type { ReportedState } from "../../client/cluster/kafka-client.js";
-import type { Adviser } from "../common/advice.js";
+import type { Adviser } from "../common/suggested-commands.js";
 import type { QuorumInfo } from "../voters/members.js";
 import { type BrokerInfo, moveCommand, remainingReplicas, type Topics } from "./brokers.js";
 

@@ -1,5 +1,5 @@
 /** `kontiki topics list|create|describe|delete|alter`, against any Kafka bootstrap address. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import { table } from "../../platform/base/table.js";
 import { valueWithAmount, withoutUnit } from "../../platform/format/amounts.js";
@@ -19,17 +19,17 @@ import {
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError, rejectionIn, UserError } from "../../client/cluster/errors.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { API_PERMISSIONS, type Rejection, rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { isSameValue } from "../cluster-file/settings.js";
-import { commandOn } from "../common/advice.js";
-import { deleteShown } from "../common/delete-shown.js";
+import { commandOn } from "../common/suggested-commands.js";
+import { deleteTopicsById } from "../common/delete-topics-by-id.js";
 import type { CommandResult } from "../common/result.js";
 import { type SchemaConsent, schemaLoss } from "../common/schema-loss.js";
-import { settingChanges, type TypedSettings } from "../common/typed-settings.js";
+import { settingChanges, type ConfigOptions } from "../common/config-options.js";
 import { compactionTable, topicOnDisks } from "./compaction.js";
 import { deletedEarlyNotesFor, deletedEarlyTable, sparedNotes } from "./deleted-early.js";
 import { topicSizes } from "./disk-usage.js";
@@ -141,7 +141,7 @@ export async function deleteTopic(
     throw new UserError(
       `${loss}; to proceed, run "kontiki topics delete ${name} --delete-schemas"; nothing was changed`,
     );
-  const [result] = await deleteShown(client, [{ name, id }], { timeoutMs: TIMEOUT_MS });
+  const [result] = await deleteTopicsById(client, [{ name, id }], { timeoutMs: TIMEOUT_MS });
   await accepted(client, name, `cannot delete topic ${name}`, result, "DeleteTopics");
   return { text: `deleted ${name}`, data: { name, deleted: true } };
 }
@@ -186,7 +186,7 @@ function logsOf(client: KafkaClient, { partitions }: TopicDescription) {
   const look = async (cluster: ClusterClient) => {
     const { clients } = await cluster.everyBroker(undefined, GRACE_MS);
     const offsets = async (spec: "earliest" | "latest") => {
-      const found = await gather(clients, async ([id, leader]) => {
+      const found = await concurrentFlatMap(clients, async ([id, leader]) => {
         const led = partitions.filter((partition) => partition.leader === id);
         return led.length === 0 ? [] : [...((await nullOnError(listKnownOffsets(leader, led, spec))) ?? [])];
       });
@@ -199,7 +199,7 @@ function logsOf(client: KafkaClient, { partitions }: TopicDescription) {
 }
 
 /** The options of `kontiki topics alter`. */
-export interface AlterOptions extends TypedSettings {
+export interface AlterOptions extends ConfigOptions {
   readonly partitions?: number;
 }
 

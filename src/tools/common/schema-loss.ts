@@ -2,7 +2,7 @@
  * Deleting records of `_schemas` makes other topics' records undecodable, so it requires the separate
  * `--delete-schemas` option.
  */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { someNames } from "../../platform/format/lists.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 import { describeTopic } from "../../client/admin/topics.js";
@@ -11,7 +11,7 @@ import { nullOnError, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { clusterTransport } from "../../client/schemas/cluster-transport.js";
 import { RegistryClient } from "../../client/schemas/registry-client.js";
-import { countRecords, lossText } from "./loss.js";
+import { countRecords, lossText } from "./record-loss.js";
 
 export interface SchemaConsent {
   readonly deleteSchemas?: boolean | undefined;

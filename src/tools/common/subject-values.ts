@@ -1,6 +1,6 @@
 /** Parses schema subjects and references from command-line options and console forms. */
 import { UsageError } from "../../client/cluster/errors.js";
-import type { WantedReference } from "../cluster-file/schemas/wanted.js";
+import type { WantedReference } from "../cluster-file/schemas/desired-schemas.js";
 import { INT32_MAX, wholeNumber } from "./input-values.js";
 
 /** Parses `orders-value` or `orders-value:3`. A null version means the latest. @throws UsageError */

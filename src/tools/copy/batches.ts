@@ -10,7 +10,7 @@
  * batch. If the last offset has no record, it is filled with a commit marker without a producer id, because some
  * clients never advance past an empty batch at the end of a log.
  */
-import { AbortedRecords, type AbortedTransaction } from "../../protocol/records/aborted.js";
+import { AbortedRecords, type AbortedTransaction } from "../../protocol/records/aborted-records.js";
 import { crc32c } from "../../platform/base/crc32c.js";
 import {
   HEADER_BYTES,

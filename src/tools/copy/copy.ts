@@ -2,21 +2,21 @@
  * `kontiki copy`: copies topics from another cluster, preserving offsets, and then copies their groups' offsets. The
  * source is only read, and the target's logs are the only progress state.
  *
- *   selection.ts ──▶ topics.ts ──▶ sizes.ts ──▶ create.ts ──▶ records.ts ──▶ groups.ts ──▶ report.ts
+ *   topic-selection.ts ──▶ topics.ts ──▶ size-estimate.ts ──▶ create-topic.ts ──▶ records.ts ──▶ groups.ts ──▶ report.ts
  *
- * records.ts uses scope.ts, partition.ts, resume.ts, batches.ts and disk-space-gate.ts.
+ * records.ts uses tracked-topics.ts, partition.ts, resume.ts, batches.ts and disk-space-gate.ts.
  */
 import { initCodecs } from "../../protocol/records/codecs.js";
 import { addressText } from "../../platform/world/address.js";
-import { aimedAt } from "../common/advice.js";
+import { aimedAt } from "../common/suggested-commands.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
 import type { DiskSpaceResult } from "../disks/disk-space.js";
-import { noteDuring, type ProgressLine } from "../common/operator.js";
+import { noteDuring, type ProgressLine } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/result.js";
 import { someNames } from "../../platform/format/lists.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import { pressedTopics } from "./disk-survey.js";
+import { pressedTopics } from "./disk-usage.js";
 import { copyGroups } from "./groups.js";
 import { RecordsCopy } from "./records.js";
 import { arrivedText, planResult, progressText, resultOf } from "./report.js";
@@ -24,10 +24,10 @@ import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-c
 import { currentLeaders, requireCurrentMetadata, requireCurrentTopics } from "../../client/cluster/current-metadata.js";
 import { retryFor, type RetryPolicy } from "../../client/cluster/retry.js";
 import { permissionFor } from "../../client/cluster/error-responses.js";
-import { needsOf, checkDiskSpaceForCopy } from "./sizes.js";
+import { needsOf, checkDiskSpaceForCopy } from "./size-estimate.js";
 import { checkSchemas } from "./schemas.js";
-import { CopyScope } from "./scope.js";
-import { TopicSelection } from "./selection.js";
+import { TrackedTopics } from "./tracked-topics.js";
+import { TopicSelection } from "./topic-selection.js";
 import { planTopics, prepareTopics, type TopicPlan } from "./topics.js";
 import { addUsers, planUsers, withUsers } from "./users.js";
 import type { StoredUsers } from "../access/stored-users.js";
@@ -118,7 +118,7 @@ export async function copy(
     }
     const prepared = await during(prepareTopics(sides, plans), () => "creating topics");
     if (users !== null) await addUsers(sides, users);
-    const scope = new CopyScope(sides, prepared, { selection, follow, replicas, lookEveryMs, isStopped });
+    const scope = new TrackedTopics(sides, prepared, { selection, follow, replicas, lookEveryMs, isStopped });
     let unverifiedLeaders: string | null = null;
     const checkLeaders = async () => {
       if (final) unverifiedLeaders = await verifyLeaders(source, scope);
@@ -161,7 +161,7 @@ export async function copy(
 }
 
 /** Returns null if the cached leaders have all records that were acknowledged so far, or why that is uncertain. */
-async function verifyLeaders(source: ClusterClient, { topics, options }: CopyScope): Promise<string | null> {
+async function verifyLeaders(source: ClusterClient, { topics, options }: TrackedTopics): Promise<string | null> {
   const names = topics.map(({ name }) => name);
   try {
     await retryFor(source.clock, VERIFY_LEADERS, async () => {

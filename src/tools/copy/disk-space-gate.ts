@@ -9,7 +9,7 @@ import { nullOnError, UserError, Retriable } from "../../client/cluster/errors.j
 import { usableBytesOf, shortText, type TargetDisk } from "../disks/disk-space.js";
 import { durationText } from "../../platform/format/durations.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { surveyDisks } from "./disk-survey.js";
+import { readDiskUsage } from "./disk-usage.js";
 import { NoDiskSpace } from "./requests.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 
@@ -114,7 +114,7 @@ export class DiskSpaceGate {
   async #look(): Promise<void> {
     for (const one of this.#passed) if (one.isDone) this.#passed.delete(one);
     await nullOnError(this.side.lookUp([], 0), Retriable); // refresh, to stop polling a hung broker once it is fenced
-    const { survey, silent } = await surveyDisks(this.side, TIGHT_BYTES);
+    const { survey, silent } = await readDiskUsage(this.side, TIGHT_BYTES);
     const known = new Set([...this.#byPartition.values()].flat().filter(({ disk }) => silent.includes(disk.broker)));
     const seen = ("disks" in survey ? survey.disks : []).map((disk): Watched => {
       const unseen = [...this.#passed].reduce((sum, { key, bytes }) => sum + (disk.replicas.has(key) ? bytes : 0), 0);

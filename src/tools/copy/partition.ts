@@ -2,12 +2,12 @@
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
-import { encodeAgain, OTHER_IDS } from "../schemas/other-ids.js";
+import { encodeAgain, OTHER_IDS } from "../schemas/schema-id-warnings.js";
 import type { Extent, Place } from "./requests.js";
 import { resumeAt } from "./resume.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { listTopicOffsets } from "../../client/admin/offsets.js";
-import { sizesAt } from "./sizes.js";
+import { sizesAt } from "./size-estimate.js";
 import { TargetLog } from "./target-log.js";
 import type { CopiedTopic } from "./topics.js";
 

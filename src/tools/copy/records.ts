@@ -1,6 +1,6 @@
 /**
  * Copies the records of all partitions, in rounds. A round refreshes the leaders, adds the source's new topics and
- * partitions (scope.ts), looks up unknown positions, and runs one pipeline per source broker:
+ * partitions (tracked-topics.ts), looks up unknown positions, and runs one pipeline per source broker:
  *
  *   fetch ──▶ convert (batches.ts) ──▶ append at the target's leaders, while the next fetch is in flight
  *
@@ -19,8 +19,8 @@ import { emptyTailEnd, noRecordsText } from "./empty-tail.js";
 import type { PartitionCopy, Sides } from "./partition.js";
 import { appendCopied, fetchCommitted, fetchError, type Fetched, largestBatchBytes, NoDiskSpace } from "./requests.js";
 import { DiskSpaceGate, Stopped } from "./disk-space-gate.js";
-import type { CopyScope } from "./scope.js";
-import { SizeLimits } from "./size-limit.js";
+import type { TrackedTopics } from "./tracked-topics.js";
+import { SizeLimits } from "./message-size-limit.js";
 
 const RETRY_MS = 200;
 const FETCH_WAIT_MS = 250;
@@ -57,7 +57,7 @@ export class RecordsCopy {
 
   constructor(
     readonly sides: Sides,
-    readonly scope: CopyScope,
+    readonly scope: TrackedTopics,
     readonly options: RecordsOptions,
   ) {
     this.#clock = sides.target.first.reach.clock;

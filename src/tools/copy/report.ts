@@ -1,5 +1,5 @@
 /** Formats a copy's progress line and final summary. */
-import { counted, thousands } from "../../platform/base/counted.js";
+import { counted, thousands } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import type { DiskSpaceResult } from "../disks/disk-space.js";
@@ -9,7 +9,7 @@ import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { type CopiedGroup, isSetBack, type OffsetChange } from "./groups.js";
 import type { PartitionCopy } from "./partition.js";
-import type { Needs } from "./sizes.js";
+import type { Needs } from "./size-estimate.js";
 import type { CopiedTopic, TopicPlan } from "./topics.js";
 
 const sum = <T>(ones: readonly T[], of: (one: T) => number) => ones.reduce((total, one) => total + of(one), 0);

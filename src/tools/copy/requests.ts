@@ -5,7 +5,7 @@ import { errorName } from "../../protocol/wire/errors.js";
 import { AppendCopiedRequest, AppendCopiedResponse } from "../../protocol/wire/internal/append-copied.js";
 import { FetchRequest, FetchResponse } from "../../protocol/wire/messages/01-fetch.js";
 import { baseOffsetAt, splitBatches } from "../../protocol/records/batch.js";
-import { commandOn } from "../common/advice.js";
+import { commandOn } from "../common/suggested-commands.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";

@@ -3,14 +3,14 @@ import { listTopicOffsets } from "../../client/admin/offsets.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { isDenied, Retriable, UserError } from "../../client/cluster/errors.js";
 import { hasRegistry } from "../../client/schemas/cluster-transport.js";
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { someNames } from "../../platform/format/lists.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 import { fetchRecords } from "../records/fetch-records.js";
 import { emptyTailEnd, noRecordsText } from "./empty-tail.js";
 import { type Sides, wayOut } from "./partition.js";
-import { SchemaSurvey } from "./schema-survey.js";
-import type { TopicSelection } from "./selection.js";
+import { SchemaSummary } from "./schema-summary.js";
+import type { TopicSelection } from "./topic-selection.js";
 
 /**
  * Both clusters' topics must have been looked up.
@@ -25,7 +25,7 @@ export async function checkSchemas(
 ): Promise<readonly string[]> {
   const isCopied = topics.has(SCHEMAS_TOPIC);
   if (!hasSchemas(source) || !(isCopied || (selection.omits(SCHEMAS_TOPIC) && hasSchemas(target)))) return [];
-  const [theirs, own] = await Promise.all([surveyOf(source, warn), surveyOf(target, warn)]);
+  const [theirs, own] = await Promise.all([summarizeSchemas(source, warn), summarizeSchemas(target, warn)]);
   const conflicts = theirs.conflicts(own, topics);
   if (conflicts.length > 0)
     throw new UserError(
@@ -44,8 +44,8 @@ export async function checkSchemas(
 
 const hasSchemas = (side: ClusterClient): boolean => side.partitionCount(SCHEMAS_TOPIC) > 0;
 
-export async function surveyOf(side: ClusterClient, warn: Sides["warn"]): Promise<SchemaSurvey> {
-  const survey = new SchemaSurvey();
+export async function summarizeSchemas(side: ClusterClient, warn: Sides["warn"]): Promise<SchemaSummary> {
+  const survey = new SchemaSummary();
   try {
     if (hasSchemas(side)) await readSchemas(side, survey);
   } catch (error) {
@@ -55,7 +55,7 @@ export async function surveyOf(side: ClusterClient, warn: Sides["warn"]): Promis
   return survey;
 }
 
-async function readSchemas(side: ClusterClient, survey: SchemaSurvey): Promise<void> {
+async function readSchemas(side: ClusterClient, survey: SchemaSummary): Promise<void> {
   const place = { topic: SCHEMAS_TOPIC, topicId: side.topicId(SCHEMAS_TOPIC), partition: 0 };
   let [from, end] = [0, Infinity];
   const readMore = () =>

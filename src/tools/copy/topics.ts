@@ -1,19 +1,19 @@
 /** Prepares a copy: checks that the target supports it, selects the topics, and creates the missing ones. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
-import { commandOn } from "../common/advice.js";
+import { commandOn } from "../common/suggested-commands.js";
 import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import type { Settings } from "../cluster/settings.js";
 import { isDeletedEarly } from "../disks/disk-space.js";
-import { OTHER_IDS, SCHEMAS_LEFT_OUT } from "../schemas/other-ids.js";
+import { OTHER_IDS, SCHEMAS_LEFT_OUT } from "../schemas/schema-id-warnings.js";
 import { originOf } from "./batches.js";
-import { createTopic, shapeTopic } from "./create.js";
-import { isOfCoordinator } from "./disk-survey.js";
+import { createTopic, shapeTopic } from "./create-topic.js";
+import { isOfCoordinator } from "./disk-usage.js";
 import { appendCopied, AppendDisconnected } from "./requests.js";
-import type { TopicSelection } from "./selection.js";
+import type { TopicSelection } from "./topic-selection.js";
 import { differences, type Retention, retentionOf, shorterRetention, type SourceSetting } from "./settings.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";

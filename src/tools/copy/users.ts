@@ -1,5 +1,5 @@
 /** Adds the source's users that the target lacks, with their passwords. A user that the target has is not changed. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { someNames } from "../../platform/format/lists.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { describeUserScramCredentials, type StoredCredential } from "../../client/admin/users.js";

@@ -5,7 +5,7 @@
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import type { Clock } from "../../platform/world/clock.js";
 import { SCHEMA_LIMITS } from "../../protocol/schemas/format.js";
-import { parseJson, printJson } from "../../protocol/schemas/json-text.js";
+import { parseJson, printJson } from "../../protocol/schemas/lossless-json.js";
 import type { textOrBase64 } from "../records/consume.js";
 import { decodedJson, schemasOf, withField } from "../schemas/decoded-text.js";
 import { type Decoded, RecordDecoder } from "../schemas/record-decoder.js";

@@ -16,7 +16,7 @@ import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { CommandResult } from "../common/result.js";
 import { lookUpGroup } from "../groups/coordinator.js";
-import { givenUpText, sumGivenUp } from "../groups/given-up.js";
+import { givenUpText, sumGivenUp } from "../groups/discarded-records.js";
 import { unknownGroup } from "../groups/show.js";
 
 const NOT_COUNTED = "discarded records are counted only if all brokers run a recent version of Kontiki";

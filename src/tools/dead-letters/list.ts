@@ -1,15 +1,15 @@
 /** `kontiki dead-letters list`. */
-import { counted, thousands } from "../../platform/base/counted.js";
+import { counted, thousands } from "../../platform/base/plurals.js";
 import { table } from "../../platform/base/table.js";
-import { commandOn } from "../common/advice.js";
+import { commandOn } from "../common/suggested-commands.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import { timeText } from "../../platform/format/times.js";
-import type { ProgressLine } from "../common/operator.js";
+import type { ProgressLine } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/result.js";
 import { textOrBase64 } from "../records/consume.js";
 import type { Letter } from "./letter.js";
-import { lettersIn, withLetterBox } from "./letter-box.js";
+import { lettersIn, withDeadLetterTopic } from "./dead-letter-topic.js";
 
 /** The maximum length of a reason or value in the table. */
 const REASON_MAX = 80;
@@ -70,7 +70,7 @@ export function waitingLetters(
   { from, all = false, max }: ListOptions,
   line: Pick<ProgressLine, "show">,
 ) {
-  return withLetterBox(client, { group, from }, async (box) => {
+  return withDeadLetterTopic(client, { group, from }, async (box) => {
     const { topic } = box;
     const letters: Shown[] = [];
     let total = 0;

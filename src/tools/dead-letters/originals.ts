@@ -5,7 +5,7 @@
 import type { RecordView } from "../../protocol/records/record.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { hasCopy, type Letter } from "./letter.js";
-import type { Logs, Stretch } from "./logs.js";
+import type { PartitionClient, Stretch } from "./partition-client.js";
 
 /** The maximum number of partitions whose latest fetch is cached. */
 const KEPT_MAX = 64;
@@ -20,7 +20,7 @@ export class Originals {
   readonly #partitionCounts = new Map<string, number>();
   readonly #reads = new Map<string, Omit<Stretch, "records"> & { readonly records: ReadonlyMap<number, RecordView> }>();
 
-  constructor(readonly logs: Logs) {}
+  constructor(readonly logs: PartitionClient) {}
 
   /** Returns null if the source topic no longer has the record and the dead letter has no copy. */
   async of(letter: Letter): Promise<Original | null> {

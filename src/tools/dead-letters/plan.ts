@@ -1,15 +1,15 @@
 /** Plans a redrive, and collects the warnings that the user must confirm. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { Semaphore } from "../../platform/base/semaphore.js";
 import { someNames } from "../../platform/format/lists.js";
 import { configValues } from "../../client/admin/configs.js";
 import { ownersOf } from "../../client/admin/groups.js";
 import { nullOnError, UserError } from "../../client/cluster/errors.js";
 import { partitionOf } from "../../client/cluster/topic-partition.js";
-import type { ProgressLine } from "../common/operator.js";
+import type { ProgressLine } from "../common/prompts-and-progress.js";
 import { readGroup } from "../groups/coordinator.js";
 import { allGroups } from "../groups/show.js";
-import { type LetterBox, lettersIn } from "./letter-box.js";
+import { type DeadLetterTopic, lettersIn } from "./dead-letter-topic.js";
 
 const GROUPS_AT_ONCE = 8;
 
@@ -32,7 +32,7 @@ export interface Plan {
 
 /** @throws UserError */
 export async function planRedrive(
-  box: LetterBox,
+  box: DeadLetterTopic,
   { to, topics }: Choice,
   line: Pick<ProgressLine, "show">,
 ): Promise<Plan> {
@@ -76,7 +76,7 @@ export async function planRedrive(
 /**
  * Warns about side effects: a republished record is a new record for every consumer of the topic, and for compaction.
  */
-async function sideEffects(box: LetterBox, targets: readonly string[]): Promise<readonly string[]> {
+async function sideEffects(box: DeadLetterTopic, targets: readonly string[]): Promise<readonly string[]> {
   const { cluster } = box.logs;
   const { groups, silence } = await cluster.anyBroker(allGroups);
   const limit = new Semaphore(GROUPS_AT_ONCE);
@@ -105,7 +105,7 @@ async function sideEffects(box: LetterBox, targets: readonly string[]): Promise<
   ];
 }
 
-async function topicsOf({ logs }: LetterBox, group: string): Promise<ReadonlySet<string>> {
+async function topicsOf({ logs }: DeadLetterTopic, group: string): Promise<ReadonlySet<string>> {
   const { membership, committed } = await logs.cluster.atCoordinator(group, (coordinator) =>
     readGroup(coordinator, group),
   );

@@ -2,21 +2,21 @@
  * `kontiki dead-letters redrive`: republishes a group's dead-lettered records to their source topics or to another
  * topic.
  */
-import { counted, thousands } from "../../platform/base/counted.js";
+import { counted, thousands } from "../../platform/base/plurals.js";
 import { someNames } from "../../platform/format/lists.js";
 import { describeShareGroupOffsets } from "../../client/admin/share-groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { nullOnError, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import { commandOn } from "../common/advice.js";
-import type { Ask, ProgressLine } from "../common/operator.js";
+import { commandOn } from "../common/suggested-commands.js";
+import type { Ask, ProgressLine } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/result.js";
 import { dismiss } from "./dismiss.js";
-import { withLetterBox } from "./letter-box.js";
+import { withDeadLetterTopic } from "./dead-letter-topic.js";
 import { Originals } from "./originals.js";
 import { type Choice, planRedrive } from "./plan.js";
-import { PutBack, Tally } from "./put-back.js";
+import { Republisher, Tally } from "./republish.js";
 
 export interface RedriveOptions extends Choice {
   readonly from?: string;
@@ -51,7 +51,7 @@ export async function redrive(
   const before = dryRun
     ? null
     : await nullOnError(withCoordinator(client, group, (at) => describeShareGroupOffsets(at, group)));
-  return withLetterBox(client, { group, from, ends }, async (box) => {
+  return withDeadLetterTopic(client, { group, from, ends }, async (box) => {
     const plan = await planRedrive(box, options, line);
     const { warnings } = plan;
     const total = [...plan.waiting.values()].reduce((sum, count) => sum + count, 0);
@@ -76,7 +76,7 @@ export async function redrive(
       onProgress,
     };
     try {
-      for (const range of box.ranges) if (total > 0 && tally.putBack < max) await new PutBack(run, range).all();
+      for (const range of box.ranges) if (total > 0 && tally.putBack < max) await new Republisher(run, range).all();
     } catch (error) {
       if (error instanceof UserError && !dryRun) error.append("\nRun the command again to resume.");
       throw error;

@@ -1,11 +1,11 @@
 /**
- * Checks whether a cluster has enough disk space for a copy or a restore. Performs no I/O: copy/disk-survey.ts reads
+ * Checks whether a cluster has enough disk space for a copy or a restore. Performs no I/O: copy/disk-usage.ts reads
  * the disks.
  *
  * A disk may be filled up to its reserve. If it hosts a topic with `kontiki.retention.under.pressure=delete`, it may
  * only be filled to the threshold at which early deletion begins.
  */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { type Settings, UNDER_PRESSURE } from "../cluster/settings.js";
 import { someNames } from "../../platform/format/lists.js";

@@ -4,7 +4,7 @@ import { silenceText } from "../../client/cluster/fault-text.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { withConnections } from "../../client/cluster/cluster-client.js";
 import { deletedEarlyNotesFor } from "../cluster/deleted-early.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { CommandResult } from "../common/result.js";
 import { named } from "../../platform/format/lists.js";
 import { quoted } from "../../platform/format/shell.js";
@@ -21,7 +21,7 @@ export function listDisks(client: KafkaClient, note: (text: string) => void): Pr
     const down = reached.cluster.brokers.filter(({ isFenced }) => isFenced).map(({ brokerId }) => brokerId);
     if (down.length > 0) note(`${named("broker", down)} ${down.length === 1 ? "is" : "are"} down, and not listed`);
     const clients = [...reached.clients].sort(([a], [b]) => a - b);
-    return disksReport(client, await gather(clients, ([id, one]) => disksOf(one, id)));
+    return disksReport(client, await concurrentFlatMap(clients, ([id, one]) => disksOf(one, id)));
   });
 }
 

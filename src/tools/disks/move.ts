@@ -2,7 +2,7 @@
  * `kontiki topics move --disk`: moves a topic's replicas to another log directory on the same brokers, while the topic
  * stays online.
  */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { named } from "../../platform/format/lists.js";
 import { quoted } from "../../platform/format/shell.js";
@@ -11,12 +11,12 @@ import { alterReplicaLogDirs } from "../../client/admin/log-dirs.js";
 import { describeTopic } from "../../client/admin/topics.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { existingTopic } from "../cluster/topics.js";
-import type { ProgressLine } from "../common/operator.js";
+import type { ProgressLine } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/result.js";
 import { type BrokerDisk, bytesOf, diskNamed, disksOf } from "./disks.js";
 import { CopyProgress } from "./progress.js";
@@ -51,7 +51,7 @@ export async function moveToDisk(client: KafkaClient, name: string, options: Dis
     const { directory, wait, throttle } = options;
     await cluster.lookUp([]); // discovers the brokers' addresses
     const held = chosen(await partitionsByBroker(cluster, name), name, options);
-    const moves = await gather(held, async ([broker, partitions]) => {
+    const moves = await concurrentFlatMap(held, async ([broker, partitions]) => {
       const move = { broker, directory, topic: name, partitions };
       return [
         checked(move, await requireResponse(cluster, broker, (client) => disksOf(client, broker, partitionsOf(move)))),
@@ -79,11 +79,11 @@ export async function moveToDisk(client: KafkaClient, name: string, options: Dis
 /** Cancels the topic's moves between log directories. @returns the replicas whose moves were cancelled */
 export async function cancelDiskMoves(cluster: ClusterClient, topic: string) {
   await cluster.lookUp([]);
-  return gather(await partitionsByBroker(cluster, topic), async ([broker, all]) => {
+  return concurrentFlatMap(await partitionsByBroker(cluster, topic), async ([broker, all]) => {
     const cancel = async (client: KafkaClient) => {
       const disks = await disksOf(client, broker, partitionsOf({ topic, partitions: all }));
       const moving = new Set(disks.flatMap(({ arriving }) => arriving.map(({ partition }) => partition)));
-      return gather(disks, async ({ folder: directory, replicas }) => {
+      return concurrentFlatMap(disks, async ({ folder: directory, replicas }) => {
         const partitions = replicas.map(({ partition }) => partition).filter((partition) => moving.has(partition));
         if (partitions.length > 0) await submit(client, { broker, directory, topic, partitions }, null);
         return partitions.map((partition) => ({ partition, broker, folder: directory }));
@@ -181,7 +181,7 @@ async function waitForMoves(cluster: ClusterClient, moves: readonly BrokerMove[]
   for (let failedBefore = false; ; await cluster.clock.sleep(LOOK_MS)) {
     if (silent.size > 0) await cluster.lookUp([]);
     const held = await partitionsByBroker(cluster, moves[0]?.topic ?? "");
-    const states = await gather(moves, async (move) => {
+    const states = await concurrentFlatMap(moves, async (move) => {
       const { broker } = move;
       const assigned = new Set(held.get(broker));
       // Skip partitions that were deleted or reassigned to another broker.

@@ -1,6 +1,6 @@
 /** The progress of replicas that are copied to a disk. */
 import type { Clock } from "../../platform/world/clock.js";
-import type { ProgressLine } from "../common/operator.js";
+import type { ProgressLine } from "../common/prompts-and-progress.js";
 import { durationText } from "../../platform/format/durations.js";
 import { sizeText } from "../../platform/format/sizes.js";
 

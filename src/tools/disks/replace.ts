@@ -2,7 +2,7 @@
  * `kontiki disks replace`: makes a broker use an empty disk mounted at a failed log directory, and refetch its
  * replicas.
  */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { someNames } from "../../platform/format/lists.js";
 import { partitionSizes, replaceLogDir } from "../../client/admin/log-dirs.js";
 import { hasFailed } from "../../client/admin/results.js";
@@ -12,7 +12,7 @@ import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import type { ProgressLine } from "../common/operator.js";
+import type { ProgressLine } from "../common/prompts-and-progress.js";
 import { type CommandResult, UNHEALTHY } from "../common/result.js";
 import { logDirectories } from "../reassign/cluster-state.js";
 import { diskNamed, disksOf } from "./disks.js";

@@ -1,7 +1,7 @@
 /**
  * Formats cluster events as sentences. Like the lines of `kontiki status`, they start in lowercase and have no period.
  */
-import { counted, thousands } from "../../platform/base/counted.js";
+import { counted, thousands } from "../../platform/base/plurals.js";
 import type {
   ClusterEvent,
   EventSource,

@@ -2,20 +2,20 @@
  * Diagnoses a group from its collected facts. The checks cover, in order: blocked partitions, membership problems, and
  * consumption rate.
  */
-import { counted, thousands } from "../../platform/base/counted.js";
+import { counted, thousands } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { someNames } from "../../platform/format/lists.js";
 import type { Finding } from "../../protocol/reports/explanation.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import { commandOn } from "../common/advice.js";
+import { commandOn } from "../common/suggested-commands.js";
 import { diagnoseMembers, lagLines, lagOf, maybeSkippedIn, totalLag } from "./diagnose-members.js";
 import { corruption, diagnosePartition, noQuorum, openTransaction, stalled, unreadable } from "./diagnose-partition.js";
-import { diagnoseQueue, givenUp } from "./diagnose-queue.js";
+import { diagnoseShareGroup, givenUp } from "./diagnose-share-group.js";
 import { frequentRebalances, lastRebalance, rebalanceNow, stopsAll } from "./diagnose-rebalances.js";
 import { concerns } from "./diagnose-replica.js";
 import { type GroupFacts, GRACE_PERIOD_MS, type Reading } from "./facts.js";
 import { memoryFull } from "./diagnose-memory.js";
-import { ago, gravestFirst, pastEvent, records, remedy, someLines, sumOf } from "./words.js";
+import { ago, gravestFirst, pastEvent, records, remedy, someLines, sumOf } from "./finding-helpers.js";
 
 /** The maximum number of unavailable partitions to diagnose. A few broker failures explain all of them. */
 const UNSERVED_MAX = 100;
@@ -43,7 +43,7 @@ export function diagnoseGroup(facts: GroupFacts): readonly [Finding, ...Finding[
     rebalanceNow(facts),
     frequentRebalances(facts),
     ...(isShared
-      ? diagnoseQueue(facts, free)
+      ? diagnoseShareGroup(facts, free)
       : isIdle
         ? []
         : [...diagnoseMembers(facts, free), unassigned(facts, free)]),

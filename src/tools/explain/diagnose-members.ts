@@ -3,12 +3,12 @@
  * and produce rates from the timestamps of the newest records. Some lag is normal because clients commit only every few
  * seconds, so a member counts as behind only when records have waited longer than its commit interval explains.
  */
-import { counted, thousands } from "../../platform/base/counted.js";
+import { counted, thousands } from "../../platform/base/plurals.js";
 import type { ClusterEvent } from "../../platform/base/events.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Cause, Finding, Remedy } from "../../protocol/reports/explanation.js";
 import type { MemberActivity } from "../../protocol/reports/rebalances.js";
-import { commandOn } from "../common/advice.js";
+import { commandOn } from "../common/suggested-commands.js";
 import { isAssumed } from "../groups/lag.js";
 import { durationText } from "../../platform/format/durations.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -16,7 +16,7 @@ import { memberName } from "../../client/admin/groups.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { heartbeatText, isSilent, REVIVE_MEMBER } from "./diagnose-rebalances.js";
 import { type GroupFacts, GRACE_PERIOD_MS, type Reading } from "./facts.js";
-import { ago, pastEvent, rateText, records, remedy, someLines, sumOf } from "./words.js";
+import { ago, pastEvent, rateText, records, remedy, someLines, sumOf } from "./finding-helpers.js";
 
 /** A member that needs longer than this to consume its lag is behind, regardless of the records' age. */
 const BACKLOG_MS = 60_000;

@@ -1,5 +1,5 @@
 /** Diagnoses a partition from its collected facts. */
-import { counted, thousands } from "../../platform/base/counted.js";
+import { counted, thousands } from "../../platform/base/plurals.js";
 import { durationText } from "../../platform/format/durations.js";
 import { named } from "../../platform/format/lists.js";
 import type { Cause, Finding, Remedy, Severity } from "../../protocol/reports/explanation.js";
@@ -7,11 +7,11 @@ import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { corruptionReason } from "../cluster/health.js";
 import { ELECT_LEADERS } from "../cluster/leader-skew.js";
 import { blockerText, catchUpOf, catchUpText, NOTHING_REPORTED, stallOf } from "../cluster/replication.js";
-import { adviserFor, commandOn } from "../common/advice.js";
+import { adviserFor, commandOn } from "../common/suggested-commands.js";
 import { concerns, replicaTrouble, type Trouble } from "./diagnose-replica.js";
 import { type ClusterFacts, type PartitionFacts, GRACE_PERIOD_MS } from "./facts.js";
 import { memoryFull } from "./diagnose-memory.js";
-import { gravestFirst, pastEvent, records, remedy } from "./words.js";
+import { gravestFirst, pastEvent, records, remedy } from "./finding-helpers.js";
 
 const MAY_BE_LOST: ReadonlySet<Cause> = new Set(["broker-killed", "broker-down", "disk-failed"] as const);
 

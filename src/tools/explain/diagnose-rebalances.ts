@@ -1,5 +1,5 @@
 /** Diagnoses long-running and frequent rebalances. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { durationText } from "../../platform/format/durations.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -8,7 +8,7 @@ import type { MemberActivity, Rebalance, RebalanceReason } from "../../protocol/
 import type { GroupDescription } from "../../client/admin/groups.js";
 import { type GroupFacts, GRACE_PERIOD_MS } from "./facts.js";
 import { AWAITED_TEXTS } from "./rebalances.js";
-import { ago, remedy, someLines } from "./words.js";
+import { ago, remedy, someLines } from "./finding-helpers.js";
 
 /**
  * The threshold for frequent rebalances. Rebalances caused by joining members are excluded, because they are normal at

@@ -10,9 +10,9 @@ import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { hasHungDisk } from "../cluster/broker-states.js";
 import { diskAdvice, diskProblems } from "../cluster/disk-status.js";
 import { catchUpOf, catchUpText, noProgressAdvice } from "../cluster/replication.js";
-import { adviserFor } from "../common/advice.js";
+import { adviserFor } from "../common/suggested-commands.js";
 import type { BrokerFacts, ClusterFacts, PartitionFacts } from "./facts.js";
-import { pastEvent, remedy } from "./words.js";
+import { pastEvent, remedy } from "./finding-helpers.js";
 
 /** How long a disk counts as slow after a slow fsync. */
 const SLOW_DISK_MS = 30_000;

@@ -1,24 +1,24 @@
 /**
  * The entry point of `explain/`, which diagnoses a partition or a group for `kontiki explain` and the console.
  *
- * 1. survey.ts and collect-*.ts query the cluster with short timeouts.
+ * 1. cluster-probe.ts and collect-*.ts query the cluster with short timeouts.
  * 2. facts.ts holds the results as plain data.
  * 3. diagnose-*.ts and timeline.ts are pure functions, which report only what the facts support.
  * 4. text.ts formats the result, whose type is in protocol/reports/explanation.ts.
  */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { addressText } from "../../platform/world/address.js";
 import type { Explanation, Finding, LagReason, Subject } from "../../protocol/reports/explanation.js";
 import type { Rebalances } from "../../protocol/reports/rebalances.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { nullOnError, UnknownTopic } from "../../client/cluster/errors.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionFor } from "../../client/cluster/error-responses.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
-import { aimedAt } from "../common/advice.js";
-import { reviveAdvice } from "../common/revive.js";
+import { aimedAt } from "../common/suggested-commands.js";
+import { reviveAdvice } from "../common/find-dev-cluster.js";
 import { UnknownGroup } from "../groups/coordinator.js";
 import { unknownGroup } from "../groups/show.js";
 import { describeMetadata } from "../../client/admin/topics.js";
@@ -27,10 +27,10 @@ import { lagOf } from "./diagnose-members.js";
 import { diagnosePartition } from "./diagnose-partition.js";
 import type { ExplainOptions } from "./facts.js";
 import { memoryFull } from "./diagnose-memory.js";
-import { groupFacts } from "./gather-group.js";
-import { inspect, locate } from "./gather-partitions.js";
+import { groupFacts } from "./collect-group-facts.js";
+import { inspect, locate } from "./collect-partition-facts.js";
 import { rebalancesAt } from "./rebalances.js";
-import { Survey } from "./survey.js";
+import { ClusterProbe } from "./cluster-probe.js";
 import { eventEntries, rebalanceEntries } from "./timeline.js";
 
 const LAG_REASONS_MAX = 5;
@@ -64,7 +64,7 @@ export async function explainPartition(
   { topic, partition }: TopicPartition,
   options: ExplainOptions = {},
 ): Promise<Explanation> {
-  const survey = await Survey.open(client, options);
+  const survey = await ClusterProbe.open(client, options);
   const metadata = await survey.ask("metadata", (broker) => describeMetadata(broker, [topic], "with-rights"));
   const [described] = metadata.topics;
   const error = described?.error;
@@ -95,7 +95,7 @@ export async function explainGroup(
   group: string,
   options: ExplainOptions = {},
 ): Promise<Explanation> {
-  const survey = await Survey.open(client, options);
+  const survey = await ClusterProbe.open(client, options);
   const facts = await groupFacts(survey, group, { withTimeline: true }).catch(async (error: unknown) => {
     if (!(error instanceof UnknownGroup) || !survey.isWhole) throw error;
     const full = memoryFull("group", group, survey.probes.values());
@@ -134,8 +134,8 @@ export async function lagReasons(
   groups: readonly string[],
 ): Promise<ReadonlyMap<string, LagReason>> {
   if (groups.length === 0) return new Map();
-  const survey = await Survey.open(client);
-  const found = await gather(groups.slice(0, LAG_REASONS_MAX), async (group) => {
+  const survey = await ClusterProbe.open(client);
+  const found = await concurrentFlatMap(groups.slice(0, LAG_REASONS_MAX), async (group) => {
     const facts = await nullOnError(groupFacts(survey, group, { withTimeline: false }));
     if (facts === null) return [];
     const [{ cause, severity, summary, brief }] = diagnoseGroup(facts);

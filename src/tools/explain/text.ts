@@ -3,7 +3,7 @@ import { table } from "../../platform/base/table.js";
 import type { Explanation, Finding } from "../../protocol/reports/explanation.js";
 import { timeText } from "../../platform/format/times.js";
 import { type CommandResult, UNHEALTHY } from "../common/result.js";
-import { ago } from "./words.js";
+import { ago } from "./finding-helpers.js";
 
 export function explanationResult(explanation: Explanation): CommandResult {
   return {

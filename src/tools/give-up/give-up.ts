@@ -7,17 +7,17 @@ import { hasFailed } from "../../client/admin/results.js";
 import { type AcceptedLoss, giveUpPartition, type LostPartition } from "../../client/admin/topics.js";
 import { type ClusterConnections, retryWhileMoving, withConnections } from "../../client/cluster/cluster-client.js";
 import { nullOnError, Retriable, UserError } from "../../client/cluster/errors.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import type { Ask } from "../common/operator.js";
+import type { Ask } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/result.js";
 import { lookUpGroup } from "../groups/coordinator.js";
 import { allGroups } from "../groups/show.js";
-import { describeTransactions, listTransactions } from "../transactions/coordinated.js";
+import { describeTransactions, listTransactions } from "../transactions/query-coordinators.js";
 import { isOpen } from "../../client/admin/transactions.js";
 import { type Facts, type Plan, planGiveUp } from "./plan.js";
 import { doneText, hangingLines, planText } from "./text.js";
@@ -154,7 +154,9 @@ async function copiesOf({ clients, cluster }: ClusterConnections, { topic, parti
   const silent = cluster.brokers.find(({ brokerId, isFenced }) => !isFenced && !clients.has(brokerId));
   if (silent !== undefined)
     throw new UserError(`cannot give up ${partitionKey(which)}: broker ${silent.brokerId} is up but does not respond`);
-  const responses = await gather(clients, async ([id, broker]) => [[id, await request(broker, which)] as const]);
+  const responses = await concurrentFlatMap(clients, async ([id, broker]) => [
+    [id, await request(broker, which)] as const,
+  ]);
   const state = responses[0]?.[1];
   if (state === undefined || responses.some(([, one]) => one.partitionEpoch !== state.partitionEpoch))
     throw new UserError(`cannot give up ${partitionKey(which)}: the partition's state is changing; try again`);
@@ -166,7 +168,7 @@ async function copiesOf({ clients, cluster }: ClusterConnections, { topic, parti
 
 async function committedByGroups(client: KafkaClient) {
   const { groups, silence } = await allGroups(client);
-  const found = await gather(groups, async ({ group }) => [
+  const found = await concurrentFlatMap(groups, async ({ group }) => [
     { group, committed: (await lookUpGroup(client, group)).committed },
   ]);
   return { found, isComplete: silence === null };

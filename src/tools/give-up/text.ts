@@ -1,5 +1,5 @@
 /** Formats the confirmation prompt and the result of `kontiki topics give-up`. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { table } from "../../platform/base/table.js";
 import { someNames } from "../../platform/format/lists.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";

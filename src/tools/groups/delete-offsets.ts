@@ -1,5 +1,5 @@
 /** `kontiki groups delete --topic`: deletes the offsets of topics that a group no longer reads (KIP-496). */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -10,7 +10,7 @@ import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { isRejectedWith, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
-import { commandOn } from "../common/advice.js";
+import { commandOn } from "../common/suggested-commands.js";
 import type { CommandResult } from "../common/result.js";
 import { lookUpGroup } from "./coordinator.js";
 import { requireEmptyGroup } from "./reset.js";

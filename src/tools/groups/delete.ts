@@ -1,5 +1,5 @@
 /** `kontiki groups delete`: deletes groups without members, and their committed offsets. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { table } from "../../platform/base/table.js";
 import { deleteGroup, isAbsent } from "../../client/admin/groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";

@@ -1,5 +1,5 @@
 /** The lag of a group in a partition, and the offsets of the partition's log that it is measured against. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { consumerLag } from "../../protocol/records/consumer-lag.js";
 import type { GroupType } from "../../protocol/reports/groups.js";

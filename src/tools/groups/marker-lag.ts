@@ -3,12 +3,12 @@
  * those offsets, and many never commit past them. All commands that show consumer lag use this module.
  */
 import { groupBy } from "../../platform/base/group-by.js";
-import { tailsWithoutRecords } from "../../client/admin/markers.js";
+import { tailsWithoutRecords } from "../../client/admin/trailing-markers.js";
 import { describeTopics } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { withClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError } from "../../client/cluster/errors.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 
@@ -72,7 +72,7 @@ async function onlyMarkers(client: KafkaClient, lags: readonly Lagging[], at: At
       return { topic, partition, topicId: known.id, from: end - (one.lag ?? 0), end, leader, round, key: keyOf(one) };
     }),
   );
-  return gather(
+  return concurrentFlatMap(
     groupBy(tails, ({ leader }) => leader),
     async ([id, led]) => {
       const look = async (leader: KafkaClient) => {

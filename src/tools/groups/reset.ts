@@ -2,7 +2,7 @@
  * `kontiki groups reset`: changes a group's committed offsets, or a share group's start offsets. The group must be
  * empty, because members would overwrite the new offsets.
  */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import { timeOf, timeText } from "../../platform/format/times.js";
@@ -14,9 +14,9 @@ import { withCoordinator } from "../../client/cluster/cluster-client.js";
 import { nullOnError, isRejectedWith, UnknownTopic, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
-import { commandOn } from "../common/advice.js";
+import { commandOn } from "../common/suggested-commands.js";
 import type { StartAt } from "../common/input-values.js";
-import type { Ask } from "../common/operator.js";
+import type { Ask } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/result.js";
 import { lookUpGroup } from "./coordinator.js";
 import { type Bounds, boundsOf } from "./lag.js";

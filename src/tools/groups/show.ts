@@ -1,5 +1,5 @@
 /** `kontiki groups list|describe`: groups, their members and their lag. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { didYouMean } from "../../platform/base/similar-names.js";
 import { table } from "../../platform/base/table.js";
 import {
@@ -17,7 +17,7 @@ import { silenceText } from "../../client/cluster/fault-text.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { visibleTopics } from "../../client/cluster/similar-names.js";
 import { byPartition, partitionKey, partitionOf, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { commandOn } from "../common/advice.js";
+import { commandOn } from "../common/suggested-commands.js";
 import type { CommandResult } from "../common/result.js";
 import { settingsResult } from "./alter.js";
 import { type GroupState, lookUpGroup } from "./coordinator.js";
@@ -25,7 +25,7 @@ import { assumptionNotes, knownBounds, type Progress, progress } from "./lag.js"
 import { lagWithoutMarkers } from "./marker-lag.js";
 import { membersData, membersTable } from "./members.js";
 import { type GroupSettings, ownSettings } from "./settings.js";
-import { describeShareGroup, withReleasedName } from "./show-share.js";
+import { describeShareGroup, withReleasedName } from "./describe-share-group.js";
 
 /** @param note reports unresponsive brokers and offline coordinators */
 export async function listGroups(

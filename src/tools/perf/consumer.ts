@@ -7,9 +7,9 @@ import { FetchRequest, FetchResponse } from "../../protocol/wire/messages/01-fet
 import { type BatchHeader, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { Leaders, Range } from "./leaders.js";
-import { GIVE_UP_MS, type Link, Links, RETRY_MS } from "./links.js";
-import { Pump } from "./pump.js";
-import type { Ending, Tally } from "./tally.js";
+import { GIVE_UP_MS, type LeaderConnection, LeaderConnections, RETRY_MS } from "./leader-connections.js";
+import { ClientLoop } from "./client-loop.js";
+import type { Ending, Counters } from "./counters.js";
 
 /** The Kafka consumer's defaults, except for a smaller maximum response size. */
 const FETCH = { maxWaitMs: 500, minBytes: 1, maxBytes: 15 * 2 ** 20 };
@@ -17,7 +17,7 @@ const PARTITION_BYTES = 2 ** 20;
 const MEMORY = { keepMaxBytes: 128 * 2 ** 20, largestBytes: 16 * 2 ** 20 };
 
 export interface Consumption {
-  readonly tally: Tally;
+  readonly tally: Counters;
   /** `batch` is valid only during this call. */
   onBatch(batch: Uint8Array, header: BatchHeader, nowMs: number): void;
   /** Reports the latency of a fetch that returned records. */
@@ -40,7 +40,7 @@ interface Cursor {
 }
 
 export class Consumer {
-  readonly links: Links;
+  readonly links: LeaderConnections;
   readonly #memory = new BufferPool(MEMORY);
   readonly #cursors: ReadonlyMap<number, Cursor>;
   #inFlight = 0;
@@ -48,7 +48,7 @@ export class Consumer {
   /** @param ranges the offsets to read from each partition. An end of Infinity follows new records. */
   constructor(leaders: Leaders, connections: number, ranges: ReadonlyMap<number, Range>) {
     const reach = { ...leaders.reach, memory: this.#memory };
-    this.links = new Links(leaders, { connections, inFlight: 1 }, reach);
+    this.links = new LeaderConnections(leaders, { connections, inFlight: 1 }, reach);
     this.#cursors = new Map(
       [...ranges].map(([partition, { start, end }]) => [
         partition,
@@ -64,11 +64,11 @@ export class Consumer {
 
   /** @throws UserError */
   run(of: Consumption): Promise<Ending> {
-    const pump: Pump = new Pump(this.links.reach.clock, (nowMs) => this.#step(pump, of, nowMs));
+    const pump: ClientLoop = new ClientLoop(this.links.reach.clock, (nowMs) => this.#step(pump, of, nowMs));
     return pump.done;
   }
 
-  #step(pump: Pump, of: Consumption, nowMs: number): number | Ending {
+  #step(pump: ClientLoop, of: Consumption, nowMs: number): number | Ending {
     const { links } = this;
     if (of.isStopped()) return "stopped";
     links.mend(nowMs);
@@ -94,7 +94,7 @@ export class Consumer {
     return Infinity;
   }
 
-  #fetch(pump: Pump, of: Consumption, link: Link, cursors: readonly Cursor[]): void {
+  #fetch(pump: ClientLoop, of: Consumption, link: LeaderConnection, cursors: readonly Cursor[]): void {
     const { links } = this;
     const { clock } = links.reach;
     const { topic, topicId } = links.leaders;

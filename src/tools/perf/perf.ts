@@ -5,12 +5,12 @@
  *                                 schedule ─▶ producer ─┐
  *                                             consumer ─┴─ connections ── leaders
  */
-import { thousands } from "../../platform/base/counted.js";
+import { thousands } from "../../platform/base/plurals.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
-import type { ProgressLine } from "../common/operator.js";
+import type { ProgressLine } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/result.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { Leaders } from "./leaders.js";
@@ -18,8 +18,8 @@ import type { PerfOptions, TestName } from "./options.js";
 import { type Phase, type Plan, planOf, type TestPlan, WARM_UP_SHARE } from "./plan.js";
 import { msText, perfReport } from "./report.js";
 import { resultOf, type TestResult } from "./result.js";
-import { type Ending, Tally } from "./tally.js";
-import { type Bench, consumeTest, endToEndTest, produceTest, type Test } from "./tests.js";
+import { type Ending, Counters } from "./counters.js";
+import { type Bench, consumeTest, endToEndTest, produceTest, type Test } from "./benchmarks.js";
 import { chooseTopic, create, freeBytes, remove, type Topic } from "./topic.js";
 
 const PROGRESS_MS = 250;
@@ -127,9 +127,9 @@ class Run {
     const { leaders, options, isStopped } = this.bench;
     const { clock } = leaders.reach;
     try {
-      if (warmUp.records > 0) await this.#phase(`${name}: warming up`, test, warmUp, new Tally());
+      if (warmUp.records > 0) await this.#phase(`${name}: warming up`, test, warmUp, new Counters());
       if (isStopped()) return;
-      const tally = new Tally();
+      const tally = new Counters();
       const [beganMs, busyMs, changes] = [clock.nowMs(), this.around.busyMs(), leaders.changes];
       let ending: Ending = "failed";
       try {
@@ -147,7 +147,7 @@ class Run {
     }
   }
 
-  async #phase(title: string, test: Test, phase: Phase, tally: Tally): Promise<Ending> {
+  async #phase(title: string, test: Test, phase: Phase, tally: Counters): Promise<Ending> {
     const { clock } = this.bench.leaders.reach;
     const beganMs = clock.nowMs();
     const show = () => {
@@ -159,7 +159,7 @@ class Run {
   }
 }
 
-function progressText(title: string, { records, wireBytes, latency, retries }: Tally, ms: number): string {
+function progressText(title: string, { records, wireBytes, latency, retries }: Counters, ms: number): string {
   const p99 = latency.percentiles()?.p99;
   return [
     `${title}, ${Math.floor(ms / 1_000)} s: ${thousands(Math.round((records * 1_000) / ms))} records/s`,

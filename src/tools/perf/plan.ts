@@ -1,5 +1,5 @@
 /** Computes the duration, rate and write limit of each `kontiki perf` test. */
-import { thousands } from "../../platform/base/counted.js";
+import { thousands } from "../../platform/base/plurals.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { PerfOptions } from "./options.js";

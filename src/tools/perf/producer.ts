@@ -6,21 +6,21 @@ import { ProduceRequest, ProduceResponse } from "../../protocol/wire/messages/00
 import type { Infer } from "../../protocol/wire/schema.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
-import { GIVE_UP_MS, type Link, type Links, RETRY_MS } from "./links.js";
+import { GIVE_UP_MS, type LeaderConnection, type LeaderConnections, RETRY_MS } from "./leader-connections.js";
 import type { Acks } from "./options.js";
-import { Pump } from "./pump.js";
+import { ClientLoop } from "./client-loop.js";
 import type { Schedule, Slice } from "./schedule.js";
-import type { Ending, Tally } from "./tally.js";
+import type { Ending, Counters } from "./counters.js";
 
 /** No more batches are added to a request of this size. */
 const REQUEST_BYTES = 2 ** 20;
 const ACKS_MS = 20_000;
 
 export interface Production {
-  readonly links: Links;
+  readonly links: LeaderConnections;
   readonly schedule: Schedule;
   readonly acks: Acks;
-  readonly tally: Tally;
+  readonly tally: Counters;
   batchOf(slice: Slice): Uint8Array;
   onAcknowledged(slice: Slice, batch: Uint8Array, nowMs: number): void;
   isStopped(): boolean;
@@ -43,7 +43,7 @@ export function produce(production: Production): Promise<Ending> {
 }
 
 class Producer {
-  readonly pump: Pump;
+  readonly pump: ClientLoop;
   /** The unacknowledged batches, oldest first. */
   readonly #open = new Set<Batch>();
   /** The batches awaiting a retry, by partition. Such a partition sends no new batches. */
@@ -54,7 +54,7 @@ class Producer {
 
   constructor(readonly of: Production) {
     this.#progressMs = of.schedule.beganMs;
-    this.pump = new Pump(of.links.reach.clock, (nowMs) => this.#step(nowMs));
+    this.pump = new ClientLoop(of.links.reach.clock, (nowMs) => this.#step(nowMs));
   }
 
   #step(nowMs: number): number | Ending {
@@ -111,7 +111,7 @@ class Producer {
     return batch;
   }
 
-  #send(link: Link, batches: readonly Batch[]): void {
+  #send(link: LeaderConnection, batches: readonly Batch[]): void {
     const { links, tally } = this.of;
     const partitions = batches.map(({ slice }) => slice.partition);
     this.pump.follow(

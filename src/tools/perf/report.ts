@@ -1,5 +1,5 @@
 /** Formats the `kontiki perf` report: the measurements, and caveats about their validity. */
-import { counted, thousands } from "../../platform/base/counted.js";
+import { counted, thousands } from "../../platform/base/plurals.js";
 import { table } from "../../platform/base/table.js";
 import type { CommandResult } from "../common/result.js";
 import { sizeText } from "../../platform/format/sizes.js";

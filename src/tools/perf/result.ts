@@ -2,7 +2,7 @@
 import type { Percentiles } from "./histogram.js";
 import type { TestName } from "./options.js";
 import type { Phase } from "./plan.js";
-import type { Ending, Tally } from "./tally.js";
+import type { Ending, Counters } from "./counters.js";
 
 export interface TestResult {
   readonly test: TestName;
@@ -41,7 +41,7 @@ interface Circumstances {
   readonly leaderChanges: number;
 }
 
-export function resultOf(test: TestName, { perSecond }: Phase, tally: Tally, how: Circumstances): TestResult {
+export function resultOf(test: TestName, { perSecond }: Phase, tally: Counters, how: Circumstances): TestResult {
   const { records, wireBytes, retries, throttled, throttledMs, unsent, missing } = tally;
   const bytes = how.size === null ? wireBytes : records * how.size;
   // At a fixed rate, the last record's time slot extends past its arrival.

@@ -7,7 +7,7 @@
  */
 import type { Histogram } from "./histogram.js";
 import { BATCH_OVERHEAD_BYTES, countOf, type Phase } from "./plan.js";
-import type { Ending } from "./tally.js";
+import type { Ending } from "./counters.js";
 
 /**
  * Timers fire up to 1 ms late, which must not count as cluster latency. Records are therefore sent slightly early, and

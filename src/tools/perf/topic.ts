@@ -9,7 +9,7 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { nullOnError, isDenied, UsageError, UserError } from "../../client/cluster/errors.js";
 import { accepted, createTopic } from "../cluster/topics.js";
 import { ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { deleteShown } from "../common/delete-shown.js";
+import { deleteTopicsById } from "../common/delete-topics-by-id.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { describeLogDirs, mayDescribeLogDirs } from "../../client/admin/log-dirs.js";
 import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";
@@ -81,7 +81,7 @@ export async function create(client: KafkaClient, topic: Topic, options: PerfOpt
 export async function remove(leaders: Leaders, id?: Uuid): Promise<string | null> {
   const { topic } = leaders;
   const deleteOnce = async (broker: KafkaClient) => {
-    const [result] = await deleteShown(broker, [{ name: topic, id }]);
+    const [result] = await deleteTopicsById(broker, [{ name: topic, id }]);
     if (result === undefined || result.error === "UNKNOWN_TOPIC_ID") return; // the topic was recreated
     // An unknown topic means that an earlier attempt succeeded.
     if (!hasFailed(result) || result.error === "UNKNOWN_TOPIC_OR_PARTITION") return;

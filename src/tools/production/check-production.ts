@@ -4,7 +4,7 @@ import { UsageError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
-import { adviserFor } from "../common/advice.js";
+import { adviserFor } from "../common/suggested-commands.js";
 import { UNHEALTHY } from "../common/result.js";
 import { CHECKLIST, type Level } from "./checklist.js";
 import { type ProductionFacts, readFacts } from "./facts.js";

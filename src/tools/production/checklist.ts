@@ -1,5 +1,5 @@
 /** The items of the production checklist that a program can verify. Each is a pure function of the facts. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { commaList, named, someNames } from "../../platform/format/lists.js";
 import { releaseToUse } from "../../platform/host/process/runtime-version.js";
@@ -10,7 +10,7 @@ import { MIN_ISR, overriddenNotes } from "../cluster/overridden-settings.js";
 import { quorumRackNote, sharedRacksNote } from "../cluster/rack-spread.js";
 import { INTERNAL } from "../cluster/setting-notes.js";
 import { UNDER_PRESSURE } from "../cluster/settings.js";
-import { type Adviser, commandOn } from "../common/advice.js";
+import { type Adviser, commandOn } from "../common/suggested-commands.js";
 import { DURABLE, type HostFacts, type ProductionFacts, type TopicFacts, UNCLEAN } from "./facts.js";
 
 /** "warning": the finding may be a deliberate choice. "unknown": the required data could not be read. */

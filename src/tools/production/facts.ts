@@ -6,13 +6,13 @@ import { createTopics, describeMetadata } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { nullOnError } from "../../client/cluster/errors.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { check, type CheckReport } from "../cluster/check.js";
+import { check, type CheckReport } from "../cluster/check-connectivity.js";
 import { MIN_ISR } from "../cluster/overridden-settings.js";
 import { UNDER_PRESSURE, visibleConfigs } from "../cluster/settings.js";
 import { status, type StatusReport } from "../cluster/status.js";
-import { askQuorum } from "../voters/election.js";
+import { askQuorum } from "../voters/await-quorum-leader.js";
 
 export const DURABLE = "kontiki.acks.durable";
 export const UNCLEAN = "unclean.leader.election.enable";
@@ -50,7 +50,7 @@ export async function readFacts(cluster: ClusterClient, note: (text: string) => 
   const connectivity = (await check(client)).data;
   const { clients } = await cluster.everyBroker();
   const brokerIds = health.brokers.map(({ id }) => id);
-  const brokers = await gather(brokerIds, async (id) => {
+  const brokers = await concurrentFlatMap(brokerIds, async (id) => {
     const broker = clients.get(id);
     const configs = broker === undefined ? [] : await visibleConfigs(broker, id);
     return [{ id, settings: configs.length === 0 ? null : valuesOf(configs) }];
@@ -63,7 +63,7 @@ export async function readFacts(cluster: ClusterClient, note: (text: string) => 
   const newTopicReplicas = voters === null ? null : await nullOnError(readNewTopicReplicas(client));
   const voterIds = voters === "zookeeper" ? [] : (voters ?? []).map(({ id }) => id);
   // This comes last, because a broker that does not know the request closes the connection.
-  const hosts = await gather(new Set([...brokerIds, ...voterIds]), async (id) => {
+  const hosts = await concurrentFlatMap(new Set([...brokerIds, ...voterIds]), async (id) => {
     const via = brokerIds.includes(id) ? clients.get(id) : client;
     return [{ id, host: via === undefined ? null : await nullOnError(readHost(via, id)) }];
   });

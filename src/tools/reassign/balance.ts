@@ -2,7 +2,7 @@
 import { reassign, type ReassignOptions } from "./reassign.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { type ClusterState, clusterState, possibleMoves } from "./cluster-state.js";
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { clearThrottles } from "./throttle.js";
 import { named, someNames } from "../../platform/format/lists.js";

@@ -6,7 +6,7 @@
  *
  * All state is stored in the cluster, so running an interrupted command again resumes it.
  */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { named, someNames } from "../../platform/format/lists.js";
 import type { ConfigChange } from "../../client/admin/configs.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";

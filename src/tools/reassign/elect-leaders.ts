@@ -1,5 +1,5 @@
 /** `kontiki brokers elect-leaders`: a preferred leader election, verified against the metadata afterwards. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import { someNames } from "../../platform/format/lists.js";

@@ -1,5 +1,5 @@
 /** `kontiki topics move`: reassigns a topic's replicas to other brokers, while the topic stays online. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { nodeId, type NodeId } from "../../platform/base/ids.js";
 import { named } from "../../platform/format/lists.js";
 import { configValues } from "../../client/admin/configs.js";

@@ -1,5 +1,5 @@
 /** Executes reassignments in batches with a temporary replication throttle, and reports their progress. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { durationText } from "../../platform/format/durations.js";
 import { named } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
@@ -11,7 +11,7 @@ import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { unchangedCommand } from "../../client/cluster/fault-text.js";
 import { rejectionOf } from "../../client/cluster/error-responses.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { commandOn } from "../common/advice.js";
+import { commandOn } from "../common/suggested-commands.js";
 import { logDirectories, movingPartitions, type PartitionState, untilDecided } from "./cluster-state.js";
 import type { Move } from "./placement.js";
 import { clearThrottles, type EarlierRates, endThrottle, setThrottle } from "./throttle.js";

@@ -10,7 +10,7 @@ import { LONG, retryFor, SHORT } from "../../client/cluster/retry.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { quoted } from "../../platform/format/shell.js";
 import type { Clock } from "../../platform/world/clock.js";
-import { within } from "../../platform/world/within.js";
+import { within } from "../../platform/world/promise-timeout.js";
 import { GroupMember, mustRejoin, SESSION_MS } from "./group-member.js";
 import type { Printer } from "./printer.js";
 import type { ReadTopics } from "./read-topics.js";

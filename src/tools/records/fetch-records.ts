@@ -5,7 +5,7 @@ import { errorOf, permissionFor } from "../../client/cluster/error-responses.js"
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Uuid } from "../../platform/base/ids.js";
-import { AbortedRecords } from "../../protocol/records/aborted.js";
+import { AbortedRecords } from "../../protocol/records/aborted-records.js";
 import { isIntact, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
 import { eachRecord, type RecordView } from "../../protocol/records/record.js";
 import { errorName } from "../../protocol/wire/errors.js";

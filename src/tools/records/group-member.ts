@@ -13,7 +13,7 @@ import {
   ConsumerProtocolAssignment,
   ConsumerProtocolSubscription,
 } from "../../protocol/wire/internal/consumer-protocol.js";
-import { decodeKey, encodeVersioned } from "../../protocol/wire/internal/prefix.js";
+import { decodeKey, encodeVersioned } from "../../protocol/wire/internal/version-prefix.js";
 import { JoinGroupRequest, JoinGroupResponse } from "../../protocol/wire/messages/11-join-group.js";
 import { HeartbeatRequest, HeartbeatResponse } from "../../protocol/wire/messages/12-heartbeat.js";
 import { LeaveGroupRequest, LeaveGroupResponse } from "../../protocol/wire/messages/13-leave-group.js";

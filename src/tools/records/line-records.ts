@@ -1,5 +1,5 @@
 /** Converts each input line of `kontiki produce` into a record and a partition, and reports warnings. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import type { CodecName } from "../../protocol/records/batch.js";
 import type { NewRecord } from "../../protocol/records/builder.js";
 import { type TopicLimits, violationOf } from "../../client/producer/limits.js";

@@ -1,7 +1,7 @@
 /** Detects records that `kontiki produce` would lose or misinterpret, before they are sent. */
 import { UserError } from "../../client/cluster/errors.js";
 import type { TopicLimits } from "../../client/producer/limits.js";
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import type { NewRecord } from "../../protocol/records/builder.js";
 import { KeyPlacement } from "./key-placement.js";
 import type { RecordOptions } from "./line-records.js";

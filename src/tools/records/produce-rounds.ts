@@ -9,7 +9,7 @@ import { type Outcome, Producer, type Route } from "../../client/producer/produc
 import { NO_SCHEMA_ID } from "../../platform/base/wire-phrases.js";
 import { RetryNotes } from "../common/retry-notes.js";
 import type { Fields } from "./json-records.js";
-import { spansOf, type Tally } from "./produce-tally.js";
+import { spansOf, type WrittenLines } from "./written-lines.js";
 import { Stopping } from "./read-ahead.js";
 
 const GIVE_UP_MS = 60_000;
@@ -45,7 +45,7 @@ interface Context {
   readonly maxBytes: number;
   readonly codec?: CodecName;
   readonly stop: Promise<void> | undefined;
-  readonly tally: Tally;
+  readonly tally: WrittenLines;
   readonly note: (text: string) => void;
 }
 

@@ -2,7 +2,7 @@
  * `kontiki produce`: writes each line, or each file, as a record, exactly once and acknowledged by all in-sync
  * replicas.
  */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -15,7 +15,7 @@ import { BadLine } from "./json-records.js";
 import { LineRecords, type RecordOptions } from "./line-records.js";
 import { LoadCheck, type SchemaCheck } from "./load-check.js";
 import { type Line, Rounds } from "./produce-rounds.js";
-import { Tally } from "./produce-tally.js";
+import { WrittenLines } from "./written-lines.js";
 import { readAhead, Stopping } from "./read-ahead.js";
 import { asUtf8Lines, linesOf, LineTooLong } from "./record-input.js";
 import { ResumePoint } from "./resume-point.js";
@@ -51,7 +51,7 @@ export async function produce(
 ): Promise<CommandResult> {
   const { keySeparator, partition, codec = "none", note = () => undefined, stop } = options;
   const leaders = new TopicLeaders(client, topic, "Produce");
-  const tally = new Tally(options.whole === true ? "file" : "line");
+  const tally = new WrittenLines(options.whole === true ? "file" : "line");
   const stopping = new Stopping(stop);
   try {
     const { target, id } = await stopping.during(async () => {

@@ -5,7 +5,7 @@ import { Retriable, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { PAUSE_MS } from "../../client/cluster/topic-leaders.js";
 import { partitionKey, partitionOf, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import { timeText } from "../../platform/format/times.js";

@@ -9,7 +9,7 @@
  * Everything else is preserved, including Latin-1, NUL, and a CR in a file with LF line endings.
  */
 import { TextDecoder } from "node:util";
-import { isError } from "../../platform/base/realm.js";
+import { isError } from "../../platform/base/cross-realm.js";
 import { UserError } from "../../client/cluster/errors.js";
 
 const TAB = 9;

@@ -1,6 +1,6 @@
 /** Tells the user how to resume `kontiki produce` if a check fails after some rounds were written. */
 import type { Line } from "./produce-rounds.js";
-import type { Tally } from "./produce-tally.js";
+import type { WrittenLines } from "./written-lines.js";
 
 const PARTITIONS_MAX = 1_000;
 
@@ -20,7 +20,7 @@ export class ResumePoint {
     if ((this.#next?.size ?? 0) > PARTITIONS_MAX) this.#next = null;
   }
 
-  advice({ noun, through }: Tally): string {
+  advice({ noun, through }: WrittenLines): string {
     const skip = noun === "line" ? `through "tail -n +${through + 1}"` : `from ${noun} ${through + 1} on`;
     const same = `to resume without duplicates, send the same input ${skip}`;
     if (this.#next?.size === 0) return same;

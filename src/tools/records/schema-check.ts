@@ -2,11 +2,11 @@
 import { nullOnError } from "../../client/cluster/errors.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import type { Clock } from "../../platform/world/clock.js";
-import { within } from "../../platform/world/within.js";
+import { within } from "../../platform/world/promise-timeout.js";
 import { asBuffer } from "../../protocol/records/batch.js";
 import type { RecordHeader } from "../../protocol/records/record.js";
 import { readFramed, type RecordPart } from "../../protocol/schemas/framing.js";
-import { isJsonObject, type Json } from "../../protocol/schemas/json-text.js";
+import { isJsonObject, type Json } from "../../protocol/schemas/lossless-json.js";
 import { type Decoded, PLAIN, RecordDecoder } from "../schemas/record-decoder.js";
 import type { Difference } from "./decoded-edits.js";
 import { headersOf, isObject, savedBytes } from "./json-records.js";

@@ -2,12 +2,12 @@
  * Rejects a change to `log.dirs` that would lose data. A broker that restarts without a log directory refetches its
  * replicas, but a partition with no other replica would become empty.
  */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { disksOf } from "../disks/disks.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import { quoted } from "../../platform/format/shell.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { clusterState } from "../reassign/cluster-state.js";
@@ -20,7 +20,7 @@ const COMMANDS_SHOWN = 10;
 /** Skips unresponsive brokers and failed log directories, because the change may repair them. @throws UserError */
 export async function checkRemovedLogDirs(cluster: ClusterClient, wanted: WantedLogDirs): Promise<void> {
   await cluster.lookUp([]); // learns the brokers' addresses
-  const dropped = await gather(wanted, async ([broker, logDirs]) => {
+  const dropped = await concurrentFlatMap(wanted, async ([broker, logDirs]) => {
     const disks = (await cluster.tryBroker(broker, (client) => disksOf(client, broker))) ?? [];
     return disks
       .filter(({ folder: directory }) => !logDirs.includes(directory))

@@ -6,7 +6,7 @@
  *
  * Each run starts from the cluster's current state, so an interrupted run can be repeated.
  */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { named } from "../../platform/format/lists.js";
 import { NO_CLUSTER_YET } from "../../platform/base/wire-phrases.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
@@ -16,10 +16,10 @@ import { listBrokers, type ListedBroker, unregisterBroker } from "../cluster/bro
 import { status } from "../cluster/status.js";
 import type { CommandResult } from "../common/result.js";
 import { drainBrokers, uncordon } from "../reassign/drain.js";
-import { askQuorum } from "../voters/election.js";
+import { askQuorum } from "../voters/await-quorum-leader.js";
 import { setVoters } from "../voters/set-voters.js";
 import { checkRemovedLogDirs, type WantedLogDirs } from "./removed-log-dirs.js";
-import { isQuorumDown, lastingPresence } from "./presence.js";
+import { isQuorumDown, lastingPresence } from "./detect-cluster.js";
 import { raiseInternalFactors } from "./replication-factor.js";
 import { isUnfinishedRestore } from "../cluster/restore-marker.js";
 import { allowsRollingRestart, type Health, type TargetNodes } from "./rolling-restart.js";

@@ -7,7 +7,7 @@ import { breakText } from "../cluster-file/schemas/compare.js";
 import { loadSchemas } from "../cluster-file/schemas/files.js";
 import { planSchemas, type SubjectPlan } from "../cluster-file/schemas/plan.js";
 import { Registrar } from "../cluster-file/schemas/register.js";
-import type { SchemaEntry, WantedSubject } from "../cluster-file/schemas/wanted.js";
+import type { SchemaEntry, WantedSubject } from "../cluster-file/schemas/desired-schemas.js";
 import type { CommandResult } from "../common/result.js";
 import { similarSubject } from "./subjects.js";
 

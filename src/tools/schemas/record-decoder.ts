@@ -8,7 +8,7 @@
 import { NoRegistry, RegistryResponseError, unlessMissing } from "../../client/schemas/errors.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import type { Schema } from "../../client/schemas/responses.js";
-import { errorMessage, isPromise } from "../../platform/base/realm.js";
+import { errorMessage, isPromise } from "../../platform/base/cross-realm.js";
 import type { Clock } from "../../platform/world/clock.js";
 import type { RecordHeader } from "../../protocol/records/record.js";
 import { type MapEntries, SchemaError, type SchemaType } from "../../protocol/schemas/format.js";

@@ -9,10 +9,16 @@ import { quoted } from "../../platform/format/shell.js";
 import { SCHEMA_LIMITS, SchemaError } from "../../protocol/schemas/format.js";
 import { formatOf } from "../../protocol/schemas/formats.js";
 import { type RecordPart, SCHEMA_ID_HEADERS, writeFramed } from "../../protocol/schemas/framing.js";
-import { isJsonObject, type Json, type JsonObject, parseJson, printJson } from "../../protocol/schemas/json-text.js";
+import {
+  isJsonObject,
+  type Json,
+  type JsonObject,
+  parseJson,
+  printJson,
+} from "../../protocol/schemas/lossless-json.js";
 import { JSON_SCHEMA } from "../../protocol/schemas/json/json-schema.js";
 import { validatorOf } from "../../protocol/schemas/json/validate.js";
-import { commandOn } from "../common/advice.js";
+import { commandOn } from "../common/suggested-commands.js";
 import { BadLine } from "../records/json-records.js";
 import type { RecordEncoder } from "../records/line-records.js";
 import { DistinctNotes, kindOfWarning } from "./decoded-text.js";

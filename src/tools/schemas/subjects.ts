@@ -3,14 +3,14 @@ import { UserError } from "../../client/cluster/errors.js";
 import { unlessMissing } from "../../client/schemas/errors.js";
 import type { RegistryClient, Version } from "../../client/schemas/registry-client.js";
 import type { RegisteredSchema, Schema } from "../../client/schemas/responses.js";
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { Semaphore } from "../../platform/base/semaphore.js";
 import { didYouMean } from "../../platform/base/similar-names.js";
 import { table } from "../../platform/base/table.js";
 import { someNames } from "../../platform/format/lists.js";
 import { SchemaError } from "../../protocol/schemas/format.js";
-import { parseJson, printJson } from "../../protocol/schemas/json-text.js";
-import { TYPE_NAMES } from "../cluster-file/schemas/wanted.js";
+import { parseJson, printJson } from "../../protocol/schemas/lossless-json.js";
+import { TYPE_NAMES } from "../cluster-file/schemas/desired-schemas.js";
 import type { CommandResult } from "../common/result.js";
 
 const CALLS_AT_ONCE = 8;

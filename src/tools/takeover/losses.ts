@@ -3,7 +3,7 @@
  * accepted its loss by name. The plan and `finish` report each violation as a `Loss`, and only `decideLosses` lets one
  * pass. A name is `kind:topic`. There is no wildcard, so an accepted name never covers another topic or cause.
  */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { someNames } from "../../platform/format/lists.js";
 import type { Findings, Rejection } from "./types.js";

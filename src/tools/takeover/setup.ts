@@ -9,12 +9,12 @@ import { nodeConfig, type NodeConfig } from "../../node/config.js";
 import { resolveValues } from "../../node/config-providers.js";
 import { consoleConfig } from "../../node/console/config.js";
 import type { GivenSettings, SettingsSource } from "../../node/load-settings.js";
-import { fillIn } from "../../node/placeholders.js";
+import { fillIn } from "../../node/setting-placeholders.js";
 import { readProperties } from "../../node/properties.js";
 import { registryConfig } from "../../node/schemas/config.js";
 import { hasRegistry } from "../../node/schemas/setting.js";
 import { isSettingName, SettingsError } from "../../node/settings.js";
-import { applyOverlay, redirect, type Overlay } from "../../node/taken-over.js";
+import { applyOverlay, redirect, type Overlay } from "../../node/takeover-record.js";
 import { applyEscapes, ESCAPES, withBackslashes } from "../../node/variable-escapes.js";
 import { nodeId, type NodeId } from "../../platform/base/ids.js";
 import { decodeText } from "../../platform/base/text-file.js";
@@ -23,13 +23,20 @@ import { absolutePath } from "../../platform/host/process/process.js";
 import { NetworkFault, type Network } from "../../platform/world/network.js";
 import type { World } from "../../platform/world/world.js";
 import { readKraft } from "./kraft/read-kraft.js";
-import { allDirectories, readRecord } from "./record.js";
+import { allDirectories, readRecord } from "./state-file.js";
 import { compareListeners } from "./settings/compare-listeners.js";
 import { ignoredSettings } from "./settings/ignored-settings.js";
 import { checkImageVariables } from "./settings/image-variables.js";
 import { lonePorts, quorumOverlay, VOTERS, votersText } from "./settings/new-quorum.js";
 import { withoutOldSettings } from "./settings/old-settings.js";
-import { type Given, originOf, type Owner, ownerOf, type Places, placesOf } from "./settings/places.js";
+import {
+  type Given,
+  originOf,
+  type Owner,
+  ownerOf,
+  type TakeoverDirectories,
+  resolveDirectories,
+} from "./settings/directories.js";
 import {
   TakeoverRejected,
   type Findings,
@@ -73,7 +80,7 @@ export async function prepareTakeover(
   const given = source.read();
   const own = resolved(given.values, source.environment);
   const apart = kafkaFile(own);
-  const places = await placesOf(world.disk, own, source.environment, apart);
+  const places = await resolveDirectories(world.disk, own, source.environment, apart);
   const owner = await ownerOf(world.disk, places);
   const record = await readRecord(world.disk, places);
   const origin = record?.origin ?? originOf(owner, apart ?? own);
@@ -147,7 +154,7 @@ export async function prepareTakeover(
  */
 export async function cameLater({ disk }: SetupWorld, source: SettingsSource): Promise<boolean> {
   const own = resolved(source.read().values, source.environment);
-  const places = await placesOf(disk, own, source.environment, null);
+  const places = await resolveDirectories(disk, own, source.environment, null);
   if ((await ownerOf(disk, places)) !== null || (await readRecord(disk, places)) !== null) return false;
   const ours = [...places.folders.map(({ into }) => into), `${places.metadata.into}/quorum`];
   for (const path of ours) if (await disk.exists(`${path}/${META_PROPERTIES}`)) return true;
@@ -198,7 +205,7 @@ function givenId(own: Given): number | null {
 }
 
 /** An id that Kafka generated, or that a start script set, is found only in `meta.properties`. */
-function idOf(own: Given, owner: Owner | null, recorded: number | null, places: Places): NodeId {
+function idOf(own: Given, owner: Owner | null, recorded: number | null, places: TakeoverDirectories): NodeId {
   const id = givenId(own) ?? owner?.nodeId ?? recorded;
   if (id === null) throw nothingIn(places);
   if (owner?.nodeId != null && owner.nodeId !== id)
@@ -219,7 +226,7 @@ interface Node {
   readonly old: Overlay;
   readonly id: NodeId;
   readonly origin: Origin;
-  readonly places: Places;
+  readonly places: TakeoverDirectories;
 }
 
 /** Returns the quorum settings that the node's configuration lacks. */
@@ -279,7 +286,7 @@ async function freePort(network: Network, own: Given): Promise<number> {
   throw rejection("no-port", "no port is free for the controller: specify a port with --voters");
 }
 
-function settle(source: SettingsSource, given: GivenSettings, places: Places, overlay: Overlay) {
+function settle(source: SettingsSource, given: GivenSettings, places: TakeoverDirectories, overlay: Overlay) {
   redirect(given.values, source.environment, allDirectories(places));
   applyOverlay(given.values, overlay);
   try {
@@ -297,7 +304,7 @@ function settle(source: SettingsSource, given: GivenSettings, places: Places, ov
   }
 }
 
-function nothingIn(places: Places): TakeoverRejected {
+function nothingIn(places: TakeoverDirectories): TakeoverRejected {
   const paths = [...new Set(allDirectories(places).map(({ from }) => from))].join(", ");
   return rejection(
     "no-data",

@@ -2,27 +2,27 @@
  * Migrates the directories of a stopped Kafka in place. It runs on all nodes concurrently. See types.ts for an
  * overview.
  *
- * - steps/survey-node.ts reads one node's data.
+ * - steps/scan-node.ts reads one node's data.
  * - steps/local-node.ts writes one node's files.
- * - steps/gathering.ts is the coordinator's side of the protocol, and steps/member.ts is each node's side.
- * - steps/found-quorum.ts is the commit point.
- * - steps/late-node.ts handles a node that finds the cluster already running.
+ * - steps/coordinator.ts is the coordinator's side of the protocol, and steps/participant.ts is each node's side.
+ * - steps/bootstrap-quorum.ts is the commit point.
+ * - steps/join-running-cluster.ts handles a node that finds the cluster already running.
  */
 import { assert } from "../../platform/base/assert.js";
-import { within } from "../../platform/world/within.js";
+import { within } from "../../platform/world/promise-timeout.js";
 import type { World } from "../../platform/world/world.js";
 import { decidePlan } from "./plan/decide-plan.js";
-import { readRecord } from "./record.js";
-import { founderOf } from "./steps/agreement.js";
-import { Gathering } from "./steps/gathering.js";
-import { joinRunning } from "./steps/late-node.js";
+import { readRecord } from "./state-file.js";
+import { founderOf } from "./steps/agreed-plan.js";
+import { TakeoverCoordinator } from "./steps/coordinator.js";
+import { joinRunning } from "./steps/join-running-cluster.js";
 import { homeOf, LocalNode, occupiedDirectories } from "./steps/local-node.js";
-import { followFounder } from "./steps/member.js";
+import { followFounder } from "./steps/participant.js";
 import type { TakeoverOptions, TakeoverOutcome } from "./steps/options.js";
 import { noData, rejectTakeover } from "./steps/rejections.js";
 import { Lookout } from "./steps/running-cluster.js";
-import { lookAtSource, surveyNode } from "./steps/survey-node.js";
-import { removePlan } from "./stored.js";
+import { lookAtSource, scanNode } from "./steps/scan-node.js";
+import { removePlan } from "./plan-files.js";
 import type { TakeoverReport, TakeoverSetup } from "./types.js";
 
 export type { TakeoverOutcome };
@@ -73,7 +73,7 @@ async function takePart(node: LocalNode): Promise<"taken-over" | "joined"> {
     const founder = founderOf(setup.voters, options.without);
     if (founder === null)
       rejectTakeover("no-quorum", "--without excludes every voter: a majority of the voters must participate");
-    if (founder.id === setup.nodeId) await new Gathering(node, lookout).run();
+    if (founder.id === setup.nodeId) await new TakeoverCoordinator(node, lookout).run();
     else await followFounder(node, founder, lookout);
   }
   if (node.isDone) return "taken-over";
@@ -88,7 +88,7 @@ export async function dryRun(world: World, setup: TakeoverSetup, options: Takeov
   if (record !== null && record.state !== "begun" && record.state !== "built") rejectTakeover("taken-over", TAKEN_OVER);
   // Read the time first: the scan may take hours, during which Kafka deletes segments that were already scanned.
   const nowMs = world.clock.wallMs();
-  const { survey } = await surveyNode(world, setup, { ...options, source, isDryRun: true });
+  const { survey } = await scanNode(world, setup, { ...options, source, isDryRun: true });
   const rejections = [
     ...(source.kind === "kafka" ? [] : [noData(setup)]),
     ...survey.refusals,

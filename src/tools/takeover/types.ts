@@ -57,8 +57,8 @@ export interface KafkaCluster extends Findings {
   /** Topics whose deletion this copy records: by id in KRaft, by name in ZooKeeper. Older deletions leave no trace. */
   readonly deleted?: readonly string[];
   readonly delegationTokens?: number;
-  /** Unfiltered dynamic settings under Kafka's names, plus ACLs, users and quotas in the format of kept-names.ts. */
-  readonly kept: readonly Kept[];
+  /** Unfiltered dynamic settings under Kafka's names, plus ACLs, users and quotas in the format of security-entry-names.ts. */
+  readonly kept: readonly ConfigEntry[];
   readonly nextProducerId: bigint;
 }
 
@@ -68,7 +68,7 @@ export interface Voter {
   readonly port: number;
 }
 
-export interface Kept {
+export interface ConfigEntry {
   readonly type: KeptType;
   readonly name: string;
   readonly values: Values;
@@ -234,7 +234,7 @@ export interface TakeoverPlan {
   readonly clusterId: string;
   readonly topics: readonly PlannedTopic[];
   /** The settings, ACLs, users and quotas of the first metadata image, in their storage format. */
-  readonly kept: readonly Kept[];
+  readonly kept: readonly ConfigEntry[];
   readonly nextProducerId: bigint;
   /** All brokers that have replicas, including excluded brokers. */
   readonly brokers: readonly { readonly id: NodeId; readonly rack: string | null }[];

@@ -1,5 +1,5 @@
 /** The results of a trace: tables for people, data for programs. */
-import { counted, thousands } from "../../platform/base/counted.js";
+import { counted, thousands } from "../../platform/base/plurals.js";
 import { type Cell, table } from "../../platform/base/table.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { timeText } from "../../platform/format/times.js";

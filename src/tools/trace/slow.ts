@@ -1,14 +1,14 @@
 /** `kontiki trace slow`: has every broker record its slowest requests for a while, and merges the results. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { type Trace, type TraceOptions, traceSlow as traceBroker } from "../../client/admin/brokers.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { withConnections } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { SEE_CHECK } from "../../client/cluster/fault-text.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { grantAdvice, rejectionOf, permissionOn } from "../../client/cluster/error-responses.js";
-import { noteDuring, type ProgressLine } from "../common/operator.js";
+import { noteDuring, type ProgressLine } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/result.js";
 import { type NodeTrace, traceReport } from "./report.js";
 
@@ -47,7 +47,7 @@ export async function traceSlow(
 }
 
 function traceAll(clients: ReadonlyMap<number, KafkaClient>, options: TraceOptions): Promise<readonly NodeTrace[]> {
-  return gather(clients, async ([node, client]) => {
+  return concurrentFlatMap(clients, async ([node, client]) => {
     const response = await ask(node, client, options);
     return response === null ? [] : [{ node, kinds: response.kinds, requests: response.requests }];
   });

@@ -2,7 +2,7 @@
  * `kontiki transactions abort`. Given an id, the coordinator fences the producer and aborts its transaction, as after
  * a timeout. Given a partition and an offset, the leader gets the abort marker that no coordinator will send.
  */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { durationText } from "../../platform/format/durations.js";
 import { initProducerId } from "../../client/admin/producers.js";
 import { describeTransactions, writeAbortMarker } from "../../client/admin/transactions.js";
@@ -12,9 +12,9 @@ import { CHECK_ADVICE } from "../../client/cluster/fault-text.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { SHORT } from "../../client/cluster/retry.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import type { Ask } from "../common/operator.js";
+import type { Ask } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/result.js";
-import { findTransaction } from "./coordinated.js";
+import { findTransaction } from "./query-coordinators.js";
 import { hangingTransactions, openTransactions, partitionsOf } from "./open-in-partitions.js";
 
 /** Longer than writing the markers takes while all leaders are available. */

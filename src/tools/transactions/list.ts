@@ -1,15 +1,15 @@
 /** `kontiki transactions list|describe`: transactional ids, their open transactions, and hanging ones. */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { table } from "../../platform/base/table.js";
 import { durationText } from "../../platform/format/durations.js";
 import { timeText } from "../../platform/format/times.js";
 import { isOpen, type TransactionDescription, type TransactionFilters } from "../../client/admin/transactions.js";
 import { type ClusterConnections, withAllBrokers } from "../../client/cluster/cluster-client.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import type { CommandResult } from "../common/result.js";
-import { describeTransactions, findTransaction, listTransactions } from "./coordinated.js";
+import { describeTransactions, findTransaction, listTransactions } from "./query-coordinators.js";
 import { hangingTransactions, type OpenTransaction, openTransactions, partitionsOf } from "./open-in-partitions.js";
 
 /** @param note reports offline coordinators */
@@ -103,7 +103,9 @@ async function startOffsets(
   { partitions, producerId }: TransactionDescription,
 ): Promise<ReadonlyMap<string, number>> {
   const wanted = new Set(partitions.map(partitionKey));
-  const all = await gather(new Set(partitions.map((one) => one.topic)), (topic) => partitionsOf(client, topic));
+  const all = await concurrentFlatMap(new Set(partitions.map((one) => one.topic)), (topic) =>
+    partitionsOf(client, topic),
+  );
   const led = all.filter((one) => wanted.has(partitionKey(one)));
   const own = (await openTransactions(clients, led)).filter((one) => one.producerId === producerId);
   return new Map(own.map((one) => [partitionKey(one), one.startOffset]));

@@ -8,10 +8,10 @@ import { describeTopic, describeTopics } from "../../client/admin/topics.js";
 import { isOpen } from "../../client/admin/transactions.js";
 import type { ClusterConnections, LedPartition } from "../../client/cluster/cluster-client.js";
 import { Retriable } from "../../client/cluster/errors.js";
-import { gather } from "../../client/cluster/gather.js";
+import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { byPartition, partitionKey } from "../../client/cluster/topic-partition.js";
-import { describeTransactions, listTransactions } from "./coordinated.js";
+import { describeTransactions, listTransactions } from "./query-coordinators.js";
 
 export interface OpenTransaction extends LedPartition, ProducerState {
   readonly startOffset: number;
@@ -31,7 +31,7 @@ export async function openTransactions(
   partitions: readonly LedPartition[],
 ): Promise<readonly OpenTransaction[]> {
   const byLeader = groupBy(partitions, ({ leader }) => leader);
-  const found = await gather(byLeader, async ([leader, led]) => {
+  const found = await concurrentFlatMap(byLeader, async ([leader, led]) => {
     const client = clients.get(leader);
     const described = client === undefined ? [] : await describeProducers(client, led);
     return described.flatMap(({ topic, partition, error, producers }) =>

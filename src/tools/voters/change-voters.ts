@@ -1,5 +1,5 @@
 /** `kontiki voters add|remove`: changes the voters of the metadata quorum (KIP-853). */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { NO_UUID, uuid } from "../../platform/base/ids.js";
 import { addRaftVoter, type Quorum, removeRaftVoter } from "../../client/admin/quorum.js";
 import { hasFailed, type Result } from "../../client/admin/results.js";
@@ -7,7 +7,7 @@ import { UserError } from "../../client/cluster/errors.js";
 import type { Address, KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf } from "../../client/cluster/error-responses.js";
 import type { CommandResult } from "../common/result.js";
-import { askQuorum } from "./election.js";
+import { askQuorum } from "./await-quorum-leader.js";
 
 const CATCH_UP_MS = 20_000;
 /** A node that has not fetched for this long is considered down. */

@@ -3,7 +3,7 @@ import { table } from "../../platform/base/table.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { type CommandResult, UNHEALTHY } from "../common/result.js";
-import { waitForElection } from "./election.js";
+import { waitForElection } from "./await-quorum-leader.js";
 import { activityText, describeMembers, summarize, tolerableFailures } from "./members.js";
 
 /** As for `kontiki status`, the exit code is 2 if the quorum has no leader or a voter is not in sync. */

@@ -1,7 +1,7 @@
 /** Voters and learners of the metadata quorum: the state of each, and what an administrator can do about it. */
-import { counted, thousands } from "../../platform/base/counted.js";
+import { counted, thousands } from "../../platform/base/plurals.js";
 import type { Quorum, QuorumReplica } from "../../client/admin/quorum.js";
-import { adviserFor } from "../common/advice.js";
+import { adviserFor } from "../common/suggested-commands.js";
 
 /** The format of `kontiki status --json` and `kontiki voters --json`. */
 export interface QuorumInfo {

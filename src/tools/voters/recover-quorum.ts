@@ -2,11 +2,11 @@
  * `kontiki quorum recover`: shows what a remaining disk holds and what may be lost, asks for confirmation, and makes
  * its node the only voter.
  */
-import { thousands } from "../../platform/base/counted.js";
+import { thousands } from "../../platform/base/plurals.js";
 import type { World } from "../../platform/world/world.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { openQuorumData, type QuorumRecovery, type Where } from "../../node/quorum-recovery.js";
-import type { Ask } from "../common/operator.js";
+import type { Ask } from "../common/prompts-and-progress.js";
 import type { CommandResult } from "../common/result.js";
 
 export interface RecoverOptions extends Where {

@@ -3,7 +3,7 @@
  * healthy. It first adds missing voters as they start and catch up. It then removes the others, ending with the leader
  * after a leadership transfer. Each run starts from the quorum's current state, so it can be repeated at any point.
  */
-import { counted } from "../../platform/base/counted.js";
+import { counted } from "../../platform/base/plurals.js";
 import { uuid } from "../../platform/base/ids.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { addRaftVoter, removeRaftVoter } from "../../client/admin/quorum.js";
@@ -13,7 +13,7 @@ import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { rejectionOf } from "../../client/cluster/error-responses.js";
 import type { CommandResult } from "../common/result.js";
-import { askQuorum, type QuorumStatus } from "./election.js";
+import { askQuorum, type QuorumStatus } from "./await-quorum-leader.js";
 import { describeMembers, entries, type QuorumMember, summarize } from "./members.js";
 
 interface SetVotersOptions {

@@ -13,8 +13,8 @@ const { makeWorld } = require("../../../dist/platform/host/world.js");
 const { openLog } = require("../../../dist/platform/host/logging/logger.js");
 const { RpcHub } = require("../../../dist/platform/host/rpc/hub.js");
 const { startQuorum } = require("../../../dist/controller/raft/driver.js");
-const { MetadataMachine } = require("../../../dist/controller/quorum/machine.js");
-const { walkPartitions } = require("../../../dist/controller/coordination/lifecycle/partition-walk.js");
+const { MetadataMachine } = require("../../../dist/controller/quorum/metadata-state-machine.js");
+const { walkPartitions } = require("../../../dist/controller/coordination/lifecycle/batched-partition-updates.js");
 const {
   decideRegister,
   fenceBlock,

@@ -10,7 +10,7 @@ import "../arguments.mjs";
 const require = createRequire(import.meta.url);
 const ours = (file) => require(join(import.meta.dirname, "../../../dist", file));
 const { offset, epoch } = ours("platform/base/ids.js");
-const { Slices } = ours("platform/world/slices.js");
+const { Slices } = ours("platform/world/time-slices.js");
 const { buildBatch } = ours("protocol/records/builder.js");
 const { lastOffsetAt, stampBase } = ours("protocol/records/batch.js");
 const { CoordinatorContext } = ours("broker/shards/context.js");

@@ -17,7 +17,7 @@ import { RawClient } from "../lib/raw-client.mjs";
 const require = (path) => createRequire(import.meta.url)(join(DIST, path));
 const { withCluster } = require("cli/run-command.js");
 const { fetchCommitted } = require("tools/copy/requests.js");
-const { AbortedRecords } = require("protocol/records/aborted.js");
+const { AbortedRecords } = require("protocol/records/aborted-records.js");
 const { readBatchHeader, splitBatches } = require("protocol/records/batch.js");
 const { buildBatch } = require("protocol/records/builder.js");
 const { eachRecord } = require("protocol/records/record.js");

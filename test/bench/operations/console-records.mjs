@@ -6,7 +6,7 @@ import { KafkaClient } from "../../../dist/client/cluster/kafka-client.js";
 import { TopicLeaders } from "../../../dist/client/cluster/topic-leaders.js";
 import { createTopic, deleteTopic } from "../../../dist/tools/cluster/topics.js";
 import { addresses } from "../../../dist/tools/common/input-values.js";
-import { recordsStep } from "../../../dist/tools/overview/records.js";
+import { recordsStep } from "../../../dist/tools/console-views/record-browser.js";
 import { makeClientWorld } from "../../../dist/platform/host/client-world.js";
 import { ProduceRequest, ProduceResponse } from "../../../dist/protocol/wire/messages/00-produce.js";
 import { buildBatch } from "../../../dist/protocol/records/builder.js";

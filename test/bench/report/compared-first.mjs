@@ -10,13 +10,13 @@ import { basename } from "node:path";
 import { table } from "./table.mjs";
 
 const require = createRequire(import.meta.url);
-const { wrapped } = require("../../../dist/platform/base/wrapped.js");
+const { wrapped } = require("../../../dist/platform/base/word-wrap.js");
 const { measuredDurationText: durationText } = require("../../../dist/platform/format/durations.js");
 const { listed } = require("../../../dist/platform/format/lists.js");
 const { readResults } = require("../../../dist/testing/lab/compare/report/read-results.js");
 const { FAULT_ARMS } = require("../../../dist/testing/lab/compare/results.js");
 const { median } = require("../../../dist/testing/lab/compare/summary/statistics.js");
-const { ARM_NAMES, digits } = require("../../../dist/testing/lab/compare/summary/words.js");
+const { ARM_NAMES, digits } = require("../../../dist/testing/lab/compare/summary/format.js");
 const { gapsMs } = require("../../../dist/testing/lab/compare/summary/worst-outcome.js");
 
 const [image, ...files] = process.argv.slice(2);

@@ -9,13 +9,13 @@ import { createRequire } from "node:module";
 import { table } from "./table.mjs";
 
 const require = createRequire(import.meta.url);
-const { wrapped } = require("../../../dist/platform/base/wrapped.js");
+const { wrapped } = require("../../../dist/platform/base/word-wrap.js");
 const { measuredDurationText: durationText } = require("../../../dist/platform/format/durations.js");
 const { listed } = require("../../../dist/platform/format/lists.js");
 const { readResults } = require("../../../dist/testing/lab/compare/report/read-results.js");
 const { DECIDING_ROUNDS, summarize } = require("../../../dist/testing/lab/compare/summary.js");
-const { outcomeNotes } = require("../../../dist/testing/lab/compare/table.js");
-const { verdictOf } = require("../../../dist/testing/lab/compare/summary/verdict.js");
+const { outcomeNotes } = require("../../../dist/testing/lab/compare/terminal-report.js");
+const { conclusionsOf } = require("../../../dist/testing/lab/compare/summary/conclusions.js");
 const { faultArms } = require("../../../dist/testing/lab/compare/summary/worst-outcome.js");
 const {
   ARM_NAMES,
@@ -24,7 +24,7 @@ const {
   rangeText,
   valueText,
   versusText,
-} = require("../../../dist/testing/lab/compare/summary/words.js");
+} = require("../../../dist/testing/lab/compare/summary/format.js");
 
 const [file] = process.argv.slice(2);
 const results = readResults(readFileSync(file, "utf8"));
@@ -71,7 +71,7 @@ const paragraphs = [
   `Measured on ${day} with \`kontiki compare --full\`, using ${listed(software)}. The machine had ${machine.cores} cores, of which other programs used ${digits(othersCores)}. A write with fsync took ${durationText(disk.p50Ms)}, and the session timeout was ${listed(waits)}.${arms.includes("zookeeper-design") ? ` "${ARM_NAMES["zookeeper-design"]}" is ZooKeeper mode with Kontiki's built-in ZooKeeper server.` : ""}`,
   `Values are medians of up to ${rounds} rounds, with the minimum and maximum in parentheses. A tie is reported only if the ranges overlap. Ranges that do not overlap count as a difference after at least ${DECIDING_ROUNDS} rounds.`,
   metrics,
-  verdictOf(results, summary).join(" "),
+  conclusionsOf(results, summary).join(" "),
   faults.some(({ round }) => round > 1)
     ? "The next table shows the longest write pause during each fault, as the median and the worst result of all rounds. Counts of lost records are totals over all rounds."
     : "The next table shows the longest write pause during each fault. Each fault was measured once.",

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { uuid } from "../../../src/platform/base/ids.js";
 import { NO_ASSIGNMENT } from "../../../src/broker/groups/consumer/group.js";
 import { assignmentOf } from "../../../src/broker/groups/consumer/reconcile.js";
-import { MODERN_KINDS } from "../../../src/broker/groups/modern/kinds.js";
+import { MODERN_KINDS } from "../../../src/broker/groups/modern/group-types.js";
 import { groupRecord, offsetRecord } from "../../../src/broker/groups/group-records.js";
 import { GroupCoordinatorShard } from "../../../src/broker/groups/group-shard.js";
 import { BEFORE_TRANSACTIONS } from "../../../src/broker/groups/offset-table.js";

@@ -1,7 +1,7 @@
 /** Work on all groups of a coordinator yields. */
 import { expect, test } from "vitest";
 import { ALLOW_ALL } from "../../../src/broker/server/authorizer.js";
-import { SLICE_STEPS } from "../../../src/platform/world/slices.js";
+import { SLICE_STEPS } from "../../../src/platform/world/time-slices.js";
 import { turnCounter } from "../shards/turn-counter.js";
 import { fetchOffset } from "./consumer.js";
 import { commit, deleteGroups, finished, join, range, shareOf, started } from "./crowd.js";

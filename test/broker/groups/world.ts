@@ -7,7 +7,7 @@ import { readMarker } from "../../../src/broker/log/producers/transactions.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
 import { readBatchHeader, stampBase } from "../../../src/protocol/records/batch.js";
 import { buildMarker } from "../../../src/protocol/records/control.js";
-import type { LeaderLog, LeaderLogAppend } from "../../../src/broker/replication/leader/leader-log.js";
+import type { LeaderLog, LeaderLogAppend } from "../../../src/broker/replication/leader/coordinator-leader-log.js";
 import type { TransactionVerifier } from "../../../src/broker/replication/transaction-verifier.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
 import type { SimWorld } from "../../../src/testing/sim-host/world.js";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { HeldBytes } from "../../../src/broker/log/files/held-bytes.js";
+import { WriteBuffer } from "../../../src/broker/log/files/write-buffer.js";
 import { BufferPool } from "../../../src/platform/base/buffer-pool.js";
 import { FilePool } from "../../../src/broker/log/files/file-pool.js";
 import { MemoryDisk } from "./memory-disk.js";
@@ -29,7 +29,7 @@ test("the file pool stays within its limit, and closes half of its files when de
 test("buffered bytes are read correctly from any position, across their chunks", () => {
   const draw = drawsFrom(1);
   const all = Buffer.from(Uint8Array.from({ length: 300_000 }, () => draw(256)));
-  const held = new HeldBytes(new BufferPool({ keepMaxBytes: 0, largestBytes: 1 << 20 }), 1000);
+  const held = new WriteBuffer(new BufferPool({ keepMaxBytes: 0, largestBytes: 1 << 20 }), 1000);
   let end = 1000;
   for (const bytes of [1, 4095, 1, 10_000, 0, 140_000, 65_536, 7]) {
     held.append([all.subarray(end, (end += bytes))]);

@@ -1,6 +1,6 @@
 /** The life of a log directory, with a disk that is full from any one of its calls on. FULL_DISK=all tries each call. */
 import { beforeAll, describe, expect, test, vi } from "vitest";
-import { jobs } from "../../../src/node/jobs.js";
+import { jobs } from "../../../src/node/in-process-jobs.js";
 import { epoch, nodeId, offset } from "../../../src/platform/base/ids.js";
 import { openLogDirectory, type LogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import type { PartitionLog } from "../../../src/broker/log/partition-log.js";

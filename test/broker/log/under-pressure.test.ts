@@ -6,7 +6,7 @@ import {
   segmentsToClose,
   segmentsToDelete,
   yieldsToPressure,
-} from "../../../src/broker/log/delete/under-pressure.js";
+} from "../../../src/broker/log/delete/disk-pressure-deletion.js";
 
 type Written = readonly [bytes: number, lastAppendMs: number];
 

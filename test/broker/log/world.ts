@@ -8,13 +8,13 @@ import type { LogDirectoryOptions } from "../../../src/broker/log/directory/dire
 import type { LogSettings, PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { assembleBatch, buildBatch } from "../../../src/protocol/records/builder.js";
 import { EventRing } from "../../../src/platform/world/event-ring.js";
-import { TurnPass } from "../../../src/platform/world/pass.js";
+import { TurnPass } from "../../../src/platform/world/event-loop-pass.js";
 import { readRecords } from "../../../src/protocol/records/record.js";
 import { readBatchHeader, splitBatches } from "../../../src/protocol/records/batch.js";
 import type { Logger } from "../../../src/platform/world/logger.js";
 import { COMPACT_JOB, compactJob } from "../../../src/broker/log/compact/compact-job.js";
 import { MemoryBudget } from "../../../src/platform/world/memory.js";
-import { Slices } from "../../../src/platform/world/slices.js";
+import { Slices } from "../../../src/platform/world/time-slices.js";
 import type { OffloadMemory, OwnWorker, World } from "../../../src/platform/world/world.js";
 import { DiskView, MemoryDisk } from "./memory-disk.js";
 

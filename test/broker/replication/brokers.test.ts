@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { Lanes } from "../../../src/broker/replication/lanes.js";
+import { PartitionTaskQueues } from "../../../src/broker/replication/partition-task-queues.js";
 import { epoch, nodeId } from "../../../src/platform/base/ids.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
 import { sessionToken } from "../../../src/controller/metadata/session-token.js";
@@ -197,7 +197,7 @@ describe("brokers that replicate", () => {
     cluster.kill(3);
     cluster.fence(3);
     const later = cluster.sim.sleep(5_000);
-    const paced = vi.spyOn(Lanes.prototype, "pace").mockReturnValue(later);
+    const paced = vi.spyOn(PartitionTaskQueues.prototype, "pace").mockReturnValue(later);
     await cluster.start(3);
     await cluster.until(() => paced.mock.calls.length > 0, "3 waits for its slice");
     cluster.write([{ kind: "topic-deleted", topicId: old }]);

@@ -2,7 +2,7 @@
  * Brokers that replicate in simulated time, each on a machine of its own, under a controller that the test plays by hand: it writes metadata records, and
  * decides ISR changes by compare-and-set as the real one does.
  */
-import { jobs } from "../../../src/node/jobs.js";
+import { jobs } from "../../../src/node/in-process-jobs.js";
 import { epoch as toEpoch, nodeId, uuid, type NodeId, type Uuid } from "../../../src/platform/base/ids.js";
 import type { Coordination, IsrChange, IsrOutcome } from "../../../src/controller/coordination/coordination.js";
 import { PeerReports } from "../../../src/controller/coordination/peer-reports.js";
@@ -17,8 +17,8 @@ import { sessionToken, TokenChecks } from "../../../src/controller/metadata/sess
 import { handleFetch } from "../../../src/broker/server/api/01-fetch.js";
 import { noQuotas } from "../../../src/broker/server/quotas/client-quotas.js";
 import type { FetchResult } from "../../../src/broker/server/fetch/response.js";
-import { provesReplica } from "../../../src/broker/server/peers/node-proof.js";
-import { decodeReport, type TailReport } from "../../../src/protocol/wire/internal/tail.js";
+import { provesReplica } from "../../../src/broker/server/peers/node-authentication.js";
+import { decodeReport, type TailReport } from "../../../src/protocol/wire/internal/tail-replication.js";
 import { FetchSessions } from "../../../src/broker/server/fetch/sessions.js";
 import type { ConnectionContext } from "../../../src/broker/server/request-context.js";
 import type { FetchServices } from "../../../src/broker/server/services.js";
@@ -31,7 +31,7 @@ import { buildBatch } from "../../../src/protocol/records/builder.js";
 import { initCodecs } from "../../../src/protocol/records/codecs.js";
 import { readRecords } from "../../../src/protocol/records/record.js";
 import { splitBatches } from "../../../src/protocol/records/batch.js";
-import type { ProduceOutcome } from "../../../src/broker/replication/replicas.js";
+import type { ProduceOutcome } from "../../../src/broker/replication/request-types.js";
 import type { TransactionVerifier } from "../../../src/broker/replication/transaction-verifier.js";
 import { RegisteredSchemas } from "../../../src/broker/schemas/registered-schemas.js";
 import type { SchemaRegistry } from "../../../src/broker/schemas/registry.js";

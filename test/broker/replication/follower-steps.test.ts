@@ -4,7 +4,7 @@ import {
   onReply,
   type FollowerLog,
   type LeaderReply,
-} from "../../../src/broker/replication/follower/follower-steps.js";
+} from "../../../src/broker/replication/follower/fetch-response-rules.js";
 
 function log(start: number, end: number, epochs: readonly (readonly [epoch: number, start: number])[]): FollowerLog {
   const table = new LeaderEpochCache(epochs.map(([epoch, at]) => ({ epoch, start: at })));

@@ -13,7 +13,7 @@ import {
   type LeaderView,
 } from "../../../src/broker/replication/leader/leader-view.js";
 import type { Replica } from "../../../src/broker/replication/replica.js";
-import { noTraffic } from "../../../src/broker/replication/traffic.js";
+import { noTraffic } from "../../../src/broker/replication/traffic-counters.js";
 import type { World } from "../../../src/platform/world/world.js";
 
 const [one, two, three] = [nodeId(1), nodeId(2), nodeId(3)];

@@ -5,7 +5,7 @@
 import { epoch as toEpoch, nodeId, NO_UUID, type NodeId } from "../../../src/platform/base/ids.js";
 import { LeaderEpochCache } from "../../../src/broker/log/leader-epoch-cache.js";
 import type { PartitionImage } from "../../../src/controller/metadata/image.js";
-import { onReply } from "../../../src/broker/replication/follower/follower-steps.js";
+import { onReply } from "../../../src/broker/replication/follower/fetch-response-rules.js";
 import {
   advanceHighWatermark,
   checkLeader,

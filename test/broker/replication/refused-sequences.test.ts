@@ -7,7 +7,7 @@ import {
   REMEMBERED_MS,
   RejectedSequences,
 } from "../../../src/broker/replication/leader/rejected-sequences.js";
-import type { PartitionRef, ProduceItem } from "../../../src/broker/replication/replicas.js";
+import type { PartitionRef, ProduceItem } from "../../../src/broker/replication/request-types.js";
 import { retriesInOrder } from "../../../src/broker/server/api/00-produce.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
 import { requestContext } from "../server/request-context.js";

@@ -13,10 +13,10 @@ import {
   UNREACHABLE_MS,
   updateDrain,
   wantedHandover,
-} from "../../../src/broker/replication/leader/successor.js";
+} from "../../../src/broker/replication/leader/leadership-handover.js";
 import { isPeerReport, relayedReports } from "../../../src/controller/coordination/peer-reports.js";
 import type { PartitionImage } from "../../../src/controller/metadata/image.js";
-import { withCondition, type ReplicaCondition } from "../../../src/controller/metadata/replica-condition.js";
+import { withCondition, type ReplicaCondition } from "../../../src/controller/metadata/replica-disk-condition.js";
 import { epoch, nodeId, NO_UUID } from "../../../src/platform/base/ids.js";
 
 interface Situation {

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { nodeId, offset, type Uuid } from "../../../src/platform/base/ids.js";
 import { TAIL_LEVEL, TAIL_WINDOW_LEVEL } from "../../../src/controller/metadata/records.js";
-import type { TailReport } from "../../../src/protocol/wire/internal/tail.js";
+import type { TailReport } from "../../../src/protocol/wire/internal/tail-replication.js";
 import { initCodecs } from "../../../src/protocol/records/codecs.js";
 import { HandCluster } from "./brokers.js";
 

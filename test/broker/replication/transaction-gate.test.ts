@@ -3,7 +3,7 @@ import { afterEach, expect, test } from "vitest";
 import { epoch as toEpoch, type Uuid } from "../../../src/platform/base/ids.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
-import type { ProduceOptions } from "../../../src/broker/replication/replicas.js";
+import type { ProduceOptions } from "../../../src/broker/replication/request-types.js";
 import type { TransactionVerifier } from "../../../src/broker/replication/transaction-verifier.js";
 import { HandCluster } from "./brokers.js";
 import { begin, end, PRODUCER, send } from "./transactional-clients.js";

@@ -6,7 +6,11 @@ import { splitBatches } from "../../../src/protocol/records/batch.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
 import { readRecords } from "../../../src/protocol/records/record.js";
 import type { Appended } from "../../../src/broker/replication/leader/append.js";
-import type { FetchedPartition, ProduceOptions, ProduceOutcome } from "../../../src/broker/replication/replicas.js";
+import type {
+  FetchedPartition,
+  ProduceOptions,
+  ProduceOutcome,
+} from "../../../src/broker/replication/request-types.js";
 import type { HandCluster } from "./brokers.js";
 
 export const PRODUCER = 7n;

@@ -20,7 +20,7 @@ import {
 import { DeleteRecordsRequest, DeleteRecordsResponse } from "../../../src/protocol/wire/messages/21-delete-records.js";
 import { splitBatches } from "../../../src/protocol/records/batch.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
-import { expectVerdictOfStatus } from "../../tools/overview/stage.js";
+import { expectVerdictOfStatus } from "../../tools/console-views/stage.js";
 import { createTopics, withClient } from "./client.js";
 
 const BATCHES = 12;

@@ -1,7 +1,7 @@
 /** Who may pass for a node of the cluster on its first request. */
 import { expect, test } from "vitest";
 import { type NodeId, nodeId } from "../../../src/platform/base/ids.js";
-import { nodeThatShows } from "../../../src/broker/server/peers/node-proof.js";
+import { nodeThatShows } from "../../../src/broker/server/peers/node-authentication.js";
 import { claimAsText, PEER_SOFTWARE } from "../../../src/broker/server/peers/peer-handshake.js";
 import type { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
 import { sessionToken, TokenChecks } from "../../../src/controller/metadata/session-token.js";

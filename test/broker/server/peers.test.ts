@@ -4,9 +4,9 @@ import { nodeId } from "../../../src/platform/base/ids.js";
 import { listTransactions } from "../../../src/broker/server/api/66-list-transactions.js";
 import {
   findTransactions,
-  type QuestionParts,
-  TransactionQuestions,
-} from "../../../src/broker/server/peers/transaction-questions.js";
+  type TransactionVerifierParts,
+  PeerTransactionVerifier,
+} from "../../../src/broker/server/peers/transaction-verifier.js";
 import { claimAsText, PEER_SOFTWARE } from "../../../src/broker/server/peers/peer-handshake.js";
 import { PeerMarkers } from "../../../src/broker/server/peers/marker-links.js";
 import { PeerLinks, type PeerParts, type Question } from "../../../src/broker/server/peers/peer-links.js";
@@ -102,10 +102,10 @@ test("if a coordinator does not recognize this broker, the request is retried on
     links: { ask: () => Promise.resolve(answer), renew: (to: number) => renewed.push(to) },
     settings: { number: () => 100 },
     transactions: () => ({ coordinatorOf: () => OTHER }),
-  } as unknown as QuestionParts;
+  } as unknown as TransactionVerifierParts;
   const producer = { transactionalId: "id", producerId: 1n, producerEpoch: 0 };
 
-  const verified = new TransactionQuestions(time.world(), parts).verify(
+  const verified = new PeerTransactionVerifier(time.world(), parts).verify(
     producer,
     { topic: "a", partition: 0 },
     { add: true },

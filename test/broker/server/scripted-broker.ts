@@ -9,7 +9,7 @@ import { RequestTimes } from "../../../src/broker/server/request-times.js";
 import { ClientMemory } from "../../../src/broker/server/memory/client-memory.js";
 import type { BrokerServices } from "../../../src/broker/server/services.js";
 import type { HandlerResult } from "../../../src/broker/server/reply.js";
-import { HANDLERS } from "../../../src/broker/server/table.js";
+import { HANDLERS } from "../../../src/broker/server/handler-table.js";
 import { decodeResponse, encodeRequestFrame, FrameSplitter } from "../../../src/protocol/wire/frame.js";
 import { ApiVersionsRequest, ApiVersionsResponse } from "../../../src/protocol/wire/messages/18-api-versions.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";

@@ -5,7 +5,7 @@ import {
   ALLOWED_ERRORS,
   type AllowedError,
   type TransactionApi,
-} from "../../../src/broker/server/api/transactional.js";
+} from "../../../src/broker/server/api/transaction-errors.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 
 const UNAVAILABLE = "NOT_COORDINATOR COORDINATOR_NOT_AVAILABLE COORDINATOR_LOAD_IN_PROGRESS";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Deadlines } from "../../../src/broker/shards/deadlines.js";
 import { CoordinatorRuntime, type CoordinatorReplicas } from "../../../src/broker/shards/runtime.js";
 import { epoch, nodeId } from "../../../src/platform/base/ids.js";
-import { SLICE_STEPS } from "../../../src/platform/world/slices.js";
+import { SLICE_STEPS } from "../../../src/platform/world/time-slices.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
 import { GroupSim } from "../groups/sim.js";
 import { Partition, SimTime } from "../groups/world.js";

@@ -10,7 +10,10 @@ import { describeHeld } from "../../../src/broker/server/share/describe-held.js"
 import { BROKER_SETTINGS } from "../../../src/controller/metadata/broker-settings.js";
 import { SHARE_GROUPS_LEVEL } from "../../../src/controller/metadata/records.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
-import { DescribeHeldRequest, DescribeHeldResponse } from "../../../src/protocol/wire/internal/describe-held.js";
+import {
+  DescribeHeldRequest,
+  DescribeHeldResponse,
+} from "../../../src/protocol/wire/internal/describe-held-share-records.js";
 import { ShareFetchRequest, ShareFetchResponse } from "../../../src/protocol/wire/messages/78-share-fetch.js";
 import {
   ShareAcknowledgeRequest,

@@ -11,10 +11,10 @@
  */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { begin } from "../../../src/broker/transactions/begin.js";
+import { begin } from "../../../src/broker/transactions/init-producer-id.js";
 import type { EndError, ProducerOutcome } from "../../../src/broker/transactions/requests.js";
-import { abortOpen, complete, end } from "../../../src/broker/transactions/end.js";
-import { addPartitions } from "../../../src/broker/transactions/partitions.js";
+import { abortOpen, complete, end } from "../../../src/broker/transactions/end-transaction.js";
+import { addPartitions } from "../../../src/broker/transactions/add-partitions.js";
 import { decodeTransactionRecord, transactionRecord } from "../../../src/broker/transactions/transaction-records.js";
 import {
   checkTransaction,

@@ -3,12 +3,12 @@ import { afterAll, afterEach, beforeEach, expect, test } from "vitest";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { isRunning, type Look } from "../../../src/tools/cluster/running-brokers.js";
 import { listBrokers } from "../../../src/tools/cluster/brokers.js";
-import { check } from "../../../src/tools/cluster/check.js";
+import { check } from "../../../src/tools/cluster/check-connectivity.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import { describeGroup, listGroups } from "../../../src/tools/groups/show.js";
 import { consume } from "../../../src/tools/records/consume.js";
 import { abortById } from "../../../src/tools/transactions/abort.js";
-import { listTransactions } from "../../../src/tools/transactions/coordinated.js";
+import { listTransactions } from "../../../src/tools/transactions/query-coordinators.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { MetadataRequest, MetadataResponse } from "../../../src/protocol/wire/messages/03-metadata.js";
 import {

@@ -1,6 +1,6 @@
 /** The routes of ClusterClient, in virtual time, against three brokers that answer what the test says. */
 import { afterAll, afterEach, beforeEach, expect, test } from "vitest";
-import { commandWording } from "../../../src/cli/connect/wording.js";
+import { commandWording } from "../../../src/cli/connect/error-messages.js";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import { Retriable, TopicGone, UserError } from "../../../src/client/cluster/errors.js";
 import { KafkaClient, type ConnectOptions } from "../../../src/client/cluster/kafka-client.js";

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { openQueue, type QueueOptions } from "../../../src/queue.js";
 import { deliveriesOf } from "../../../src/client/queue/deliveries.js";
-import { demandOf, Pace } from "../../../src/client/queue/demand.js";
+import { demandOf, Pace } from "../../../src/client/queue/prefetch-demand.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
 
 const SIZE = 4;

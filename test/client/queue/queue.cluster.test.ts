@@ -1,7 +1,7 @@
 /** `kontiki/queue` on a healthy cluster. With KONTIKI_QUEUE_KAFKA=host:port on that one: Apache Kafka with group.share.min.record.lock.duration.ms=1000. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { HeldLocks } from "../../../src/client/queue/held.js";
+import { HeldLocks } from "../../../src/client/queue/held-locks.js";
 import { type Cluster, startCluster } from "../../../src/node/cluster.js";
 import { resetGroup } from "../../../src/tools/groups/reset.js";
 import type { Job } from "../../../src/queue.js";

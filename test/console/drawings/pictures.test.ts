@@ -1,9 +1,9 @@
 /** Pictures show what is known, say it in words too, and make nothing up. */
 import { describe, expect, test } from "vitest";
-import { electionsIn, withLook } from "../../../src/console/drawings/lanes.js";
+import { electionsIn, withLook } from "../../../src/console/drawings/role-history.js";
 import { raftLogs } from "../../../src/console/drawings/raft-logs.js";
 import { raftNodes } from "../../../src/console/drawings/raft-nodes.js";
-import { captionsOf } from "../../../src/console/drawings/story.js";
+import { captionsOf } from "../../../src/console/drawings/playback-steps.js";
 import { timeLine } from "../../../src/console/drawings/time-line.js";
 import { zookeeperNodes } from "../../../src/console/drawings/zookeeper.js";
 import type { Absence, Lane, QuorumView, RaftMoment, RaftState, Span } from "../../../src/protocol/reports/quorum.js";

@@ -2,7 +2,7 @@
 import { gzipSync } from "node:zlib";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { typedRecord } from "../../../src/console/page/changes/typed-record.js";
+import { recordFields } from "../../../src/console/page/changes/record-form-fields.js";
 import { anyTextOf, textOf } from "../../../src/console/page/records/bytes.js";
 import type { ShownBytes } from "../../../src/protocol/reports/records.js";
 import { textOrBase64 } from "../../../src/tools/records/consume.js";
@@ -79,7 +79,7 @@ test("Latin-1 and FIX are produced again from their bytes, not from the text tha
     value: inLatin1("1=a\x012=b\x01"),
     headers: [{ key: "a", value: inLatin1("Öl") }],
   };
-  expect(typedRecord({ ...place, ...parts, headerCount: 1, isCut: false })).toEqual({
+  expect(recordFields({ ...place, ...parts, headerCount: 1, isCut: false })).toEqual({
     key: { as: "hex", text: "d6 6c" },
     value: { as: "hex", text: "31 3d 61 01 32 3d 62 01" },
     headers: [{ name: "a", value: { as: "hex", text: "d6 6c" } }],

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { brief, bytes, dateTime, duration } from "../../../src/console/page/kit/format.js";
-import { linePath, roundedUp } from "../../../src/console/page/kit/lines.js";
+import { linePath, roundedUp } from "../../../src/console/page/kit/chart-paths.js";
 
 test("amounts read as in the commands", () => {
   expect([0, 1_023, 1_536, 200 * 2 ** 20].map(bytes)).toEqual(["0 B", "1023 B", "1.5 KiB", "200 MiB"]);

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { aroundChanges, differenceOf } from "../../../src/console/page/schemas/difference.js";
-import { readableLines } from "../../../src/console/page/schemas/readable.js";
+import { prettyLines } from "../../../src/console/page/schemas/pretty-print.js";
 
 const SIGNS = { same: " ", removed: "-", added: "+" };
 const order = (...fields: readonly string[]) => `{"type":"record","name":"Order","fields":[${fields.join(",")}]}`;
@@ -21,7 +21,7 @@ function commonLength(a: readonly string[], b: readonly string[]): number {
 test("a new field is one new line, with all digits of its default, and far lines are left out", () => {
   const id = '{"name":"id","type":["null","long"]}';
   const added = '{"name":"n","type":"long","default":9007199254740993}';
-  const { lines } = differenceOf(readableLines(order(id)), readableLines(order(id, added)));
+  const { lines } = differenceOf(prettyLines(order(id)), prettyLines(order(id, added)));
   expect(aroundChanges(lines).map((one) => (typeof one === "number" ? one : SIGNS[one.kind] + one.text))).toEqual([
     2,
     '   "name": "Order",',
@@ -34,9 +34,9 @@ test("a new field is one new line, with all digits of its default, and far lines
 });
 
 test("the readable print changes only white space, and leaves other text as it is", () => {
-  const isSame = (text: string) => void expect(JSON.parse(readableLines(text).join("\n"))).toEqual(JSON.parse(text));
+  const isSame = (text: string) => void expect(JSON.parse(prettyLines(text).join("\n"))).toEqual(JSON.parse(text));
   fc.assert(fc.property(fc.json(), isSame), { seed: 1, numRuns: 300 });
-  expect(readableLines('syntax = "proto3";\r\n\r\nmessage A {}\n')).toEqual(['syntax = "proto3";', "", "message A {}"]);
+  expect(prettyLines('syntax = "proto3";\r\n\r\nmessage A {}\n')).toEqual(['syntax = "proto3";', "", "message A {}"]);
 });
 
 test("a difference has both texts, and no more changes than needed", () => {

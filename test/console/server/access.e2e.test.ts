@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { type Cluster, startCluster } from "../../../src/node/cluster.js";
-import type { Preview } from "../../../src/protocol/reports/changes.js";
+import type { Preview } from "../../../src/protocol/reports/change-requests.js";
 import { follow } from "../../cli/follow-advice.js";
 import { Browser, refused } from "./browser.js";
 import { startConsole, type TestConsole, type TestConsoleOptions } from "./serve.js";

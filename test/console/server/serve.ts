@@ -5,7 +5,7 @@ import { type ConsoleOptions, serveConsole } from "../../../src/node/console/ser
 import { addresses } from "../../../src/tools/common/input-values.js";
 import { ConsoleApi } from "../../../src/console/server/api.js";
 import type { Routes } from "../../../src/console/server/route.js";
-import { ROUTES } from "../../../src/console/server/table.js";
+import { ROUTES } from "../../../src/console/server/route-table.js";
 import { makeClientWorld } from "../../../src/platform/host/client-world.js";
 import type { Clock } from "../../../src/platform/world/clock.js";
 

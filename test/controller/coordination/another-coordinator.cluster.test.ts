@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { startBroker, type BrokerRole } from "../../../src/node/broker-role.js";
 import { brokerConfig, type BrokerConfig } from "../../../src/node/config.js";
 import { readSettings } from "../../../src/node/settings.js";
-import { HANDLERS } from "../../../src/broker/server/table.js";
+import { HANDLERS } from "../../../src/broker/server/handler-table.js";
 import type { BrokerServices } from "../../../src/broker/server/services.js";
 import type { RequestContext } from "../../../src/broker/server/request-context.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";

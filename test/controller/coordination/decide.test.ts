@@ -23,7 +23,7 @@ import {
 } from "../../../src/controller/coordination/decide/topics.js";
 import type { NewTopic } from "../../../src/controller/coordination/admin.js";
 import { FEATURE_LEVEL, MISSING_LOGS_LEVEL } from "../../../src/controller/metadata/records.js";
-import { conditionOf } from "../../../src/controller/metadata/replica-condition.js";
+import { conditionOf } from "../../../src/controller/metadata/replica-disk-condition.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
 import { directory, ids, Model } from "./model.js";
 

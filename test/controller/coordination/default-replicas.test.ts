@@ -3,7 +3,7 @@ import { assert, expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/ids.js";
 import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
 import { decideUnregister } from "../../../src/controller/coordination/decide/brokers.js";
-import { decideGiveUp } from "../../../src/controller/coordination/decide/give-up.js";
+import { decideGiveUp } from "../../../src/controller/coordination/decide/accept-data-loss.js";
 import { ids, Model } from "./model.js";
 
 function replicas(model: Model, name: string, replicationFactor = -1): number | string {

@@ -12,7 +12,7 @@ import {
   olderNodes,
 } from "../../../src/controller/coordination/decide/feature-upgrade.js";
 import { decideUnregister } from "../../../src/controller/coordination/decide/brokers.js";
-import { needFeatureLevel } from "../../../src/controller/coordination/needed-features.js";
+import { needFeatureLevel } from "../../../src/controller/coordination/on-demand-feature-upgrade.js";
 import { FeatureUpgrade } from "../../../src/controller/coordination/lifecycle/feature-upgrade.js";
 import { FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
 import { TestNet } from "../quorum/world.js";

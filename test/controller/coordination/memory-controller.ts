@@ -35,13 +35,13 @@ import {
   type Decision,
 } from "../../../src/controller/coordination/decide/context.js";
 import { recoverRecords } from "../../../src/controller/coordination/decide/elections.js";
-import { foundingRecords } from "../../../src/controller/coordination/decide/founding.js";
+import { bootstrapRecords } from "../../../src/controller/coordination/decide/bootstrap-records.js";
 import type { ConditionReport } from "../../../src/controller/coordination/coordination.js";
-import { decideConditions } from "../../../src/controller/coordination/decide/replica-conditions.js";
+import { decideConditions } from "../../../src/controller/coordination/decide/replica-disk-conditions.js";
 import { decideIsr } from "../../../src/controller/coordination/decide/isr.js";
 import { START, type Cursor } from "../../../src/controller/coordination/decide/partition-change.js";
 import { decideProducerIds } from "../../../src/controller/coordination/decide/producer-ids.js";
-import { ReportedEnds } from "../../../src/controller/coordination/decide/reported-ends.js";
+import { ReportedEnds } from "../../../src/controller/coordination/decide/reported-log-ends.js";
 import { ChangeLog } from "../../../src/controller/metadata/changes.js";
 import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
 import type { ImageChanges } from "../../../src/controller/metadata/image.js";
@@ -63,7 +63,7 @@ export class MemoryController {
 
   constructor(world: World, settings: Parameters<typeof decideContext>[0]) {
     this.context = decideContext(settings, world);
-    this.#commit(foundingRecords("in-memory", this.context));
+    this.#commit(bootstrapRecords("in-memory", this.context));
   }
 
   /** For the broker of that World, which begins when it is started. */

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/ids.js";
 import type { AdminCommand } from "../../../src/controller/coordination/admin.js";
 import { decideAdmin } from "../../../src/controller/coordination/decide/admin.js";
-import { fromOlder, toOlder } from "../../../src/controller/coordination/older-commands.js";
+import { fromOlder, toOlder } from "../../../src/controller/coordination/legacy-admin-commands.js";
 import type { Decision } from "../../../src/controller/coordination/decide/context.js";
 import { FEATURE_LEVEL, encodeBatch, type MetadataRecord } from "../../../src/controller/metadata/records.js";
 import { snapshotBlocks } from "../../../src/controller/metadata/snapshot.js";

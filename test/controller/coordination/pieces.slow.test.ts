@@ -1,7 +1,7 @@
 /** Commands with thousands of items: answered as one, and decided in turns that leave room for heartbeats. */
 import { expect, test } from "vitest";
 import type { AdminCommand, NewTopic } from "../../../src/controller/coordination/admin.js";
-import { decideInPieces } from "../../../src/controller/coordination/calls/decide-in-pieces.js";
+import { decideInPieces } from "../../../src/controller/coordination/calls/large-admin-commands.js";
 import { decideAdmin } from "../../../src/controller/coordination/decide/admin.js";
 import type { Decision } from "../../../src/controller/coordination/decide/context.js";
 import type { DecisionLog, Outcome } from "../../../src/controller/coordination/decision-log.js";

@@ -4,7 +4,7 @@ import { decideConfigs } from "../../../src/controller/coordination/decide/confi
 import { decideElections, rebalanceRecords } from "../../../src/controller/coordination/decide/elections.js";
 import { decideIsr } from "../../../src/controller/coordination/decide/isr.js";
 import { decideReassignments } from "../../../src/controller/coordination/decide/reassign.js";
-import { decideConditions } from "../../../src/controller/coordination/decide/replica-conditions.js";
+import { decideConditions } from "../../../src/controller/coordination/decide/replica-disk-conditions.js";
 import {
   decideCreatePartitions,
   decideCreateTopics,

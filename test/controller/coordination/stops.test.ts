@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { nodeId, type NodeId } from "../../../src/platform/base/ids.js";
 import { START, type Cursor } from "../../../src/controller/coordination/decide/partition-change.js";
 import { impactBlock, merged, NO_IMPACT, type Impact } from "../../../src/controller/coordination/shutdown/impact.js";
-import { judgeStop, type StopView } from "../../../src/controller/coordination/shutdown/verdict.js";
+import { decideShutdown, type StopView } from "../../../src/controller/coordination/shutdown/shutdown-approval.js";
 import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
 import { ids, Model } from "./model.js";
 
@@ -36,7 +36,7 @@ describe("a request to stop", () => {
   test("is granted to one node at a time unless all stop, and never if partitions or the quorum need the node", () => {
     fc.assert(
       fc.property(views, fc.integer({ min: 0, max: 5 }).map(nodeId), fc.boolean(), (view, id, harms) => {
-        const told = judgeStop(view, ask(id, harms ? HARM : NO_IMPACT));
+        const told = decideShutdown(view, ask(id, harms ? HARM : NO_IMPACT));
         expect(told.may).toBe(told.waits.length + told.harms.length === 0);
         if (told.together || !told.may) return;
         expect(view.leavers.filter((one) => one.leaves && one.id !== id)).toEqual([]);
@@ -56,7 +56,7 @@ describe("a request to stop", () => {
         ];
         fc.pre(running.length > 1);
         const all = { ...view, settled: false, leavers: running.map((id) => ({ id, leaves: false })) };
-        const told = running.map((id) => judgeStop(all, { ...ask(id, HARM), hasWaitedForOthers: false }));
+        const told = running.map((id) => decideShutdown(all, { ...ask(id, HARM), hasWaitedForOthers: false }));
         expect(told.every((one) => one.together)).toBe(true);
         expect(told.some((one) => one.may)).toBe(true);
       }),
@@ -73,12 +73,12 @@ describe("a request to stop", () => {
   });
 
   test("is rejected while another voter is dead, and the response names that voter", () => {
-    expect(judgeStop(three([0, 1]), ask(nodeId(1)))).toMatchObject({
+    expect(decideShutdown(three([0, 1]), ask(nodeId(1)))).toMatchObject({
       may: false,
       harms: ["the metadata quorum would have 1 of 3 voters caught up, but requires 2: waiting for node 2"],
     });
-    expect(judgeStop(three([1]), ask(nodeId(1))).may).toBe(false); // a lone survivor is no uninstall
-    expect(judgeStop(three([0, 1, 2]), ask(nodeId(1))).may).toBe(true);
+    expect(decideShutdown(three([1]), ask(nodeId(1))).may).toBe(false); // a lone survivor is no uninstall
+    expect(decideShutdown(three([0, 1, 2]), ask(nodeId(1))).may).toBe(true);
   });
 
   test("is granted with a warning if the quorum cannot do without any of its voters", () => {
@@ -87,7 +87,7 @@ describe("a request to stop", () => {
       brokers: { all: ids(0, 1), up: ids(0, 1) },
       voters: ids(0, 1).map((id) => ({ id, heard: true, inStep: true })),
     };
-    expect(judgeStop(two, ask(nodeId(0)))).toMatchObject({
+    expect(decideShutdown(two, ask(nodeId(0)))).toMatchObject({
       may: true,
       costs: ["the metadata quorum has 2 voters and loses its majority if any voter stops"],
     });

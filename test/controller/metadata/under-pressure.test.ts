@@ -1,14 +1,14 @@
 /** Who gets `kontiki.retention.under.pressure=delete` without asking for it. */
 import { expect, test } from "vitest";
 import { decideConfigs } from "../../../src/controller/coordination/decide/configs.js";
-import { foundingRecords } from "../../../src/controller/coordination/decide/founding.js";
+import { bootstrapRecords } from "../../../src/controller/coordination/decide/bootstrap-records.js";
 import { UNDER_PRESSURE, UNDER_PRESSURE_DEFAULT } from "../../../src/controller/metadata/setting-layers.js";
 import { topicSetting, topicSettingValues } from "../../../src/controller/metadata/topic-settings.js";
 import { Model } from "../coordination/model.js";
 
 function cluster(founder: "this build" | "bcfcd22", file: Readonly<Record<string, string>> = {}) {
   const model = new Model(file);
-  model.commit(foundingRecords("c", model.context).filter(({ kind }) => kind === "config-changed"));
+  model.commit(bootstrapRecords("c", model.context).filter(({ kind }) => kind === "config-changed"));
   const changes = [{ name: UNDER_PRESSURE_DEFAULT, value: "delete" }];
   if (founder === "bcfcd22") model.commit([{ kind: "config-changed", type: "broker", name: "", changes }]);
   const setting = topicSetting(UNDER_PRESSURE);

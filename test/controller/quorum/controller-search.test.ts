@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/ids.js";
 import { ControllerSearch } from "../../../src/controller/quorum/controller-search.js";
-import { Reminder } from "../../../src/platform/world/reminder.js";
+import { Reminder } from "../../../src/platform/world/warning-reminder.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
 
 const controllers = [1, 2, 3].map((id) => ({ id: nodeId(id), host: `c${id}`, port: 9093 }));

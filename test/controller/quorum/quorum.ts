@@ -8,7 +8,7 @@ import type {
   QuorumStatus,
   StateMachine,
 } from "../../../src/controller/raft/quorum.js";
-import { memberReport } from "../../../src/controller/raft/report.js";
+import { memberReport } from "../../../src/controller/raft/member-state-report.js";
 import type { TestNet, TestNode } from "./world.js";
 
 interface Entry {

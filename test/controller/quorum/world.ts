@@ -10,7 +10,7 @@ import { EventRing } from "../../../src/platform/world/event-ring.js";
 import { NetworkFault } from "../../../src/platform/world/network.js";
 import type { RpcAddress, RpcEnd, RpcStream } from "../../../src/platform/world/rpc.js";
 import { MemoryBudget } from "../../../src/platform/world/memory.js";
-import { Slices } from "../../../src/platform/world/slices.js";
+import { Slices } from "../../../src/platform/world/time-slices.js";
 import type { World } from "../../../src/platform/world/world.js";
 
 interface Timer {

@@ -15,7 +15,7 @@ import {
 } from "../../../src/controller/raft/core/messages.js";
 import { step } from "../../../src/controller/raft/core/raft.js";
 import { nextReplacement, withNewLearner } from "../../../src/controller/raft/core/voter-replacement.js";
-import { mayRenew } from "../../../src/controller/raft/core/renewal.js";
+import { mayRenew } from "../../../src/controller/raft/core/lease-renewal.js";
 import { makeRaft, nextTickMs, type Raft } from "../../../src/controller/raft/core/state.js";
 import { encodeMembership, everyone, isQuorum, votersChanged } from "../../../src/controller/raft/members.js";
 import {

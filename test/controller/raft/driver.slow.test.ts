@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { nodeId } from "../../../src/platform/base/ids.js";
 import { Peers } from "../../../src/controller/raft/peers.js";
-import { UNDIALED_MS } from "../../../src/controller/raft/successor.js";
+import { UNDIALED_MS } from "../../../src/controller/raft/leadership-transfer.js";
 import { describeQuorum } from "../../../src/controller/quorum/voters.js";
 import type { ControllerResponse } from "../../../src/controller/coordination/wire.js";
 import { DiskFault } from "../../../src/platform/world/disk.js";

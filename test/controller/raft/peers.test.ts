@@ -2,7 +2,7 @@
 import { expect, test, vi } from "vitest";
 import { nodeId, uuid } from "../../../src/platform/base/ids.js";
 import type { Message } from "../../../src/controller/raft/core/messages.js";
-import { PART_BYTES } from "../../../src/controller/raft/parts.js";
+import { PART_BYTES } from "../../../src/controller/raft/message-fragments.js";
 import { Peers } from "../../../src/controller/raft/peers.js";
 import { memberKey } from "../../../src/controller/raft/types.js";
 import type { Hello } from "../../../src/controller/raft/wire.js";

@@ -2,8 +2,8 @@
 import { describe, expect, test } from "vitest";
 import { minLeaderTimeoutMs, timingOf, type Event } from "../../../src/controller/raft/core/messages.js";
 import { step } from "../../../src/controller/raft/core/raft.js";
-import { mayRenew } from "../../../src/controller/raft/core/renewal.js";
-import { PART_BYTES } from "../../../src/controller/raft/parts.js";
+import { mayRenew } from "../../../src/controller/raft/core/lease-renewal.js";
+import { PART_BYTES } from "../../../src/controller/raft/message-fragments.js";
 import { Script } from "./transcript.js";
 
 /** The old leader's clock runs at this share of its successor's. */

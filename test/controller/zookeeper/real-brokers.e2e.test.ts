@@ -5,8 +5,8 @@
 import { Kafka, logLevel } from "kafkajs";
 import { afterEach, describe, expect, test } from "vitest";
 import { processAtPort } from "../../../src/platform/host/network/process-sockets.js";
-import { fromService, nodeParty, SERVICE } from "../../../src/testing/lab/compare/cuts.js";
-import { Cuts, type Party, Relay } from "../../../src/testing/lab/compare/relay.js";
+import { fromService, nodeParty, SERVICE } from "../../../src/testing/lab/compare/network-partitions.js";
+import { Cuts, type Party, Relay } from "../../../src/testing/lab/compare/tcp-relay.js";
 import type { FoundZooKeeper } from "../../../src/testing/lab/find-zookeeper.js";
 import { startRealZooKeeper } from "../../../src/testing/lab/real-zookeeper.js";
 import type { ZooKeeperServerProcess } from "../../../src/testing/lab/zookeeper-server.js";

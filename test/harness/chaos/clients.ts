@@ -2,7 +2,7 @@
  * The simulator's clients on real connections, and its oracle over what they see. Each client has a World of its own, so that it can die and come back with
  * nothing of what it knew.
  */
-import { NO_RPC } from "../../../src/platform/host/rpc/none.js";
+import { NO_RPC } from "../../../src/platform/host/rpc/no-rpc.js";
 import { openLog } from "../../../src/platform/host/logging/logger.js";
 import { type HostWorld, makeWorld } from "../../../src/platform/host/world.js";
 import type { FinalPosition } from "../../../src/testing/simulator/oracle/history.js";
@@ -10,17 +10,17 @@ import type { Partition } from "../../../src/testing/simulator/oracle/operation.
 import { Oracle } from "../../../src/testing/simulator/oracle/oracle.js";
 import type { Allowances } from "../../../src/testing/simulator/oracle/rule.js";
 import type { ClientPlan, TopicPlan } from "../../../src/testing/simulator/plan/plan.js";
-import type { Counts } from "../../../src/testing/simulator/run.js";
+import type { Counts } from "../../../src/testing/simulator/run-types.js";
 import type { SeededRandom } from "../../../src/testing/sim-host/seeded-random.js";
 import { Admin, adminTopics } from "../../../src/testing/simulator/workload/admin.js";
 import { type Actor, type ClientProcess, Context, type Site } from "../../../src/testing/simulator/workload/context.js";
 import { FinalReader } from "../../../src/testing/simulator/workload/final-reader.js";
-import { GroupMember } from "../../../src/testing/simulator/workload/group-member.js";
-import { Onlooker } from "../../../src/testing/simulator/workload/onlooker.js";
+import { GroupMember } from "../../../src/testing/simulator/workload/classic-group-member.js";
+import { OffsetMonitor } from "../../../src/testing/simulator/workload/offset-monitor.js";
 import { Producer } from "../../../src/testing/simulator/workload/producer.js";
 import { Reader } from "../../../src/testing/simulator/workload/reader.js";
 import { Reassigner } from "../../../src/testing/simulator/workload/reassigner.js";
-import { Setup } from "../../../src/testing/simulator/workload/setup.js";
+import { Setup } from "../../../src/testing/simulator/workload/topic-setup.js";
 import { drawVersions, NEWEST, type Versions } from "../../../src/testing/simulator/workload/requests.js";
 
 export const TOPICS: readonly TopicPlan[] = [
@@ -143,7 +143,7 @@ export class Clients {
         for (let i = 1; i <= plan.members; i++)
           this.#add(`${plan.name}-${i}`, versions, (body) => new GroupMember(body, plan));
       else if (plan.kind === "reassigner") this.#add(plan.name, versions, (body) => new Reassigner(body, plan));
-      else if (plan.kind === "onlooker") this.#add(plan.name, versions, (body) => new Onlooker(body, plan));
+      else if (plan.kind === "onlooker") this.#add(plan.name, versions, (body) => new OffsetMonitor(body, plan));
     }
   }
 

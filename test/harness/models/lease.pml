@@ -1,6 +1,6 @@
 /*
- * Lease handover between controllers: src/controller/raft/core/renewal.ts and
- * src/controller/coordination/failure-detector/verdict.ts.
+ * Lease handover between controllers: src/controller/raft/core/lease-renewal.ts and
+ * src/controller/coordination/failure-detector/broker-liveness.ts.
  *
  * There are three voters. The old leader renews a broker's lease while the follower acknowledges its rounds. The
  * follower then elects the successor, which never hears from the broker and moves its coordinators.

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { drawNarrowPlan } from "../../../src/testing/simulator/plan/draw-narrow.js";
+import { drawNarrowPlan } from "../../../src/testing/simulator/plan/narrow-fault-profiles.js";
 
 const passing = { ...drawNarrowPlan("1", "late-heartbeat"), faults: [] };
 const failing = {

@@ -12,8 +12,8 @@ const ON_ZOOKEEPER_EVERY = 8;
 
 /** Loads a module of the built simulator. */
 export const simulator = (path) => createRequire(import.meta.url)(join(ROOT, "dist/testing/simulator", path));
-const { drawPlan } = simulator("plan/draw.js");
-const { drawNarrowPlan } = simulator("plan/draw-narrow.js");
+const { drawPlan } = simulator("plan/random-plan.js");
+const { drawNarrowPlan } = simulator("plan/narrow-fault-profiles.js");
 const { readPlan } = simulator("plan/read.js");
 
 /** @param kind "narrow" or "full" */

@@ -9,10 +9,10 @@ import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 
 const load = createRequire(join(resolve(process.argv[2] ?? "."), "package.json"));
-const { drawPlan } = load("./dist/testing/simulator/plan/draw.js");
-const { drawNarrowPlan } = load("./dist/testing/simulator/plan/draw-narrow.js");
+const { drawPlan } = load("./dist/testing/simulator/plan/random-plan.js");
+const { drawNarrowPlan } = load("./dist/testing/simulator/plan/narrow-fault-profiles.js");
 const { runPlan } = load("./dist/testing/simulator/run-plan.js");
-const { PARTS } = load("./dist/testing/simulator/parts.js");
+const { PARTS } = load("./dist/testing/simulator/default-run-parts.js");
 
 const LIMITS = { maxEvents: 8_000_000, maxRealMs: Infinity }; // of one run; hitting one is a violation. players.mjs limits its time
 

@@ -3,7 +3,7 @@ import { appendFileSync } from "node:fs";
 import { relative } from "node:path";
 import { simulator } from "./plans.mjs";
 
-const { listed, Tally } = simulator("tally.js");
+const { listed, Tally } = simulator("seed-results-tally.js");
 const { DEGRADED_KINDS, LOG_DIR_KINDS, DISK_SPACE_KINDS, STALL_KINDS, SWARM_KINDS } =
   simulator("faults/fault-injectors.js");
 export const KINDS = [...SWARM_KINDS, ...DISK_SPACE_KINDS, ...LOG_DIR_KINDS, ...STALL_KINDS, ...DEGRADED_KINDS];

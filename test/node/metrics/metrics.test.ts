@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Recent } from "../../../src/platform/base/recent.js";
+import { Recent } from "../../../src/platform/base/recent-totals.js";
 import { quantileMs, Times } from "../../../src/broker/server/request-times.js";
 import type { GroupSummary } from "../../../src/broker/groups/describe.js";
 import type { MetadataImage } from "../../../src/controller/metadata/image.js";
@@ -7,7 +7,7 @@ import type { EndOffsets } from "../../../src/node/metrics/end-offsets.js";
 import { observeGroups } from "../../../src/node/metrics/group-metrics.js";
 import { observePartitions } from "../../../src/node/metrics/partition-metrics.js";
 import type { Replica } from "../../../src/broker/replication/replica.js";
-import { isFailure, Traffic } from "../../../src/broker/replication/traffic.js";
+import { isFailure, Traffic } from "../../../src/broker/replication/traffic-counters.js";
 import { labelText } from "../../../src/platform/world/meter.js";
 import { metricsIn, scrapeOf } from "./prometheus.js";
 

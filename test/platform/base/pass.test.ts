@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type Stage, TurnPass } from "../../../src/platform/world/pass.js";
+import { type Stage, TurnPass } from "../../../src/platform/world/event-loop-pass.js";
 
 function stage() {
   const planned: (() => void)[] = [];

@@ -3,8 +3,8 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
 import { mayLink } from "../../../src/platform/host/disk/may-link.js";
-import { DiskTraffic } from "../../../src/platform/host/disk/traffic.js";
-import { Life } from "../../../src/platform/host/process/life.js";
+import { IoScheduler } from "../../../src/platform/host/disk/io-scheduler.js";
+import { HostLifetime } from "../../../src/platform/host/process/host-lifetime.js";
 import { blockBytesByDf, blockBytesOf, space } from "../../../src/platform/host/disk/space.js";
 
 const EXT4 = 0xef53;
@@ -32,7 +32,7 @@ test.skipIf(process.platform === "win32")("it is what df says", async () => {
 });
 
 test("a disk whose sync hangs stays silent, however often its room is measured", async () => {
-  const traffic = new DiskTraffic(new Life(() => undefined), "raft");
+  const traffic = new IoScheduler(new HostLifetime(() => undefined), "raft");
   void traffic.run("sync", "a file", () => new Promise(() => undefined));
   await new Promise((resolve) => setTimeout(resolve, 20));
   const before = traffic.silence.ms;

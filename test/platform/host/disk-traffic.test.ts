@@ -1,11 +1,11 @@
 import { expect, test, vi } from "vitest";
-import { DiskGuard } from "../../../src/broker/replication/disks/guarded-world.js";
-import { DiskTraffic } from "../../../src/platform/host/disk/traffic.js";
-import type { Life } from "../../../src/platform/host/process/life.js";
+import { DiskGuard } from "../../../src/broker/replication/disks/disk-failure-guard.js";
+import { IoScheduler } from "../../../src/platform/host/disk/io-scheduler.js";
+import type { HostLifetime } from "../../../src/platform/host/process/host-lifetime.js";
 import { hostMaking } from "./making.js";
 
 test.each(["sync", "bounded"] as const)("a hanging %s call stays visible while other calls complete", async (kind) => {
-  const traffic = new DiskTraffic({ halted: false, check: () => undefined } as unknown as Life, "raft");
+  const traffic = new IoScheduler({ halted: false, check: () => undefined } as unknown as HostLifetime, "raft");
   let complete = (): void => undefined;
   const hanging = traffic.run(kind, "a", () => new Promise<void>((resolve) => (complete = resolve)));
   await vi.waitUntil(() => traffic.silence.ms >= 50, { timeout: 10_000 });

@@ -2,13 +2,13 @@
 import { describe, expect, test } from "vitest";
 import { diskFault } from "../../../src/platform/host/disk/fault.js";
 import { FileDescriptors, openFilesShare } from "../../../src/platform/host/disk/file-descriptors.js";
-import { Life } from "../../../src/platform/host/process/life.js";
+import { HostLifetime } from "../../../src/platform/host/process/host-lifetime.js";
 
 const failure = (code: string) => Object.assign(new Error(`${code}: it cannot be`), { code });
 
 /** Something that works only when somebody has closed a file `closings` times. */
 function crowdedUntil(closings: number) {
-  const life = new Life(() => undefined);
+  const life = new HostLifetime(() => undefined);
   const room = new FileDescriptors(life);
   let closed = 0;
   room.onCrowded(() => closed++);

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest"
 import { connectKnownFirst } from "../../../src/platform/host/network/dial-known-address.js";
 import { NameResolver } from "../../../src/platform/host/network/name-resolver.js";
 import { RpcHub } from "../../../src/platform/host/rpc/hub.js";
-import { KnownNames } from "../../../src/platform/world/known-names.js";
+import { DnsCache } from "../../../src/platform/world/dns-cache.js";
 import { NetworkFault } from "../../../src/platform/world/network.js";
 import { NO_HANDLERS } from "../../../src/platform/world/rpc-carrier.js";
 import { faultOf } from "../conformance/making.js";
@@ -222,7 +222,7 @@ test("an address that refuses is told soon while no name server answers", async 
 });
 
 test("a name that does not exist any more leads nowhere, and the oldest answers make room", () => {
-  const known = new KnownNames<string>(2);
+  const known = new DnsCache<string>(2);
   for (const name of ["a", "b", "a", "c"]) known.note(name, [name]);
   expect(["a", "b", "c"].map((name) => known.of(name))).toEqual([["a"], [], ["c"]]);
   known.note("a", []);

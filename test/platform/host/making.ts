@@ -2,7 +2,7 @@
 import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";
-import type { SyncClass } from "../../../src/platform/host/disk/traffic.js";
+import type { SyncClass } from "../../../src/platform/host/disk/io-scheduler.js";
 import { type LogSink, openLog } from "../../../src/platform/host/logging/logger.js";
 import type { NetworkOptions } from "../../../src/platform/host/network/network.js";
 import type { Jobs } from "../../../src/platform/host/threads/offload.js";

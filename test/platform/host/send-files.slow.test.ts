@@ -3,7 +3,7 @@ import * as fs from "node:fs";
 import * as path from "node:path";
 import { expect, test, vi } from "vitest";
 import type { LogState } from "../../../src/broker/log/log-state.js";
-import { StoredRead } from "../../../src/broker/log/read/stored-bytes.js";
+import { StoredRead } from "../../../src/broker/log/read/deferred-record-bytes.js";
 import type { ReadPlan } from "../../../src/broker/log/types.js";
 import type { ClientMemory } from "../../../src/broker/server/memory/client-memory.js";
 import { ResponseStream } from "../../../src/broker/server/memory/response-stream.js";

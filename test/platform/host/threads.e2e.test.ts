@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { RpcHub } from "../../../src/platform/host/rpc/hub.js";
-import { PortCarrier } from "../../../src/platform/host/rpc/port.js";
+import { PortCarrier } from "../../../src/platform/host/rpc/message-port.js";
 import { poolThreads } from "../../../src/platform/host/threads/offload.js";
 import { startThread } from "../../../src/platform/host/threads/thread.js";
 import type { RpcEnd } from "../../../src/platform/world/rpc.js";

@@ -10,7 +10,7 @@ import {
   type HandshakeLimits,
   type Secured,
 } from "../../../src/platform/host/tls/handshake.js";
-import { PendingPeers, HandshakeQueue } from "../../../src/platform/host/tls/queue.js";
+import { PendingPeers, HandshakeQueue } from "../../../src/platform/host/tls/handshake-queue.js";
 import type { NetworkFault } from "../../../src/platform/world/network.js";
 import { Authority } from "../../protocol/security/certificates.js";
 

@@ -164,7 +164,7 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
 };
 
 /** In sim-host/ one file may touch the real world: it gives the simulation its turns between real macrotasks, and makes the globals throw meanwhile. */
-export const SIM_OUTSIDE = "src/testing/sim-host/real-world.ts";
+export const SIM_OUTSIDE = "src/testing/sim-host/deterministic-event-loop.ts";
 
 /** Who may touch the real world. */
 const isHost = (path: string) => path.startsWith("src/platform/host/") || path === SIM_OUTSIDE;
@@ -204,7 +204,7 @@ const SPEAKS_KAFKA = [
   "src/tools/perf/",
   "src/tools/copy/requests.ts",
   "src/tools/records/",
-  "src/tools/overview/records/",
+  "src/tools/console-views/records/",
   "src/tools/takeover/kraft/metadata-record.ts", // the records of Kafka's own metadata
   "src/testing/simulator/",
   "src/testing/kit/",
@@ -418,12 +418,12 @@ const BUILT_IN_CLASS =
 /** `instanceof` on a built-in class is false for a value of another context, as under Jest. */
 export function checkInstanceOf(sources: readonly Source[]): string[] {
   return sources
-    .filter((file) => file.path !== "src/platform/base/realm.ts" && !isPage(file.path))
+    .filter((file) => file.path !== "src/platform/base/cross-realm.ts" && !isPage(file.path))
     .flatMap((file) =>
       globalsUsed(file, { has: (name) => BUILT_IN_CLASS.test(name) })
         .filter(({ node }) => ts.isBinaryExpression(node.parent) && node.parent.right === node)
         .filter(({ node }) => node.parent.getChildAt(1).kind === ts.SyntaxKind.InstanceOfKeyword)
-        .map(({ name, node }) => `${file.path}:${lineOf(file, node)} uses instanceof ${name}: see base/realm.ts`),
+        .map(({ name, node }) => `${file.path}:${lineOf(file, node)} uses instanceof ${name}: see base/cross-realm.ts`),
     );
 }
 

@@ -1,6 +1,6 @@
 /** Control batches as a transaction coordinator and a KRaft leader write them. */
 import { ControlRecordTypeSchema, EndTxnMarker } from "../../../src/protocol/wire/internal/control-records.js";
-import { encodeVersioned } from "../../../src/protocol/wire/internal/prefix.js";
+import { encodeVersioned } from "../../../src/protocol/wire/internal/version-prefix.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
 import { CONTROL_TYPES, type ControlType } from "../../../src/protocol/records/control.js";
 

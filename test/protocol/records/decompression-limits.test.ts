@@ -3,7 +3,7 @@ import * as fc from "fast-check";
 import { beforeAll, describe, expect, test } from "vitest";
 import { commonJobs } from "../../../src/node/common-jobs.js";
 import { MemoryBudget } from "../../../src/platform/world/memory.js";
-import { Slices } from "../../../src/platform/world/slices.js";
+import { Slices } from "../../../src/platform/world/time-slices.js";
 import type { OffloadParameters } from "../../../src/platform/world/world.js";
 import { type CodecName, HEADER_BYTES, readBatchHeader } from "../../../src/protocol/records/batch.js";
 import { assembleBatch, buildBatch } from "../../../src/protocol/records/builder.js";
@@ -16,7 +16,7 @@ import {
 } from "../../../src/protocol/records/codecs.js";
 import { findTimestamp } from "../../../src/protocol/records/find-timestamp.js";
 import { RecordCursor } from "../../../src/protocol/records/record.js";
-import { validateCopied } from "../../../src/protocol/records/validate-copied.js";
+import { validateCopied } from "../../../src/protocol/records/validate-copied-batches.js";
 import { requestValidator } from "../../../src/protocol/records/validate-job.js";
 import { OFFLOAD_FROM_BYTES, type ProduceRules } from "../../../src/protocol/records/validate.js";
 

@@ -9,7 +9,11 @@ import { CodecError, compress, initCodecs, withDecompressed } from "../../../src
 import { encodeBlock } from "../../../src/protocol/records/lz4-block.js";
 import { lz4Decompress, plainLz4 } from "../../../src/protocol/records/lz4.js";
 import { plainSnappy, snappyDecompress } from "../../../src/protocol/records/snappy.js";
-import { WASM_BLOCK_MAX_BYTES, wasmLz4Block, wasmSnappyBlock } from "../../../src/protocol/records/wasm-blocks.js";
+import {
+  WASM_BLOCK_MAX_BYTES,
+  wasmLz4Block,
+  wasmSnappyBlock,
+} from "../../../src/protocol/records/wasm-block-decoders.js";
 import { zstdDecodeReusing, zstdDecompress } from "../../../src/protocol/records/zstd.js";
 import { goldenBatches } from "./golden-batches.js";
 

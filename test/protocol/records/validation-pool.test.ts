@@ -4,13 +4,13 @@ import { quotaCores } from "../../../src/platform/host/process/cpu-quota.js";
 import { spareThreads } from "../../../src/platform/host/threads/offload.js";
 import { zstdDecoder } from "../../../src/platform/host/zstd-decoder.js";
 import { MemoryBudget } from "../../../src/platform/world/memory.js";
-import { TurnPass } from "../../../src/platform/world/pass.js";
-import { Slices } from "../../../src/platform/world/slices.js";
+import { TurnPass } from "../../../src/platform/world/event-loop-pass.js";
+import { Slices } from "../../../src/platform/world/time-slices.js";
 import type { OffloadParameters, OwnWorker } from "../../../src/platform/world/world.js";
 import type { CodecName } from "../../../src/protocol/records/batch.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
 import { initCodecs } from "../../../src/protocol/records/codecs.js";
-import { validateGroupJob } from "../../../src/protocol/records/validate-group.js";
+import { validateGroupJob } from "../../../src/protocol/records/validate-batch-group.js";
 import { requestValidator, validateJob } from "../../../src/protocol/records/validate-job.js";
 import { type ProduceRules, type Validated, validateProduce } from "../../../src/protocol/records/validate.js";
 import {

@@ -23,7 +23,7 @@ import {
   SHARE_STATE_KEYS,
   STREAMS_GROUP_KEYS,
   TRANSACTION_LOG_KEY,
-} from "../../../src/protocol/wire/internal/prefix.js";
+} from "../../../src/protocol/wire/internal/version-prefix.js";
 import { ProducerSnapshot } from "../../../src/protocol/wire/internal/producer-snapshot.js";
 import * as shareGroup from "../../../src/protocol/wire/internal/share-group.js";
 import * as shareState from "../../../src/protocol/wire/internal/share-state.js";

@@ -1,15 +1,20 @@
 /** How a comparison is made fair, and what it makes of moments that different processes tell. */
 import { describe, expect, test } from "vitest";
-import { compareOptions } from "../../../src/cli/runs/compare-options.js";
+import { compareOptions } from "../../../src/cli/command-runners/compare-options.js";
 import { clusterSettings, type ClusterPlan } from "../../../src/testing/lab/compare/cluster-settings.js";
-import { contenders, nameOf, PROFILES, withoutOneThing } from "../../../src/testing/lab/compare/contender.js";
-import { betweenNodes, fromService, wholeMachine } from "../../../src/testing/lab/compare/cuts.js";
+import { configurations, nameOf, PROFILES, withoutOneThing } from "../../../src/testing/lab/compare/configurations.js";
+import { betweenNodes, fromService, wholeMachine } from "../../../src/testing/lab/compare/network-partitions.js";
 import { FAULTS } from "../../../src/testing/lab/compare/experiments/fault-list.js";
 import { faultMs } from "../../../src/testing/lab/compare/experiments/faults.js";
 import { readEvent } from "../../../src/testing/lab/compare/events.js";
-import { failoverPhases, leaderPhases } from "../../../src/testing/lab/compare/phases.js";
+import { failoverPhases, leaderPhases } from "../../../src/testing/lab/compare/failover-phases.js";
 import { isSteady, planned, timeLeftMs, turns, unsteady } from "../../../src/testing/lab/compare/plan.js";
-import { courseOf, firstByAnother, longestGapMs, missing } from "../../../src/testing/lab/compare/probe/audit.js";
+import {
+  courseOf,
+  firstByAnother,
+  longestGapMs,
+  missing,
+} from "../../../src/testing/lab/compare/probe/outages-and-loss.js";
 import { ARMS, type FaultOutcome, type Measurement } from "../../../src/testing/lab/compare/results.js";
 import { worstCourse } from "../../../src/testing/lab/compare/summary/worst-outcome.js";
 import { readSettings } from "../../../src/node/settings.js";
@@ -23,7 +28,7 @@ describe("who is measured when", () => {
   });
 
   test("an arm that is named twice is compared with itself", () => {
-    expect(contenders(["raft", "raft"])).toMatchObject([
+    expect(configurations(["raft", "raft"])).toMatchObject([
       { arm: "raft", without: null },
       { arm: "raft", without: "nothing" },
     ]);

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { serveFeed } from "../../../src/controller/quorum/feed-server.js";
-import { MetadataMachine } from "../../../src/controller/quorum/machine.js";
+import { serveFeed } from "../../../src/controller/quorum/metadata-feed-server.js";
+import { MetadataMachine } from "../../../src/controller/quorum/metadata-state-machine.js";
 import { decodeCall, encodeCall } from "../../../src/controller/coordination/calls/envelope.js";
 import { FEED } from "../../../src/controller/coordination/wire.js";
-import { FullFeeds } from "../../../src/testing/lab/nodes/full-feeds.js";
+import { FullMetadataPush } from "../../../src/testing/lab/nodes/full-metadata-push.js";
 import { ClusterImage } from "../../../src/controller/metadata/cluster-image.js";
 import type { FeedMessage } from "../../../src/controller/metadata/publisher.js";
 import { encodeBatch } from "../../../src/controller/metadata/records.js";
@@ -23,7 +23,7 @@ test("a broker that has all metadata is sent it again, whole", async () => {
   serveFeed(controller, machine);
   net.open.add("c:1");
 
-  const feeds = new FullFeeds(net.node("b").world.rpc);
+  const feeds = new FullMetadataPush(net.node("b").world.rpc);
   const received: FeedMessage[] = [];
   const stream = feeds.open({ host: "c", port: 1 }, FEED);
   stream.onMessage((bytes) => void received.push(decodeCall<FeedMessage>(bytes).message));

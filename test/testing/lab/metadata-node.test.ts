@@ -3,7 +3,7 @@ import { afterEach, expect, test } from "vitest";
 import { nodeId, uuid } from "../../../src/platform/base/ids.js";
 import { Settings } from "../../../src/node/settings.js";
 import { MetadataNode } from "../../../src/testing/lab/nodes/metadata-node.js";
-import { PROBE } from "../../../src/testing/lab/nodes/seen.js";
+import { PROBE } from "../../../src/testing/lab/nodes/metadata-apply-times.js";
 import { LiveSimulation } from "../sim-host/live-simulation.js";
 import { MemoryController } from "../../controller/coordination/memory-controller.js";
 

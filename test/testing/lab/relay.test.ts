@@ -1,6 +1,6 @@
 /** Relays in simulated time: a cut holds bytes and ends back, one way or both, and loses none. */
 import { afterEach, expect, test } from "vitest";
-import { Cuts, Relay } from "../../../src/testing/lab/compare/relay.js";
+import { Cuts, Relay } from "../../../src/testing/lab/compare/tcp-relay.js";
 import type { Connection } from "../../../src/platform/world/network.js";
 import { LiveSimulation } from "../sim-host/live-simulation.js";
 

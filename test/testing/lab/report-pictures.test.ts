@@ -1,6 +1,6 @@
 /** The report draws a failover from what nodes have reported, and results without that still make a report. */
 import { expect, test } from "vitest";
-import { recordedFailover } from "../../../src/testing/lab/compare/experiments/record-failover.js";
+import { recordedFailover } from "../../../src/testing/lab/compare/experiments/capture-failover.js";
 import { reportPage } from "../../../src/testing/lab/compare/report/page.js";
 import { readResults } from "../../../src/testing/lab/compare/report/read-results.js";
 import type { Results } from "../../../src/testing/lab/compare/results.js";

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { reportPage } from "../../../src/testing/lab/compare/report/page.js";
 import { readResults } from "../../../src/testing/lab/compare/report/read-results.js";
-import { summaryTable } from "../../../src/testing/lab/compare/table.js";
+import { summaryTable } from "../../../src/testing/lab/compare/terminal-report.js";
 import { sampleResults } from "./sample-results.js";
 
 const sample = sampleResults(2, { rounds: 3 });

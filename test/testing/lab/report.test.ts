@@ -7,7 +7,7 @@ import { linear, logarithmic } from "../../../src/console/drawings/scale.js";
 import { readResults } from "../../../src/testing/lab/compare/report/read-results.js";
 import { ARMS, type Results } from "../../../src/testing/lab/compare/results.js";
 import { summarize } from "../../../src/testing/lab/compare/summary.js";
-import { summaryTable } from "../../../src/testing/lab/compare/table.js";
+import { summaryTable } from "../../../src/testing/lab/compare/terminal-report.js";
 import { sampleResults } from "./sample-results.js";
 
 const EMPTY: Results = { ...sampleResults(1), measurements: [], faults: [], timelines: [] };

@@ -3,7 +3,7 @@ import { promisify } from "node:util";
 import { expect, test } from "vitest";
 import { BufferPool } from "../../../src/platform/base/buffer-pool.js";
 import { FrameSplitter } from "../../../src/protocol/wire/frame.js";
-import { raiseGuard, RealWorldTouched } from "../../../src/testing/sim-host/real-world.js";
+import { raiseGuard, RealWorldTouched } from "../../../src/testing/sim-host/deterministic-event-loop.js";
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
 
 const crypto = process.getBuiltinModule("node:crypto");

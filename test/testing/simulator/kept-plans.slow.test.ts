@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { PARTS } from "../../../src/testing/simulator/parts.js";
+import { PARTS } from "../../../src/testing/simulator/default-run-parts.js";
 import type { Plan } from "../../../src/testing/simulator/plan/plan.js";
 import { runPlan } from "../../../src/testing/simulator/run-plan.js";
 

@@ -14,7 +14,7 @@ import {
 } from "../../../src/testing/simulator/oracle/history.js";
 import type { Partition } from "../../../src/testing/simulator/oracle/operation.js";
 import { Oracle, RULES } from "../../../src/testing/simulator/oracle/oracle.js";
-import { outcomeOf, outcomeOfAll } from "../../../src/testing/simulator/oracle/outcomes.js";
+import { outcomeOf, outcomeOfAll } from "../../../src/testing/simulator/oracle/error-outcomes.js";
 import type { Allowances } from "../../../src/testing/simulator/oracle/rule.js";
 import type {
   Acknowledgement,

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { UNDER_PRESSURE } from "../../../src/controller/metadata/setting-layers.js";
 import { LOG_DIR_KINDS, DISK_SPACE_KINDS } from "../../../src/testing/simulator/faults/fault-injectors.js";
-import { drawPlan } from "../../../src/testing/simulator/plan/draw.js";
+import { drawPlan } from "../../../src/testing/simulator/plan/random-plan.js";
 
 const plans = Array.from({ length: 400 }, (_, i) => drawPlan(i + 1));
 const withFaults = (kinds: readonly string[]) =>

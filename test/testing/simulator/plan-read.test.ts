@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { drawPlan } from "../../../src/testing/simulator/plan/draw.js";
+import { drawPlan } from "../../../src/testing/simulator/plan/random-plan.js";
 import type { Plan } from "../../../src/testing/simulator/plan/plan.js";
 import { placeOfFault, readPlan } from "../../../src/testing/simulator/plan/read.js";
 

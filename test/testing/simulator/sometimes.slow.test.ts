@@ -2,7 +2,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { epoch, nodeId, uuid } from "../../../src/platform/base/ids.js";
 import type { MetadataRecord, PartitionChange } from "../../../src/controller/metadata/records.js";
-import { watchCoverage } from "../../../src/testing/simulator/coverage/watch.js";
+import { watchCoverage } from "../../../src/testing/simulator/coverage/detect-points.js";
 import { data, id, members, Stage, TOPIC, VOTERS } from "./invariants/staging.js";
 
 const LOG = "/data/quorum/log/00000000000000000001.log";

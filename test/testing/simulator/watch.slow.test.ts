@@ -1,18 +1,18 @@
 /** A recorded run is the run, and its recording tells what has happened. */
 import { beforeAll, describe, expect, test } from "vitest";
-import { closeUp, electionsIn, lanesOf } from "../../../src/console/drawings/lanes.js";
-import { picturesOf } from "../../../src/console/drawings/moment.js";
-import { stepsOf } from "../../../src/console/drawings/story.js";
+import { closeUp, electionsIn, roleHistoriesOf } from "../../../src/console/drawings/role-history.js";
+import { picturesOf } from "../../../src/console/drawings/quorum-state.js";
+import { stepsOf } from "../../../src/console/drawings/playback-steps.js";
 import { timeLine } from "../../../src/console/drawings/time-line.js";
-import { PARTS } from "../../../src/testing/simulator/parts.js";
-import { drawPlan } from "../../../src/testing/simulator/plan/draw.js";
+import { PARTS } from "../../../src/testing/simulator/default-run-parts.js";
+import { drawPlan } from "../../../src/testing/simulator/plan/random-plan.js";
 import { readPlan } from "../../../src/testing/simulator/plan/read.js";
 import type { Plan } from "../../../src/testing/simulator/plan/plan.js";
 import { type Parts, runPlan, type Watcher } from "../../../src/testing/simulator/run-plan.js";
-import type { RunResult } from "../../../src/testing/simulator/run.js";
-import { lessonPlan, requestTopics } from "../../../src/testing/simulator/watch/lesson.js";
+import type { RunResult } from "../../../src/testing/simulator/run-types.js";
+import { lessonPlan, requestTopics } from "../../../src/testing/simulator/watch/failover-lesson.js";
 import { Recorder } from "../../../src/testing/simulator/watch/recorder.js";
-import type { Recording } from "../../../src/protocol/reports/recording.js";
+import type { Recording } from "../../../src/protocol/reports/simulation-recording.js";
 import { flawsOf } from "../../console/drawings/shapes.js";
 
 const LONG_MS = 120_000;
@@ -82,7 +82,7 @@ describe.each(["raft", "zookeeper"] as const)("the default run on %s", (coordina
 
   test("is short, and tells both failovers", () => {
     expect(whole.endMs).toBeLessThan(30_000);
-    expect(electionsIn(lanesOf(whole.frames))).toHaveLength(3);
+    expect(electionsIn(roleHistoriesOf(whole.frames))).toHaveLength(3);
     let texts = textsOf(whole);
     for (const pattern of LESSONS[coordination]) {
       expect(texts).toContainEqual(expect.stringMatching(pattern));
@@ -91,7 +91,7 @@ describe.each(["raft", "zookeeper"] as const)("the default run on %s", (coordina
   });
 
   test("can be drawn at every moment", () => {
-    const lanes = lanesOf(whole.frames);
+    const lanes = roleHistoriesOf(whole.frames);
     const pictures = [
       ...whole.frames.flatMap(({ moment }) => picturesOf(moment).map(({ draw }) => draw(320))),
       ...electionsIn(lanes).map((one) => timeLine({ kind: coordination, lanes, ...closeUp(one, whole.endMs) }, 320)),
@@ -103,7 +103,7 @@ describe.each(["raft", "zookeeper"] as const)("the default run on %s", (coordina
     expect(whole.omitted).toBeNull();
     expect(thinned.frames.length).toBeLessThanOrEqual(100);
     expect(thinned.omitted).toContain("Every change of a role is there");
-    expect(lanesOf(thinned.frames)).toEqual(lanesOf(whole.frames));
+    expect(roleHistoriesOf(thinned.frames)).toEqual(roleHistoriesOf(whole.frames));
     expect(cut.frames.length).toBeLessThanOrEqual(12);
     expect(cut.omitted).toContain("its beginning is left out");
     expect(cut.frames.at(-1)).toEqual(whole.frames.at(-1));

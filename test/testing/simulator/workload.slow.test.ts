@@ -6,7 +6,7 @@ import { FOREIGN, valueOf } from "../../../src/testing/simulator/oracle/history.
 import type { Plan } from "../../../src/testing/simulator/plan/plan.js";
 import { runPlan } from "../../../src/testing/simulator/run-plan.js";
 import { assigned, assignment, deal } from "../../../src/testing/simulator/workload/consumer-protocol.js";
-import { readAll } from "../../../src/testing/simulator/workload/read-all.js";
+import { readAll } from "../../../src/testing/simulator/workload/decode-fetched-records.js";
 import { payload, valueIn } from "../../../src/testing/simulator/workload/payload.js";
 import { Workload } from "../../../src/testing/simulator/workload/workload.js";
 

@@ -3,7 +3,7 @@ import { Kafka, logLevel, Partitioners } from "kafkajs";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { applyFile, type ApplyOptions } from "../../../src/tools/apply/apply.js";
 import { exportCluster } from "../../../src/tools/apply/export.js";
-import { summaryOf } from "../../../src/cli/runs/apply.js";
+import { summaryOf } from "../../../src/cli/command-runners/apply.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { addresses } from "../../../src/tools/common/input-values.js";
 import { loadClusterFile, loadClusterFiles } from "../../../src/tools/cluster-file/load.js";
@@ -14,7 +14,7 @@ import type { StoredUsers } from "../../../src/tools/access/stored-users.js";
 import { copy } from "../../../src/tools/copy/copy.js";
 import { readStoredUsers } from "../../../src/tools/takeover/stored-users.js";
 import { diskOf, fixture } from "../takeover/kraft/folders.js";
-import { commandWording } from "../../../src/cli/connect/wording.js";
+import { commandWording } from "../../../src/cli/connect/error-messages.js";
 
 const world = clientWorld();
 let kafka: TestCluster;

@@ -1,7 +1,7 @@
 /** More partitions change where keys go, which matters only if the topic has records. */
 import { expect, test } from "vitest";
 import { applyFile } from "../../../src/tools/apply/apply.js";
-import { alterAfterAsking } from "../../../src/tools/apply/one-topic.js";
+import { alterAfterAsking } from "../../../src/tools/apply/confirm-topic-change.js";
 import { loadClusterFile } from "../../../src/tools/cluster-file/load.js";
 import { withClient } from "../../broker/server/client.js";
 import { client, cluster, producerOf } from "../../testing/kit/stage.js";

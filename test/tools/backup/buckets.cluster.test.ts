@@ -1,11 +1,11 @@
 /** Buckets with locks, versions, archives, and the files of other programs. */
 import { expect, test } from "vitest";
-import { Pace } from "../../../src/tools/backup/at-once.js";
+import { Pace } from "../../../src/tools/backup/concurrency.js";
 import { readManifest, unreadableFiles } from "../../../src/tools/backup/catalog.js";
 import { listBackups } from "../../../src/tools/backup/list.js";
 import { prune } from "../../../src/tools/backup/prune.js";
-import { chooseFrom } from "../../../src/tools/backup/restore/choose.js";
-import { type Running, whileRunning } from "../../../src/tools/backup/running.js";
+import { chooseFrom } from "../../../src/tools/backup/restore/choose-backup.js";
+import { type Running, whileRunning } from "../../../src/tools/backup/lock-files.js";
 import { StoreError } from "../../../src/tools/backup/store/store.js";
 import { verify } from "../../../src/tools/backup/verify.js";
 import type { Clock } from "../../../src/platform/world/clock.js";

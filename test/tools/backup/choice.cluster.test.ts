@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { readCatalog, readManifest } from "../../../src/tools/backup/catalog.js";
 import { encodeManifest, type Header, manifestKey } from "../../../src/tools/backup/manifest.js";
 import { prune } from "../../../src/tools/backup/prune.js";
-import { chooseFrom } from "../../../src/tools/backup/restore/choose.js";
+import { chooseFrom } from "../../../src/tools/backup/restore/choose-backup.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";
 import { UserError } from "../../../src/client/cluster/errors.js";
 import type { TestCluster } from "../../../src/testing.js";

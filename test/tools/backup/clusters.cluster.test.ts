@@ -4,7 +4,7 @@ import { readCatalog, readManifest } from "../../../src/tools/backup/catalog.js"
 import { listBackups } from "../../../src/tools/backup/list.js";
 import { encodeManifest, manifestKey } from "../../../src/tools/backup/manifest.js";
 import { confirmRemoval, prune } from "../../../src/tools/backup/prune.js";
-import { chooseFrom } from "../../../src/tools/backup/restore/choose.js";
+import { chooseFrom } from "../../../src/tools/backup/restore/choose-backup.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";
 import { backupsToVerify } from "../../../src/tools/backup/verify.js";
 import { clientWorld } from "../../broker/server/client.js";

@@ -1,8 +1,8 @@
 /** Which stored batches a restore takes, against a model of the transactions. */
 import { expect, test } from "vitest";
-import { batchesIn, describeChunk } from "../../../src/tools/backup/chunk.js";
+import { batchesIn, describeChunk } from "../../../src/tools/backup/data-file.js";
 import { chunkKey } from "../../../src/tools/backup/manifest.js";
-import { committedBatches, cutOf } from "../../../src/tools/backup/restore/committed.js";
+import { committedBatches, cutOf } from "../../../src/tools/backup/restore/committed-batches.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";
 import { stampBase } from "../../../src/protocol/records/batch.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";

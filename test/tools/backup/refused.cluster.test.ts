@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { addAcls } from "../../../src/tools/access/acls.js";
-import { rulesOf } from "../../../src/tools/access/rules.js";
+import { rulesOf } from "../../../src/tools/access/acl-options.js";
 import { describeUserScramCredentials } from "../../../src/client/admin/users.js";
 import { backup } from "../../../src/tools/backup/backup.js";
 import { readCatalog, readManifest } from "../../../src/tools/backup/catalog.js";

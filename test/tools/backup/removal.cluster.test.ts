@@ -3,7 +3,7 @@ import { readdirSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { incrementalAlterConfigs } from "../../../src/client/admin/configs.js";
-import { observe } from "../../../src/tools/apply/observe.js";
+import { observe } from "../../../src/tools/apply/read-cluster-state.js";
 import { manifestKey } from "../../../src/tools/backup/manifest.js";
 import { confirmRemoval, prune, type PruneOptions } from "../../../src/tools/backup/prune.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";

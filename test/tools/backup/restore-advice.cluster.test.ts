@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { expect, test } from "vitest";
 import { addAcls } from "../../../src/tools/access/acls.js";
-import { rulesOf } from "../../../src/tools/access/rules.js";
+import { rulesOf } from "../../../src/tools/access/acl-options.js";
 import { configure } from "../../../src/tools/backup/restore/topics.js";
 import { StoreError } from "../../../src/tools/backup/store/store.js";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";

@@ -1,6 +1,6 @@
 /** A restore on a disk that is short of room, and one that is stopped. */
 import { expect, test } from "vitest";
-import { differences } from "../../../src/tools/backup/restore/compare.js";
+import { differences } from "../../../src/tools/backup/restore/verify-offsets.js";
 import { restore } from "../../../src/tools/backup/restore/restore.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";
 import { quoted } from "../../../src/platform/format/shell.js";

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import { UserError } from "../../../src/client/cluster/errors.js";
 import { addAcls } from "../../../src/tools/access/acls.js";
-import { rulesOf } from "../../../src/tools/access/rules.js";
+import { rulesOf } from "../../../src/tools/access/acl-options.js";
 import { backup } from "../../../src/tools/backup/backup.js";
 import { restore } from "../../../src/tools/backup/restore/restore.js";
 import { status } from "../../../src/tools/cluster/status.js";

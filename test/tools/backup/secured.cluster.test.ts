@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { CommitHolds, HOLD_MAX_MS } from "../../../src/broker/transactions/commit-holds.js";
 import { addAcls, listAcls } from "../../../src/tools/access/acls.js";
 import { alterQuotas, quotasOf } from "../../../src/tools/access/quotas.js";
-import { filtersOf, rulesOf } from "../../../src/tools/access/rules.js";
+import { filtersOf, rulesOf } from "../../../src/tools/access/acl-options.js";
 import { backup } from "../../../src/tools/backup/backup.js";
 import { restore } from "../../../src/tools/backup/restore/restore.js";
 import { configure } from "../../../src/tools/backup/restore/topics.js";

@@ -6,7 +6,7 @@ import { alterUserScramCredentials, describeUserScramCredentials } from "../../.
 import { deleteRecords } from "../../../src/client/admin/topics.js";
 import { backup } from "../../../src/tools/backup/backup.js";
 import type { StoredTopic } from "../../../src/tools/backup/manifest.js";
-import { mayMissTombstone } from "../../../src/tools/backup/restore/missed.js";
+import { mayMissTombstone } from "../../../src/tools/backup/restore/missed-commits-and-tombstones.js";
 import { restore } from "../../../src/tools/backup/restore/restore.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";
 import type { TestCluster } from "../../../src/testing.js";

@@ -7,11 +7,16 @@ import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { startTestCluster, type TestCluster } from "../../../src/testing.js";
 import { applyFile } from "../../../src/tools/apply/apply.js";
-import { deleteIfExists } from "../../../src/tools/apply/one-topic.js";
+import { deleteIfExists } from "../../../src/tools/apply/confirm-topic-change.js";
 import { loadClusterFile } from "../../../src/tools/cluster-file/load.js";
 import { alterBrokers, alterBrokersAfterAsking, planBrokerChange } from "../../../src/tools/cluster/broker-alter.js";
 import { readBrokerSettings, showBrokerSettings } from "../../../src/tools/cluster/broker-config.js";
-import { emptyAfterAsking, type EmptyChoice, emptyTopic, planEmptying } from "../../../src/tools/cluster/empty.js";
+import {
+  emptyAfterAsking,
+  type EmptyChoice,
+  emptyTopic,
+  planEmptying,
+} from "../../../src/tools/cluster/empty-topic.js";
 import {
   alterTopic,
   createTopic,
@@ -22,8 +27,8 @@ import {
 import { addresses } from "../../../src/tools/common/input-values.js";
 import { explainGroup } from "../../../src/tools/explain/explain.js";
 import { describeGroup } from "../../../src/tools/groups/show.js";
-import { ViewMemory } from "../../../src/tools/overview/activity/memory.js";
-import { groupsView, groupView } from "../../../src/tools/overview/groups.js";
+import { ViewCache } from "../../../src/tools/console-views/activity/view-cache.js";
+import { groupsView, groupView } from "../../../src/tools/console-views/groups.js";
 import { clientWorld } from "../../broker/server/client.js";
 import { commandIn, messageOf } from "../backup/shell.js";
 
@@ -232,8 +237,8 @@ test("markers and aborted records are no lag in any command, and one record amon
   const settled = (end: number) => vi.waitFor(async () => expect(await offsets(client)).toBe(`0-${end} 0-0`), 10_000);
   const lags = async (group: string) => [
     ((await describeGroup(client, group)).data as { partitions: { lag: number }[] }).partitions[0]?.lag,
-    (await groupView(client, new ViewMemory(), group)).group.lag,
-    (await groupsView(client, new ViewMemory())).groups.rows.find(({ name }) => name === group)?.lag,
+    (await groupView(client, new ViewCache(), group)).group.lag,
+    (await groupsView(client, new ViewCache())).groups.rows.find(({ name }) => name === group)?.lag,
     Number(/ lag (\d+)/.exec(JSON.stringify(await explainGroup(client, group)))?.[1] ?? 0),
   ];
   const first = await writer.transaction();

@@ -8,24 +8,24 @@ import { listDisks } from "../../../src/tools/disks/list.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { consume } from "../../../src/tools/records/consume.js";
 import { produce } from "../../../src/tools/records/produce.js";
-import { ViewMemory } from "../../../src/tools/overview/activity/memory.js";
-import { overview } from "../../../src/tools/overview/overview.js";
-import { topicView } from "../../../src/tools/overview/topics.js";
-import type * as Founding from "../../../src/controller/coordination/decide/founding.js";
+import { ViewCache } from "../../../src/tools/console-views/activity/view-cache.js";
+import { overview } from "../../../src/tools/console-views/overview.js";
+import { topicView } from "../../../src/tools/console-views/topics.js";
+import type * as Founding from "../../../src/controller/coordination/decide/bootstrap-records.js";
 import { UNDER_PRESSURE, UNDER_PRESSURE_DEFAULT } from "../../../src/controller/metadata/setting-layers.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../../src/protocol/wire/messages/08-offset-commit.js";
 import { DiskCluster } from "../../broker/replication/disks/stage.js";
 
 const founder = vi.hoisted(() => ({ storesDelete: false }));
-vi.mock("../../../src/controller/coordination/decide/founding.js", async (original) => {
+vi.mock("../../../src/controller/coordination/decide/bootstrap-records.js", async (original) => {
   const real = await original<typeof Founding>();
-  const foundingRecords: typeof real.foundingRecords = (...given) => {
+  const foundingRecords: typeof real.bootstrapRecords = (...given) => {
     const changes = [{ name: UNDER_PRESSURE_DEFAULT, value: "delete" }];
     const stored = { kind: "config-changed", type: "broker", name: "", changes } as const;
-    return [...real.foundingRecords(...given), ...(founder.storesDelete ? [stored] : [])];
+    return [...real.bootstrapRecords(...given), ...(founder.storesDelete ? [stored] : [])];
   };
-  return { ...real, foundingRecords };
+  return { ...real, bootstrapRecords: foundingRecords };
 });
 
 const DISK_BYTES = 8 * 2 ** 20;
@@ -205,8 +205,8 @@ test("what was deleted early is named everywhere, also after a restart, and for 
     await statusText(),
     (await asked((client) => listDisks(client, () => undefined))).text,
     (await asked((client) => describeTopic(client, "orders"))).text,
-    (await asked((client) => overview(client, new ViewMemory()))).verdict.notes.join(),
-    (await asked((client) => topicView(client, new ViewMemory(), "orders"))).notes.join(),
+    (await asked((client) => overview(client, new ViewCache()))).verdict.notes.join(),
+    (await asked((client) => topicView(client, new ViewCache(), "orders"))).notes.join(),
   ];
   const named = new RegExp(`broker 1 deleted ${gone} records \\(.*\\) of orders before their retention expired`);
   for (const text of await said()) expect(text).toMatch(named);

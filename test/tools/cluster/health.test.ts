@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { troubleText } from "../../../src/console/page/cluster/trouble-text.js";
+import { partitionHealthText } from "../../../src/console/page/cluster/partition-health-text.js";
 import { healthOf, isPassing, whyUnhealthy } from "../../../src/tools/cluster/health.js";
 
 test.each([
@@ -22,5 +22,5 @@ test("a reason has one code per clause, which the console uses to omit brokers t
   const why = whyUnhealthy({ leaderId: 1, isrNodes: [1], replicaNodes: [1, 2, 3] }, { alive: new Set([1, 2]) }, 2);
   expect(why?.codes).toEqual(["replica-down", "replica-catching-up", "below-min-isr"]);
   expect(why?.reason.split("; ")).toHaveLength(3);
-  expect(troubleText({ reason: "a; b; c", codes: why?.codes ?? [] })).toBe("under-replicated; b; c");
+  expect(partitionHealthText({ reason: "a; b; c", codes: why?.codes ?? [] })).toBe("under-replicated; b; c");
 });

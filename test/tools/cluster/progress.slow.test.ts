@@ -7,8 +7,8 @@ import { leaderSkew } from "../../../src/tools/cluster/leader-skew.js";
 import type { CatchUp } from "../../../src/tools/cluster/replication.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import { explainPartition } from "../../../src/tools/explain/explain.js";
-import { ViewMemory } from "../../../src/tools/overview/activity/memory.js";
-import { overview } from "../../../src/tools/overview/overview.js";
+import { ViewCache } from "../../../src/tools/console-views/activity/view-cache.js";
+import { overview } from "../../../src/tools/console-views/overview.js";
 import { balanceBrokers } from "../../../src/tools/reassign/balance.js";
 import { electLeaders } from "../../../src/tools/reassign/elect-leaders.js";
 import { LiveCluster } from "../../node/live-cluster.js";
@@ -21,7 +21,7 @@ async function start(nodes: number, partitions: number, settings = {}) {
   const run = <T>(work: (client: KafkaClient) => Promise<T>) => live.withClient(1, work);
   await run((client) => createTopics(client, [{ name: "t", partitions, replicas: nodes }]));
   await live.sim.sleep(1_000);
-  const memory = new ViewMemory();
+  const memory = new ViewCache();
   const indexes = Array.from({ length: partitions }, (_, i) => i);
   return {
     live,

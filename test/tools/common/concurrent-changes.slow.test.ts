@@ -7,10 +7,10 @@ import { DeleteRecordsRequest } from "../../../src/protocol/wire/messages/21-del
 import { DeleteGroupsRequest } from "../../../src/protocol/wire/messages/42-delete-groups.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { configValues } from "../../../src/client/admin/configs.js";
-import { emptyAfterAsking } from "../../../src/tools/cluster/empty.js";
+import { emptyAfterAsking } from "../../../src/tools/cluster/empty-topic.js";
 import { deleteGroups } from "../../../src/tools/groups/delete.js";
 import { applyFile } from "../../../src/tools/apply/apply.js";
-import { alterAfterAsking, deleteAfterAsking, deleteIfExists } from "../../../src/tools/apply/one-topic.js";
+import { alterAfterAsking, deleteAfterAsking, deleteIfExists } from "../../../src/tools/apply/confirm-topic-change.js";
 import { loadClusterFile } from "../../../src/tools/cluster-file/load.js";
 import { deleteTopic } from "../../../src/tools/cluster/topics.js";
 import { lookUpGroup } from "../../../src/tools/groups/coordinator.js";
@@ -21,7 +21,7 @@ import {
 } from "../../../src/tools/groups/delete-offsets.js";
 import { resetGroup, type ResetOptions } from "../../../src/tools/groups/reset.js";
 import { ask, ShareSim, textOf } from "../../broker/share/state/share-sim.js";
-import { commit } from "../overview/stage.js";
+import { commit } from "../console-views/stage.js";
 import { expectFailure, intercept } from "./failures.js";
 
 let cluster: ShareSim;

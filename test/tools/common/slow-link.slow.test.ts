@@ -9,8 +9,8 @@ import { Account } from "../../../src/console/server/account.js";
 import { Dialler } from "../../../src/console/server/dialler.js";
 import { FetchRequest, FetchResponse } from "../../../src/protocol/wire/messages/01-fetch.js";
 import { BROKER_PORT } from "../../../src/testing/simulator/cluster/node.js";
-import { ViewMemory } from "../../../src/tools/overview/activity/memory.js";
-import { visiting } from "../../../src/tools/overview/activity/visit.js";
+import { ViewCache } from "../../../src/tools/console-views/activity/view-cache.js";
+import { withViewPoll } from "../../../src/tools/console-views/activity/view-poll.js";
 import { perf } from "../../../src/tools/perf/perf.js";
 import { LiveCluster } from "../../node/live-cluster.js";
 import { USUAL } from "../perf/options.js";
@@ -69,7 +69,7 @@ test("a transfer that fails after minutes is retried, for two minutes from then 
 test("a view waits for a broker whose response is arriving", async () => {
   const { run } = await start();
   const view = await run((client) =>
-    visiting(client, new ViewMemory(), async (visit) => {
+    withViewPoll(client, new ViewCache(), async (visit) => {
       const broker = (await visit.connections).clients.get(1) ?? expect.fail("broker 1 answers");
       return { bytes: await visit.at(1, fetchedBytes(broker)) };
     }),

@@ -7,7 +7,7 @@ import {
   checkDiskSpace,
   type TargetDisk,
 } from "../../../src/tools/disks/disk-space.js";
-import { yieldsToPressure } from "../../../src/broker/log/delete/under-pressure.js";
+import { yieldsToPressure } from "../../../src/broker/log/delete/disk-pressure-deletion.js";
 import * as broker from "../../../src/broker/log/directory/disk-space.js";
 
 /** With 910 bytes above its reserve and the margin, and 830 above where it deletes under pressure. */

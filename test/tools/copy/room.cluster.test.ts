@@ -1,7 +1,7 @@
 /** A copy into a cluster that is short of room. */
 import { randomBytes } from "node:crypto";
 import { describe, expect, test } from "vitest";
-import { bytesLeft } from "../../../src/tools/copy/sizes.js";
+import { bytesLeft } from "../../../src/tools/copy/size-estimate.js";
 import { DiskSpaceGate, Stopped } from "../../../src/tools/copy/disk-space-gate.js";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import {

@@ -1,7 +1,7 @@
 /** Sources that are not as a new Kontiki cluster is: old values, empty tails, slow reads, groups of others and groups that go back. */
 import { expect, test, vi } from "vitest";
 import { addAcls } from "../../../src/tools/access/acls.js";
-import { rulesOf } from "../../../src/tools/access/rules.js";
+import { rulesOf } from "../../../src/tools/access/acl-options.js";
 import { emptyTailEnd } from "../../../src/tools/copy/empty-tail.js";
 import { commit } from "../../../src/tools/copy/groups.js";
 import { MIN_VALUES } from "../../../src/tools/copy/settings.js";

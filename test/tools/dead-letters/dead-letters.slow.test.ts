@@ -1,7 +1,7 @@
 /** `kontiki dead-letters`, with letters that the brokers of a simulated cluster have written. */
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { listLetters } from "../../../src/tools/dead-letters/list.js";
-import { Logs } from "../../../src/tools/dead-letters/logs.js";
+import { PartitionClient } from "../../../src/tools/dead-letters/partition-client.js";
 import { redrive, type RedriveOptions } from "../../../src/tools/dead-letters/redrive.js";
 import { ACCEPT, headersOf, REJECT, ShareSim, textOf } from "../../broker/share/state/share-sim.js";
 
@@ -92,8 +92,12 @@ describe("kontiki dead-letters", () => {
 
   test("continues after runs that ended between an append and its commit", async () => {
     await begin();
-    const { append } = Logs.prototype;
-    vi.spyOn(Logs.prototype, "append").mockImplementation(async function (this: Logs, where, lines) {
+    const { append } = PartitionClient.prototype;
+    vi.spyOn(PartitionClient.prototype, "append").mockImplementation(async function (
+      this: PartitionClient,
+      where,
+      lines,
+    ) {
       if (where.partition === 0) await append.call(this, where, lines.slice(0, 1));
       throw new Error("killed");
     });

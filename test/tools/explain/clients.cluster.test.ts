@@ -1,7 +1,7 @@
 /** `explain` over real sockets: share groups, users with few rights, and the console's routes. */
 import { expect, onTestFinished, test } from "vitest";
 import { addAcls } from "../../../src/tools/access/acls.js";
-import { rulesOf } from "../../../src/tools/access/rules.js";
+import { rulesOf } from "../../../src/tools/access/acl-options.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { alterTopic } from "../../../src/tools/cluster/topics.js";
 import { rebalancesAt } from "../../../src/tools/explain/rebalances.js";

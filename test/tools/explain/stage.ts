@@ -13,7 +13,7 @@ import { makeProgram } from "../../../src/cli/program.js";
 import * as running from "../../../src/cli/run-command.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import { ConsumerProtocolAssignment } from "../../../src/protocol/wire/internal/consumer-protocol.js";
-import { decodeVersioned, encodeVersioned } from "../../../src/protocol/wire/internal/prefix.js";
+import { decodeVersioned, encodeVersioned } from "../../../src/protocol/wire/internal/version-prefix.js";
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../../src/protocol/wire/messages/08-offset-commit.js";
 import { JoinGroupRequest, JoinGroupResponse } from "../../../src/protocol/wire/messages/11-join-group.js";

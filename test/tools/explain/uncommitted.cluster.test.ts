@@ -2,8 +2,8 @@
 import { expect, test } from "vitest";
 import { observeGroups } from "../../../src/node/metrics/group-metrics.js";
 import { describeGroup } from "../../../src/tools/groups/show.js";
-import { ViewMemory } from "../../../src/tools/overview/activity/memory.js";
-import { groupsView, groupView } from "../../../src/tools/overview/groups.js";
+import { ViewCache } from "../../../src/tools/console-views/activity/view-cache.js";
+import { groupsView, groupView } from "../../../src/tools/console-views/groups.js";
 import { scrapeOf } from "../../node/metrics/prometheus.js";
 import { expectCauses, GROUP, Stage } from "./stage.js";
 
@@ -31,9 +31,9 @@ test("commands, the console and metrics count an idle partition alike, and only 
   const described = await stage.ask((client) => describeGroup(client, GROUP));
   expect.soft(described.data).toMatchObject({ partitions: [{ lag: 0 }, { committed: null, lag: 500 }] });
   expect.soft(described.text).toContain(note);
-  const page = await stage.ask((client) => groupView(client, new ViewMemory(), GROUP));
+  const page = await stage.ask((client) => groupView(client, new ViewCache(), GROUP));
   expect.soft([page.group.lag, page.gaps]).toEqual([500, [expect.stringContaining(note)]]);
-  const list = await stage.ask((client) => groupsView(client, new ViewMemory()));
+  const list = await stage.ask((client) => groupsView(client, new ViewCache()));
   expect.soft(list.groups.rows).toMatchObject([{ lag: 500 }]);
   const idle = await stage.group();
   expectCauses(idle, "healthy");

@@ -6,7 +6,7 @@ import { BATCH_OVERHEAD_BYTES, type Phase, planOf, spareBytes } from "../../../s
 import { notesOn } from "../../../src/tools/perf/report.js";
 import { resultOf } from "../../../src/tools/perf/result.js";
 import { addLatencies, Schedule } from "../../../src/tools/perf/schedule.js";
-import { Tally } from "../../../src/tools/perf/tally.js";
+import { Counters } from "../../../src/tools/perf/counters.js";
 import { drawsFrom } from "../../draws.js";
 import { USUAL } from "./options.js";
 
@@ -114,7 +114,7 @@ test("rates and counts are read as people type them", () => {
 
 test("the report says when the client or the distance was the limit", () => {
   const notes = (busy: number, roundTripMs: number) => {
-    const tally = new Tally();
+    const tally = new Counters();
     tally.latency.add(50);
     const how = { ending: "time", tookMs: 10_000, size: 1, busy, leaderChanges: 0 } as const;
     return notesOn(resultOf("produce", ENDLESS, tally, how), { roundTripMs, limitBytes: GIB }).join();

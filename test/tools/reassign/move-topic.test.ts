@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { targetsOf } from "../../../src/tools/reassign/move-topic.js";
-import { aimedAt } from "../../../src/tools/common/advice.js";
+import { aimedAt } from "../../../src/tools/common/suggested-commands.js";
 import { blockedText } from "../../../src/tools/reassign/reassign.js";
 
 test("brokers keep the replicas that they have, and all get and lead about as many", () => {

@@ -7,10 +7,10 @@ import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { consume, type Consumed, type ConsumeOptions } from "../../../src/tools/records/consume.js";
 import { idleTimeout } from "../../../src/tools/records/idle-timeout.js";
 import { keyFilter } from "../../../src/tools/records/key-filter.js";
-import { emptyAfterAsking } from "../../../src/tools/cluster/empty.js";
+import { emptyAfterAsking } from "../../../src/tools/cluster/empty-topic.js";
 import { DamagedCluster } from "../../broker/replication/damaged-cluster.js";
 import { drawsFrom } from "../../draws.js";
-import { merged, placeOf, RecordsStage } from "../overview/records-stage.js";
+import { merged, placeOf, RecordsStage } from "../console-views/records-stage.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 
 let cluster: DamagedCluster;

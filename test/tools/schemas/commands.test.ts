@@ -3,7 +3,7 @@ import { describe, expect, test, vi } from "vitest";
 import { RegistryClient } from "../../../src/client/schemas/registry-client.js";
 import { exportSchemas, planSchemaChanges } from "../../../src/tools/apply/schemas.js";
 import { loadClusterFile, loadClusterFiles } from "../../../src/tools/cluster-file/load.js";
-import type { SchemaEntry } from "../../../src/tools/cluster-file/schemas/wanted.js";
+import type { SchemaEntry } from "../../../src/tools/cluster-file/schemas/desired-schemas.js";
 import { yamlText } from "../../../src/tools/cluster-file/yaml.js";
 import { addSchema, checkSchema, wantedSubjects } from "../../../src/tools/schemas/add.js";
 import { deleteSchemas } from "../../../src/tools/schemas/delete.js";

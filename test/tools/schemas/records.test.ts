@@ -1,6 +1,6 @@
 /** Records are written and read through their schemas. */
 import { expect, test } from "vitest";
-import { decodedParts, type LineOptions, linesFor } from "../../../src/cli/runs/consume.js";
+import { decodedParts, type LineOptions, linesFor } from "../../../src/cli/command-runners/consume.js";
 import { RegistryClient } from "../../../src/client/schemas/registry-client.js";
 import { PROTOBUF } from "../../../src/protocol/schemas/protobuf/protobuf.js";
 import { writeFramed } from "../../../src/protocol/schemas/framing.js";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { onTestFinished } from "vitest";
 import { RegistryClient } from "../../../src/client/schemas/registry-client.js";
-import type { RegistryCall } from "../../../src/protocol/schemas/call.js";
+import type { RegistryCall } from "../../../src/protocol/schemas/registry-call.js";
 import { formatOf } from "../../../src/protocol/schemas/formats.js";
 import { RegistryStage } from "../../broker/schemas/leader/stage.js";
 

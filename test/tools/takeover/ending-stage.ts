@@ -1,13 +1,13 @@
 /** `undo` and `finish` as processes on simulated disks, after a real takeover. */
 import { expect, test } from "vitest";
 import { Settings } from "../../../src/node/settings.js";
-import { parseTakenOver } from "../../../src/node/taken-over.js";
+import { parseTakenOver } from "../../../src/node/takeover-record.js";
 import type { World } from "../../../src/platform/world/world.js";
 import { DATA } from "../../../src/testing/simulator/cluster/node.js";
-import { finishTakeover } from "../../../src/tools/takeover/ending/finish.js";
-import type { EndingOptions, Source } from "../../../src/tools/takeover/ending/taken-node.js";
-import { undoTakeover } from "../../../src/tools/takeover/ending/undo.js";
-import { allDirectories } from "../../../src/tools/takeover/record.js";
+import { finishTakeover } from "../../../src/tools/takeover/finish-or-undo/finish.js";
+import type { EndingOptions, Source } from "../../../src/tools/takeover/finish-or-undo/find-record.js";
+import { undoTakeover } from "../../../src/tools/takeover/finish-or-undo/undo.js";
+import { allDirectories } from "../../../src/tools/takeover/state-file.js";
 import { TakeoverRejected } from "../../../src/tools/takeover/types.js";
 import { ONE, onStage, type Shape, type TakeoverStage } from "./steps/takeover-stage.js";
 

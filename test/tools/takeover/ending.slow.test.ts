@@ -3,10 +3,10 @@ import { describe, expect, test } from "vitest";
 import { deleteTopics } from "../../../src/client/admin/topics.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
-import { ourDirectoryIn } from "../../../src/node/taken-over.js";
+import { ourDirectoryIn } from "../../../src/node/takeover-record.js";
 import { BROKER_PORT, DATA } from "../../../src/testing/simulator/cluster/node.js";
-import { finishTakeover } from "../../../src/tools/takeover/ending/finish.js";
-import { undoTakeover } from "../../../src/tools/takeover/ending/undo.js";
+import { finishTakeover } from "../../../src/tools/takeover/finish-or-undo/finish.js";
+import { undoTakeover } from "../../../src/tools/takeover/finish-or-undo/undo.js";
 import { BESIDE, crashTests, filesOf, kafkaPaths, run, served, stateOf } from "./ending-stage.js";
 import { APART, ONE, onStage, THREE, type TakeoverStage } from "./steps/takeover-stage.js";
 

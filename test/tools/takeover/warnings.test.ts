@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isWarning } from "../../../src/cli/takeover/words.js";
+import { isWarning } from "../../../src/cli/takeover/messages.js";
 
 test.each([
   "accepted loss",

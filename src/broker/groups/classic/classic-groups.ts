@@ -8,9 +8,9 @@ import type { Deadlines } from "../../shards/deadlines.js";
 import type { World } from "../../../platform/world/world.js";
 import { groupRecord } from "../group-records.js";
 import type { GroupEntry, GroupStore } from "../group-store.js";
-import type { GroupWatch } from "../history/watch.js";
+import type { GroupWatch } from "../history/rebalance-watcher.js";
 import { NO_MEMORY, type Caller, type MemberName, type Waiter } from "../member.js";
-import { postponeClassic, type Postponement } from "../postpone.js";
+import { postponeClassic, type Postponement } from "../postpone-deadlines.js";
 import { heapBytes } from "../sized-map.js";
 import { checkCommit } from "./commit.js";
 import {
@@ -28,7 +28,7 @@ import {
   type SyncResponse,
   type Turn,
 } from "./group.js";
-import { joinGrowth, syncGrowth } from "./growth.js";
+import { joinGrowth, syncGrowth } from "./memory-growth.js";
 import { join, type JoinRequest } from "./join.js";
 import { beginSessions, heartbeat, leave, needsWake, onLoaded, onWake } from "./membership.js";
 import { checkCommon } from "./protocols.js";

@@ -6,7 +6,7 @@ import { range } from "./assignors/range.js";
 import { uniform } from "./assignors/uniform.js";
 import { NOTHING, type ConsumerGroup } from "./group.js";
 import { topicIdsOf } from "./topics.js";
-import { change, type Turn } from "./turn.js";
+import { change, type Turn } from "./event-context.js";
 
 /** The server-side assignors, by Kafka's names. */
 export const ASSIGNORS: { readonly [name: string]: Assignor } = { uniform, range };

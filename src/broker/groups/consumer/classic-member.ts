@@ -20,9 +20,9 @@ import {
   type CurrentAssignment,
 } from "./group.js";
 import { newMember, replace } from "./heartbeat.js";
-import { updateMember } from "./progress.js";
+import { updateMember } from "./update-member.js";
 import { assignmentOf } from "./reconcile.js";
-import { arm, change, extendSession, type Turn } from "./turn.js";
+import { arm, change, extendSession, type Turn } from "./event-context.js";
 
 export const CONSUMERS = "consumer";
 

@@ -23,17 +23,17 @@ import type { GroupEntry, GroupStore } from "../group-store.js";
 import { findLeaving, NO_MEMORY, NOT_WRITTEN, reject, type Caller, type Charged, type MemberName } from "../member.js";
 import type { DriverParts, ModernDriver } from "../modern/driver.js";
 import { fitsOneAppend, type GroupWriter } from "../modern/writer.js";
-import { postponeConsumer, type Postponement } from "../postpone.js";
+import { postponeConsumer, type Postponement } from "../postpone-deadlines.js";
 import { heartbeatClassic, joinClassic, syncClassic } from "./classic-member.js";
 import { describeConsumerGroup, type ConsumerGroupDescription } from "./describe.js";
 import { newConsumerGroup, type ConsumerGroup } from "./group.js";
 import { onHeartbeat, type HeartbeatResponse, type Heartbeat } from "./heartbeat.js";
 import { beginSessions, onWake, removeMembers } from "./membership.js";
 import { downgrade, isClassicAgain, upgrade } from "./migration.js";
-import { limitRevocation } from "./progress.js";
+import { limitRevocation } from "./update-member.js";
 import { recordOf, removalOf } from "./records.js";
 import { rulesFrom, rulesOfGroup } from "./settings.js";
-import { decide, replayTurn, type ConsumerGroupRules, type Turn } from "./turn.js";
+import { decide, replayTurn, type ConsumerGroupRules, type Turn } from "./event-context.js";
 
 const PATTERNS_INTERVAL_MS = 1_000;
 

@@ -8,7 +8,7 @@ import {
   ConsumerProtocolAssignment,
   ConsumerProtocolSubscription,
 } from "../../../protocol/wire/internal/consumer-protocol.js";
-import { decodeVersioned, encodeVersioned, prefixOf } from "../../../protocol/wire/internal/prefix.js";
+import { decodeVersioned, encodeVersioned, prefixOf } from "../../../protocol/wire/internal/version-prefix.js";
 import { ProtocolError } from "../../../protocol/wire/schema.js";
 import { partitionsOf, type Partitions } from "./partitions.js";
 

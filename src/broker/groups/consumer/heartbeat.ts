@@ -25,9 +25,9 @@ import {
 } from "./group.js";
 import { removeMember, removeMembers, stepAside } from "./membership.js";
 import { holdsAll, samePartitions, type Partitions } from "./partitions.js";
-import { updateMember } from "./progress.js";
+import { updateMember } from "./update-member.js";
 import { assignmentOf } from "./reconcile.js";
-import { change, extendSession, type Turn } from "./turn.js";
+import { change, extendSession, type Turn } from "./event-context.js";
 
 /** A shorter heartbeat interval for members that await partitions, which arrive only in heartbeat responses. */
 const WAITING_INTERVAL_MS = 500;

@@ -2,9 +2,9 @@
  * Removes members that leave, time out, or fail to revoke partitions in time, and restarts sessions after a failover.
  */
 import { AWAY, NOTHING, sessionOf, type ConsumerGroup } from "./group.js";
-import { limitRevocation } from "./progress.js";
+import { limitRevocation } from "./update-member.js";
 import { dropPatterns, raiseEpochIf } from "./topics.js";
-import { arm, change, extendSession, type Turn } from "./turn.js";
+import { arm, change, extendSession, type Turn } from "./event-context.js";
 
 /** Removes a member. Kafka expects the tombstones in this order. */
 export function removeMember(group: ConsumerGroup, id: string, turn: Turn): void {

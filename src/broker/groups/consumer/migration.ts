@@ -21,7 +21,7 @@ import { readAssignment, readSubscription, writeAssignment } from "./embedded-pr
 import { NOTHING, subscription, type ConsumerGroup, type CurrentAssignment } from "./group.js";
 import { heldTopic, type Held, type HeldTopic, type Partitions } from "./partitions.js";
 import { assignmentOf } from "./reconcile.js";
-import { change, type Turn } from "./turn.js";
+import { change, type Turn } from "./event-context.js";
 
 /** Initializes the new consumer `group` from the classic group. @returns an error if an upgrade is not possible */
 export function upgrade(classic: ClassicGroup, group: ConsumerGroup, turn: Turn): Rejection | null {

@@ -8,7 +8,7 @@ import {
   decodeVersioned,
   encodeKey,
   encodeVersioned,
-} from "../../../protocol/wire/internal/prefix.js";
+} from "../../../protocol/wire/internal/version-prefix.js";
 import type { CoordinatorRecord } from "../../shards/shard.js";
 import type { Change } from "./change.js";
 import {

@@ -5,7 +5,7 @@
 import { groupNumber, type GroupNumberName } from "../../../controller/metadata/group-settings.js";
 import type { GroupSettings } from "../modern/driver.js";
 import { ASSIGNORS } from "./assign.js";
-import type { ConsumerGroupRules } from "./turn.js";
+import type { ConsumerGroupRules } from "./event-context.js";
 
 export function rulesFrom(settings: GroupSettings): ConsumerGroupRules {
   const policy = (settings.text("group.consumer.migration.policy") ?? "bidirectional").toLowerCase();

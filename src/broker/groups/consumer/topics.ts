@@ -3,7 +3,7 @@ import type { Uuid } from "../../../platform/base/ids.js";
 import type { ImageChanges, MetadataImage } from "../../../controller/metadata/image.js";
 import { FIRST_EPOCH, hashTopics, nextEpoch } from "../modern/epochs.js";
 import type { ConsumerGroup, ResolvedPattern, Subscription } from "./group.js";
-import { change, type Turn } from "./turn.js";
+import { change, type Turn } from "./event-context.js";
 
 /** Ids of the existing topics of a subscription. */
 export function topicIdsOf(

@@ -1,10 +1,10 @@
 /** The history of a group, for DescribeRebalances. */
 import type { Awaited } from "../../../protocol/reports/rebalances.js";
-import { summaryOf } from "../kinds.js";
+import { summaryOf } from "../any-group.js";
 import { eachOffset } from "../offsets.js";
 import { namedMember, type Activity, type Cause, type NamedMember, type Rebalance } from "./history.js";
-import { awaitedOf, profileOf, rebalanceDeadlineMs, sessionDeadlineMs } from "./standing.js";
-import type { GroupWatch } from "./watch.js";
+import { awaitedOf, profileOf, rebalanceDeadlineMs, sessionDeadlineMs } from "./rebalance-status.js";
+import type { GroupWatch } from "./rebalance-watcher.js";
 
 /** The minimum wait for a member that is reported. Shorter waits occur in every rebalance. */
 const WAIT_MIN_MS = 1_000;

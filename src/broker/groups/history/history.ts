@@ -2,8 +2,8 @@
  * The entry point of `history/`: the rebalances and member activity that a coordinator records for `kontiki explain`.
  * The history is not persisted, and no decision depends on it.
  *
- * - watch.ts compares a group before and after each event, and records the differences.
- * - standing.ts reads the rebalance status of a group of any type.
+ * - rebalance-watcher.ts compares a group before and after each event, and records the differences.
+ * - rebalance-status.ts reads the rebalance status of a group of any type.
  * - describe.ts returns the history as plain data.
  */
 import type { RebalanceReason } from "../../../protocol/reports/rebalances.js";

@@ -2,7 +2,7 @@
  * Collects the changes that one event makes to a group. The state machine must see its own changes, so each is applied
  * immediately. `GroupWriter.write` then undoes them all, and replays those whose records were appended.
  */
-import type { KeyedChange, ModernKind } from "./kind.js";
+import type { KeyedChange, ModernKind } from "./group-type.js";
 
 export class Changes<Group, Change extends KeyedChange> {
   /** The changes by record key. Each becomes one record, even if its value changed several times. */

@@ -3,8 +3,8 @@ import type { MetadataImage } from "../../../controller/metadata/image.js";
 import type { Deadlines } from "../../shards/deadlines.js";
 import type { World } from "../../../platform/world/world.js";
 import type { GroupEntry, GroupStore } from "../group-store.js";
-import type { GroupWatch } from "../history/watch.js";
-import type { Postponement } from "../postpone.js";
+import type { GroupWatch } from "../history/rebalance-watcher.js";
+import type { Postponement } from "../postpone-deadlines.js";
 import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
 import type { GroupWriter } from "./writer.js";
 

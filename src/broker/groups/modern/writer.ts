@@ -7,11 +7,11 @@ import { PendingReplies, type Reply } from "../../shards/pending-replies.js";
 import type { CoordinatorRecord } from "../../shards/shard.js";
 import { groupError } from "../classic/sync.js";
 import type { GroupEntry, GroupStore } from "../group-store.js";
-import { isVacant, tombstonesOf } from "../kinds.js";
+import { isVacant, tombstonesOf } from "../any-group.js";
 import type { Charged } from "../member.js";
 import type { Changes } from "./changes.js";
-import type { KeyedChange } from "./kind.js";
-import type { ModernGroup } from "./kinds.js";
+import type { KeyedChange } from "./group-type.js";
+import type { ModernGroup } from "./group-types.js";
 
 /** The maximum size of one append, which is below the batch limit. A large group's assignment needs several appends. */
 const APPEND_BYTES = 500_000;

@@ -3,7 +3,7 @@
  * several members may share a partition and no revocation is needed. Partition leaders deliver the records
  * (src/broker/share). After a member subscribes:
  *
- * 1. The share state of each partition is initialized (lifecycle.ts).
+ * 1. The share state of each partition is initialized (state-lifecycle.ts).
  * 2. The group epoch is bumped, and the assignor computes the target assignment.
  * 3. Each member receives its whole target assignment with its next heartbeat (heartbeat.ts).
  *

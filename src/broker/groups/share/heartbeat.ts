@@ -10,7 +10,7 @@ import {
   type Profile,
   type ShareGroup,
 } from "./group.js";
-import { bumpEpoch, updateTargets } from "./targets.js";
+import { bumpEpoch, updateTargets } from "./target-assignment.js";
 
 /** A shorter heartbeat interval for members that await partitions, which arrive only in heartbeat responses. */
 const WAITING_INTERVAL_MS = 100;

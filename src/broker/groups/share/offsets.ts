@@ -4,7 +4,7 @@
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
-import type { GivenUp } from "../../../protocol/wire/internal/given-up.js";
+import type { GivenUp } from "../../../protocol/wire/internal/given-up-share-records.js";
 import type { Persisted, Persister, StateSummary } from "../../share/persister.js";
 import type { Rejection } from "../member.js";
 import type { TopicPartitions } from "../read-offsets.js";

@@ -6,7 +6,7 @@ import {
   encodeKey,
   encodeVersioned,
   SHARE_GROUP_KEYS as KEYS,
-} from "../../../protocol/wire/internal/prefix.js";
+} from "../../../protocol/wire/internal/version-prefix.js";
 import * as declared from "../../../protocol/wire/internal/share-group.js";
 import type { CoordinatorRecord } from "../../shards/shard.js";
 import { listed, partitionsOf } from "../consumer/partitions.js";

@@ -1,7 +1,7 @@
 /** The group coordinator's API for share groups. */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Coordination } from "../../../controller/coordination/coordination.js";
-import { NeededFeatures } from "../../../controller/coordination/needed-features.js";
+import { NeededFeatures } from "../../../controller/coordination/on-demand-feature-upgrade.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { CoordinatorRuntime } from "../../shards/runtime.js";
 import type { Persister } from "../../share/persister.js";
@@ -18,7 +18,7 @@ import {
 import type { TopicPartitions } from "../read-offsets.js";
 import type { ShareGroupDescription } from "./describe.js";
 import { JOINS, type ShareHeartbeat, type ShareHeartbeatResponse } from "./heartbeat.js";
-import { StateLifecycle, type Outcomes, type StartOffset } from "./lifecycle.js";
+import { StateLifecycle, type Outcomes, type StartOffset } from "./state-lifecycle.js";
 import { readShareOffsets, type EndOffsetSource, type ShareTopicOffsets } from "./offsets.js";
 
 export interface ShareParts {

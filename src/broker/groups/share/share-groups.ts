@@ -8,7 +8,7 @@ import type { GroupEntry } from "../group-store.js";
 import { NO_MEMORY, NOT_WRITTEN, reject, type Charged, type Rejection } from "../member.js";
 import { Changes } from "../modern/changes.js";
 import type { DriverParts, ModernDriver } from "../modern/driver.js";
-import type { Postponement } from "../postpone.js";
+import type { Postponement } from "../postpone-deadlines.js";
 import { describeShareGroup, type ShareGroupDescription } from "./describe.js";
 import { newShareGroup, subscribedTopics, type Session, type ShareGroup } from "./group.js";
 import {
@@ -19,7 +19,7 @@ import {
   type ShareHeartbeat,
   type ShareHeartbeatResponse,
 } from "./heartbeat.js";
-import { SHARE_KIND } from "./kind.js";
+import { SHARE_KIND } from "./group-type.js";
 import { listedTopics, NO_STATE, uninitialized, without, type StatePartitions } from "./state-partitions.js";
 import type { Turn } from "./change.js";
 

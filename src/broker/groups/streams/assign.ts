@@ -1,9 +1,9 @@
 /** Bumps the group epoch, and computes the targets for it. Only targets that have changed are written. */
 import { nextEpoch } from "../modern/epochs.js";
-import type { ConfiguredTopology } from "./configure.js";
+import type { ConfiguredTopology } from "./configure-topology.js";
 import { epochOf, NO_METADATA, NOT_READY, targetEpochOf, type GroupMetadata, type StreamsGroup } from "./group.js";
 import type { Status } from "./status.js";
-import { assignSticky } from "./sticky.js";
+import { assignSticky } from "./sticky-assignor.js";
 import { NO_TASKS, sameTasks } from "./tasks.js";
 import type { Topology } from "./topology.js";
 import type { Turn } from "./change.js";

@@ -6,7 +6,7 @@ import type { StreamsGroupSettings } from "../../../controller/metadata/effectiv
 import { unreachable } from "../../../platform/base/assert.js";
 import { put, type Changes } from "../modern/changes.js";
 import { heapBytes } from "../sized-map.js";
-import type { Topics } from "./configure.js";
+import type { Topics } from "./configure-topology.js";
 import {
   NO_ASSIGNMENT,
   NO_PROFILE,

@@ -1,5 +1,5 @@
 /** StreamsGroupDescribe. */
-import { configure, type Topics } from "./configure.js";
+import { configure, type Topics } from "./configure-topology.js";
 import { epochOf, stateOf, targetEpochOf, type Member, type StreamsGroup } from "./group.js";
 import { NO_TASKS, type Tasks } from "./tasks.js";
 import { byText, type InternalTopic, type Topology } from "./topology.js";

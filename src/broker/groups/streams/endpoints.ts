@@ -1,6 +1,6 @@
 /** Maps each application instance to the partitions whose state it hosts, for interactive queries. */
 import { crc32c } from "../../../platform/base/crc32c.js";
-import type { Topics } from "./configure.js";
+import type { Topics } from "./configure-topology.js";
 import type { Profile, StreamsGroup, Endpoints } from "./group.js";
 import { eachTask, taskSet, toTaskIds, type Role, type Tasks } from "./tasks.js";
 import { byText, inputsOf } from "./topology.js";

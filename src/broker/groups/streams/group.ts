@@ -2,10 +2,10 @@
  * The state of a streams group (KIP-1071), and the entry point of `streams/`. Its members are the threads of a Kafka
  * Streams application, and they are assigned tasks.
  *
- * 1. The first member supplies the topology (topology.ts). It is resolved against the cluster's topics (configure.ts),
+ * 1. The first member supplies the topology (topology.ts). It is resolved against the cluster's topics (configure-topology.ts),
  *    and missing internal topics are created (internal-topics.ts).
  * 2. A change of members, topics or the standby count bumps the group epoch, and the assignor computes the target
- *    assignment (sticky.ts).
+ *    assignment (sticky-assignor.ts).
  * 3. Each member reconciles through its own heartbeats (reconcile.ts): it first revokes tasks, and then receives the
  *    tasks that other members have released.
  *
@@ -14,7 +14,7 @@
 import type { Client } from "../member.js";
 import { heapBytes, MAP_BYTES, MAP_ENTRY_BYTES, SESSION_BYTES, SizedMap, weightless } from "../sized-map.js";
 import { FIRST_EPOCH } from "../modern/epochs.js";
-import type { ConfiguredTopology } from "./configure.js";
+import type { ConfiguredTopology } from "./configure-topology.js";
 import { NO_TASKS, type Tasks } from "./tasks.js";
 import type { Topology } from "./topology.js";
 

@@ -5,7 +5,7 @@
 import { reject, type Charged, type Client, type Found, type Rejection } from "../member.js";
 import { assignIfDue, bumpEpoch, bumpEpochIf, type Running } from "./assign.js";
 import { removalOfMember, type Turn } from "./change.js";
-import { configure, isCurrent } from "./configure.js";
+import { configure, isCurrent } from "./configure-topology.js";
 import {
   epochOf,
   isSettled,

@@ -1,6 +1,6 @@
 /** The group coordinator's API for streams groups. Each request is routed to its group's shard. */
 import type { Coordination } from "../../../controller/coordination/coordination.js";
-import { NeededFeatures } from "../../../controller/coordination/needed-features.js";
+import { NeededFeatures } from "../../../controller/coordination/on-demand-feature-upgrade.js";
 import type { CoordinatorRuntime, Outcome } from "../../shards/runtime.js";
 import type { World } from "../../../platform/world/world.js";
 import type { GroupCoordinatorShard } from "../group-shard.js";

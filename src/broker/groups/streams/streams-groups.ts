@@ -4,16 +4,16 @@
  */
 import { streamsGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
 import type { GroupEntry } from "../group-store.js";
-import { isEmpty } from "../kinds.js";
+import { isEmpty } from "../any-group.js";
 import { NO_MEMORY, NOT_WRITTEN, reject, type Rejection } from "../member.js";
 import { Changes } from "../modern/changes.js";
 import type { DriverParts, ModernDriver } from "../modern/driver.js";
-import type { Postponement } from "../postpone.js";
+import type { Postponement } from "../postpone-deadlines.js";
 import { describeStreamsGroup, type StreamsGroupDescription } from "./describe.js";
 import { endpointsOf } from "./endpoints.js";
 import { type CurrentAssignment, type Endpoints, newStreamsGroup, type Session, type StreamsGroup } from "./group.js";
 import { isLate, onHeartbeat, removeMember, type Accepted, type Heartbeat } from "./heartbeat.js";
-import { STREAMS_KIND } from "./kind.js";
+import { STREAMS_KIND } from "./group-type.js";
 import type { Turn } from "./change.js";
 
 /** The retry delay after the log rejected the removal of an expired member. */

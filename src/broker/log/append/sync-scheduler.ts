@@ -4,7 +4,7 @@
  */
 import { SlowSyncs } from "../../../platform/world/slow-syncs.js";
 import type { World } from "../../../platform/world/world.js";
-import type { Pacer } from "../pace/pacer.js";
+import type { Pacer } from "../pace/background-io-pacer.js";
 
 export interface SyncTarget {
   /**

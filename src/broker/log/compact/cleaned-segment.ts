@@ -9,7 +9,7 @@ import type { DiskSpaceMonitor } from "../directory/disk-space-monitor.js";
 import type { DerivedFiles } from "../files/derived-files.js";
 import { SEGMENT_KINDS, segmentName } from "../files/file-names.js";
 import { writeSmallFile, writeTail } from "../files/small-files.js";
-import { PacedJob } from "../pace/pacer.js";
+import { PacedJob } from "../pace/background-io-pacer.js";
 import type { AbortedTransaction } from "../producers/transactions.js";
 import { Segment } from "../segment.js";
 import { hasSpaceToCompact } from "./compaction-disk-space.js";

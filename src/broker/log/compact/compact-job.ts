@@ -11,9 +11,9 @@
  */
 import { assert } from "../../../platform/base/assert.js";
 import { initCodecs } from "../../../protocol/records/codecs.js";
-import { packOutput } from "../../../protocol/records/job-output.js";
+import { packOutput } from "../../../protocol/records/worker-job-output.js";
 import type { OffloadParameters, OffloadMemory } from "../../../platform/world/world.js";
-import { AbortedData, type FateRules, type LastRecord, type TransactionRange } from "./batch-fate.js";
+import { AbortedData, type FilterRules, type LastRecord, type TransactionRange } from "./batch-filter.js";
 import { Compactor, type ChunkPlace } from "./compactor.js";
 
 /** The name under which `compactJob` is registered as a worker job. */
@@ -60,7 +60,7 @@ export async function compactJob(
   }
 }
 
-function readRules(number: (name: string) => number): Omit<FateRules, "isEverywhere"> {
+function readRules(number: (name: string) => number): Omit<FilterRules, "isEverywhere"> {
   return {
     nowMs: number("nowMs"),
     deleteRetentionMs: number("deleteRetentionMs"),

@@ -4,10 +4,10 @@
  * values it deletes, and no marker before its data.
  */
 import { HEADER_BYTES } from "../../../protocol/records/batch.js";
-import { unpackOutput } from "../../../protocol/records/job-output.js";
+import { unpackOutput } from "../../../protocol/records/worker-job-output.js";
 import { DiskFault, isCrowded, isFull } from "../../../platform/world/disk.js";
 import type { MemoryShare } from "../../../platform/world/memory.js";
-import { errorMessage } from "../../../platform/base/realm.js";
+import { errorMessage } from "../../../platform/base/cross-realm.js";
 import { isWorkerFailure } from "../../../platform/world/worker-failure.js";
 import type { OffloadParameters, OwnWorker } from "../../../platform/world/world.js";
 import { LogError } from "../types.js";
@@ -28,7 +28,7 @@ import { groupSegments, type SegmentView } from "./plan-pass.js";
 import { swapIn } from "./swap.js";
 import type { AbortedTransaction } from "../producers/transactions.js";
 import { findAborted } from "../read/find-aborted.js";
-import type { LastRecord } from "./batch-fate.js";
+import type { LastRecord } from "./batch-filter.js";
 
 const PRODUCERS_PER_STEP = 1000;
 const NOTHING = new Uint8Array(0);

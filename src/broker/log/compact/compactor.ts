@@ -12,14 +12,14 @@ import {
   readBatchHeader,
   type BatchHeader,
 } from "../../../protocol/records/batch.js";
-import { CodecError } from "../../../protocol/records/codec-support.js";
+import { CodecError } from "../../../protocol/records/codec-error.js";
 import {
   DECOMPRESSED_MAX_BYTES,
   RecordCursor,
   RecordFault,
   withRecordsSection,
 } from "../../../protocol/records/record.js";
-import { AbortedData, BatchFates, type FateRules, type LastRecord } from "./batch-fate.js";
+import { AbortedData, BatchFilter, type FilterRules, type LastRecord } from "./batch-filter.js";
 import { KeyHash } from "./key-hash.js";
 import { KeyMap } from "./key-map.js";
 
@@ -57,7 +57,7 @@ export interface Rewritten {
 export class Compactor {
   readonly #keys: KeyMap;
   readonly #hash: KeyHash;
-  #fates: BatchFates | null = null;
+  #fates: BatchFilter | null = null;
   #full = false;
 
   constructor(
@@ -99,8 +99,8 @@ export class Compactor {
   }
 
   /** Ends indexing. Next, `rewrite` must receive every batch from the start of the log. */
-  begin(rules: FateRules): void {
-    this.#fates = new BatchFates(rules, this.#keys, this.#hash, this.aborted, this.lastRecords);
+  begin(rules: FilterRules): void {
+    this.#fates = new BatchFilter(rules, this.#keys, this.#hash, this.aborted, this.lastRecords);
   }
 
   /**

@@ -3,7 +3,7 @@
  *
  *   plan-pass.ts         selects the segments
  *   compaction-pass.ts   reads and writes segments while the log stays in use
- *   compactor.ts         rewrites batches in a worker thread, using batch-fate.ts
+ *   compactor.ts         rewrites batches in a worker thread, using batch-filter.ts
  *   swap.ts              replaces segments crash-safely
  *
  * Two offsets are persisted. The `compacted` file in the partition directory stores the offset below which values may
@@ -12,7 +12,7 @@
  */
 import { expiryOf } from "../../../platform/world/expiry.js";
 import { unlessExhausted } from "../../../platform/world/full-disk.js";
-import { firstTimestamp } from "../recover/resume.js";
+import { firstTimestamp } from "../recover/resume-indexing.js";
 import { LogError } from "../types.js";
 import type { RunSearch } from "../log-state.js";
 import type { Segment } from "../segment.js";

@@ -2,7 +2,7 @@
 import type { LogWriter } from "../append/log-writer.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { DerivedFiles } from "../files/derived-files.js";
-import type { LogLane } from "../log-lane.js";
+import type { LogTaskQueue } from "../log-task-queue.js";
 import type { LogState } from "../log-state.js";
 import type { IndexChecks } from "../read/index-checks.js";
 
@@ -29,7 +29,7 @@ export interface CompactionParts {
   readonly writer: LogWriter;
   /** Runs work in the log's serial queue, which orders changes to the segment list. */
   readonly alone: (work: () => Promise<void>) => Promise<void>;
-  readonly lane: LogLane;
+  readonly lane: LogTaskQueue;
   readonly checks: IndexChecks;
 }
 

@@ -12,7 +12,7 @@ import type { LogWriter } from "../append/log-writer.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { DerivedFiles } from "../files/derived-files.js";
 import { parsePartitionDirName } from "../files/file-names.js";
-import type { LogLane } from "../log-lane.js";
+import type { LogTaskQueue } from "../log-task-queue.js";
 import type { LogState } from "../log-state.js";
 import { LogError } from "../types.js";
 import type { Segment } from "../segment.js";
@@ -34,7 +34,7 @@ export class LogStart {
     readonly state: LogState,
     readonly files: DerivedFiles,
     readonly writer: LogWriter,
-    readonly lane: LogLane,
+    readonly lane: LogTaskQueue,
   ) {}
 
   /**

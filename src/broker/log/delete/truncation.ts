@@ -5,16 +5,16 @@
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { DerivedFiles } from "../files/derived-files.js";
-import type { LogLane } from "../log-lane.js";
+import type { LogTaskQueue } from "../log-task-queue.js";
 import type { LogState } from "../log-state.js";
 import type { LogWriter } from "../append/log-writer.js";
 import { segmentName, SUSPECT } from "../files/file-names.js";
-import { replaceByCopy } from "../files/linked-file.js";
+import { replaceByCopy } from "../files/hard-linked-file.js";
 import { writeMarkerFile } from "../files/small-files.js";
-import { scanStart, segmentOf } from "../read/place.js";
+import { scanStart, segmentOf } from "../read/find-batch.js";
 import { scanIntact } from "../recover/intact-scan.js";
 import { rebuildProducers } from "../recover/rebuild.js";
-import { truncatedSegment } from "../recover/resume.js";
+import { truncatedSegment } from "../recover/resume-indexing.js";
 import type { LogStart } from "./log-start.js";
 import { Segment } from "../segment.js";
 import { quarantine, unusedName } from "../recover/quarantine.js";
@@ -35,7 +35,7 @@ export class Truncation {
     readonly files: DerivedFiles,
     readonly writer: LogWriter,
     readonly logStart: LogStart,
-    readonly lane: LogLane,
+    readonly lane: LogTaskQueue,
   ) {}
 
   /**

@@ -5,7 +5,7 @@
 import { Semaphore } from "../../../platform/base/semaphore.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";
-import type { Reclaimer } from "../pace/reclaimer.js";
+import type { Reclaimer } from "../pace/disk-space-reclaimer.js";
 import type { DiskSpaceState } from "./disk-space.js";
 
 /** The limit on concurrent removals. Unlinking a large file ties up a pool thread that reads and syncs need. */

@@ -6,15 +6,15 @@ import type { Disk } from "../../../platform/world/disk.js";
 import type { MemoryPool } from "../../../platform/world/memory-pool.js";
 import type { FilePool } from "../files/file-pool.js";
 import type { Journal } from "../journal/journal.js";
-import type { Pacer } from "../pace/pacer.js";
-import type { Reclaimer } from "../pace/reclaimer.js";
-import type { Searches } from "../read/search.js";
+import type { Pacer } from "../pace/background-io-pacer.js";
+import type { Reclaimer } from "../pace/disk-space-reclaimer.js";
+import type { Searches } from "../read/search-runner.js";
 import type { IndexFiles } from "../read/index-files.js";
 import type { Checkpoints } from "./checkpoints.js";
 import type { DiskSpaceMonitor } from "./disk-space-monitor.js";
 import type { SyncScheduler } from "../append/sync-scheduler.js";
 import type { Reserve } from "./disk-space.js";
-import { PageCache } from "../read/page-cache.js";
+import { PageCache } from "../read/index-page-cache.js";
 import { CacheTraffic } from "../read/recent-writes.js";
 
 /** Creates the caches that all log directories of a node share. */

@@ -17,7 +17,7 @@ import { writeMarkerFile } from "../files/small-files.js";
 import { redoJournal } from "../journal/redo.js";
 import { DEFAULT_RESERVE, type Reserve } from "./disk-space.js";
 import { DiskSpaceMonitor } from "./disk-space-monitor.js";
-import { listPartitionDirectories, Unrecovered } from "./unrecovered.js";
+import { listPartitionDirectories, Unrecovered } from "./unrecovered-logs.js";
 
 const LOCK = ".lock";
 export const BOOT_ID = "boot-id";

@@ -25,8 +25,8 @@ import { confirmTopicId, createPartitionDirectory, DirectoryNames } from "./part
 import { hasRecords, listStrays, readTopicId } from "./partition-directory.js";
 import { UnusableLogDirectory } from "./directory-owner.js";
 import { Journal } from "../journal/journal.js";
-import { Pacer } from "../pace/pacer.js";
-import { Reclaimer } from "../pace/reclaimer.js";
+import { Pacer } from "../pace/background-io-pacer.js";
+import { Reclaimer } from "../pace/disk-space-reclaimer.js";
 import { IndexFiles } from "../read/index-files.js";
 import { writeMetaProperties, type MetaProperties } from "./meta-properties.js";
 import {
@@ -38,11 +38,11 @@ import {
 } from "../files/file-names.js";
 import type { LogSettings } from "../types.js";
 import { recoverLog } from "../recover/recovery.js";
-import { Searches } from "../read/search.js";
-import { partitionOf, type Unrecovered } from "./unrecovered.js";
+import { Searches } from "../read/search-runner.js";
+import { partitionOf, type Unrecovered } from "./unrecovered-logs.js";
 import { nodeCaches, type DirectoryServices, type LogDirectoryOptions } from "./directory-services.js";
 import type { DiskSpaceState } from "./disk-space.js";
-import { leavingFor, setAside } from "./set-aside.js";
+import { leavingFor, retirePartitionDirectory } from "./retire-partition-directory.js";
 import { SyncScheduler } from "../append/sync-scheduler.js";
 import { Semaphore } from "../../../platform/base/semaphore.js";
 
@@ -306,7 +306,7 @@ export class LogDirectory {
    */
   async moveAside(key: string, suffix: "delete" | "stray"): Promise<string> {
     const unique = Buffer.from(uuidToBytes(this.#world.random.uuid())).toString("hex");
-    const aside = await setAside(this.disk, this.path, key, retiredDirectoryName(key, unique, suffix));
+    const aside = await retirePartitionDirectory(this.disk, this.path, key, retiredDirectoryName(key, unique, suffix));
     await this.#forget(key);
     return aside;
   }

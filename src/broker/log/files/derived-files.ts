@@ -11,7 +11,7 @@ import type { Producers } from "../producers/producer-state.js";
 import type { Segment } from "../segment.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { writeSmallFile } from "./small-files.js";
-import { segmentOf } from "../read/place.js";
+import { segmentOf } from "../read/find-batch.js";
 
 /**
  * How many snapshots are kept besides those at segment base offsets. The newest may still be above the recovery point,

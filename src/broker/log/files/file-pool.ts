@@ -6,7 +6,7 @@ import { assert } from "../../../platform/base/assert.js";
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { DiskFault, withDescriptor, type Disk, type DiskFile, type FileRegion } from "../../../platform/world/disk.js";
 import { overlayPlaceholders, type Placeholder } from "../recover/corrupt-range.js";
-import { HeldBytes } from "./held-bytes.js";
+import { WriteBuffer } from "./write-buffer.js";
 
 /** Descriptor exhaustion never lowers the pool's limit below this. */
 const OPEN_FILES_MIN = 8;
@@ -101,13 +101,13 @@ export class PooledFile implements DiskFile {
   #gone = false;
   /** The placeholder batches that reads return in place of corrupt ranges. */
   #placeholders: readonly Placeholder[] = [];
-  #held: HeldBytes | null = null;
+  #held: WriteBuffer | null = null;
   used = false;
   /** Written since the last sync began. */
   dirty = false;
   /** The number of truncations. Existing bytes can change only after a truncation. */
   truncations = 0;
-  /** Whether the file had another hard link at startup (linked-file.ts). */
+  /** Whether the file had another hard link at startup (hard-linked-file.ts). */
   isLinked = false;
 
   constructor(
@@ -146,7 +146,7 @@ export class PooledFile implements DiskFile {
     assert(position === this.#bytes, "only the end of a file is held");
     this.dirty = true;
     this.#handle().announce?.(position, parts);
-    const held = (this.#held ??= new HeldBytes(buffers, position));
+    const held = (this.#held ??= new WriteBuffer(buffers, position));
     held.append(parts);
     this.#bytes = held.position + held.length;
   }

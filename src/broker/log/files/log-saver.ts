@@ -4,7 +4,7 @@
  */
 import { unlessExhausted, retryWhileExhausted } from "../../../platform/world/full-disk.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
-import type { LogLane } from "../log-lane.js";
+import type { LogTaskQueue } from "../log-task-queue.js";
 import type { LogState } from "../log-state.js";
 import { snapshotFiles, type DerivedFiles } from "./derived-files.js";
 import { SUSPECT } from "./file-names.js";
@@ -82,7 +82,7 @@ export class LogSaver {
   }
 
   /** Durably writes the `SUSPECT` marker. On a full disk, it retries in the background. */
-  async markSuspect(lane: LogLane): Promise<void> {
+  async markSuspect(lane: LogTaskQueue): Promise<void> {
     const mark = () => lane.run(() => writeMarkerFile(this.services.disk, this.files.directory, SUSPECT));
     if (await unlessExhausted(mark)) return;
     const { world } = this.services;

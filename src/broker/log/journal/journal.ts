@@ -22,7 +22,7 @@ import { never } from "../../../platform/world/lifetime.js";
 import { SlowSyncs } from "../../../platform/world/slow-syncs.js";
 import { JOURNAL_HALVES } from "../files/file-names.js";
 import type { FilePool } from "../files/file-pool.js";
-import type { Pacer } from "../pace/pacer.js";
+import type { Pacer } from "../pace/background-io-pacer.js";
 import { Checkpoint } from "./checkpoint.js";
 import { SpaceReservation } from "./space-reservation.js";
 import { JournalFile, type JournalServices, type UnsyncedRange } from "./journal-file.js";

@@ -8,7 +8,7 @@ import { groupBy } from "../../../platform/base/group-by.js";
 import { parentDirectory, unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
-import { listPartitionDirectories } from "../directory/unrecovered.js";
+import { listPartitionDirectories } from "../directory/unrecovered-logs.js";
 import { JOURNAL_HALVES, JOURNAL_SPACE, LOST } from "../files/file-names.js";
 import { writeMarkerFile } from "../files/small-files.js";
 import { unusedName } from "../recover/quarantine.js";

@@ -4,11 +4,11 @@
  */
 import { DiskFault, type DiskFile } from "../../../platform/world/disk.js";
 import { segmentName } from "../files/file-names.js";
-import type { PacedJob } from "../pace/pacer.js";
+import type { PacedJob } from "../pace/background-io-pacer.js";
 import type { PartitionLog } from "../partition-log.js";
 import { READ_MAX_BYTES } from "../read/log-reads.js";
 import { planCopyInSteps, type CopyPlan, type FileState } from "./plan-copy.js";
-import { MoveEnded, type Side } from "./side.js";
+import { MoveEnded, type MoveDirectory } from "./move-directory.js";
 
 /** Writes are small because the same thread serves clients. */
 const WRITE_BYTES = 256 * 1024;
@@ -27,8 +27,8 @@ export class DirectoryCopy {
 
   constructor(
     readonly log: PartitionLog,
-    readonly source: Side,
-    readonly target: Side,
+    readonly source: MoveDirectory,
+    readonly target: MoveDirectory,
     readonly directory: string,
   ) {}
 

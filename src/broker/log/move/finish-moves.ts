@@ -11,7 +11,7 @@ import { LOST, parsePartitionDirName } from "../files/file-names.js";
 import { writeMarkerFile, readSmallFile } from "../files/small-files.js";
 import type { LogDirectory } from "../directory/log-directory.js";
 import { futureName, isFuture, makeFuture, MOVING_IN, MOVING_OUT, strayFuture } from "./move-names.js";
-import type { Side } from "./side.js";
+import type { MoveDirectory } from "./move-directory.js";
 
 const MARKERS = [MOVING_IN, MOVING_OUT] as const;
 type Marker = (typeof MARKERS)[number];
@@ -39,7 +39,7 @@ export interface InterruptedMove {
 }
 
 interface LogCopy {
-  readonly side: Side;
+  readonly side: MoveDirectory;
   readonly name: string;
   readonly topic: string;
   readonly partition: number;
@@ -52,7 +52,10 @@ interface LogCopy {
  * @returns the moves that were still copying and must be restarted
  * @throws MoveEnded or DiskFault if a log directory fails
  */
-export async function finishMoves(sides: readonly Side[], isComplete: boolean): Promise<readonly InterruptedMove[]> {
+export async function finishMoves(
+  sides: readonly MoveDirectory[],
+  isComplete: boolean,
+): Promise<readonly InterruptedMove[]> {
   const found = await Promise.all(sides.map((side) => side.wait(look(side))));
   const logCopies = found.flatMap((one) => one.directories);
   const kept = new Map<string, LogCopy>();
@@ -73,7 +76,7 @@ export async function finishMoves(sides: readonly Side[], isComplete: boolean): 
   return [...interrupted.values()];
 }
 
-async function look(side: Side) {
+async function look(side: MoveDirectory) {
   const { disk, world } = side.services;
   const names = (await disk.list(side.directory.path)).flatMap(({ kind, name }) => (kind === "directory" ? name : []));
   const logCopies: LogCopy[] = [];
@@ -114,7 +117,7 @@ async function unmark({ side, name }: LogCopy, marker: Marker, isDoubted: boolea
   await unlinkDurably(disk, `${side.path(name)}/${marker}`);
 }
 
-async function keepOrphan(side: Side, name: string): Promise<void> {
+async function keepOrphan(side: MoveDirectory, name: string): Promise<void> {
   const { disk, world } = side.services;
   if ((await disk.list(side.path(name))).length === 0) return disk.removeTree(side.path(name));
   warnOfStray(
@@ -123,7 +126,7 @@ async function keepOrphan(side: Side, name: string): Promise<void> {
   );
 }
 
-function warnOfStray(side: Side, name: string): void {
+function warnOfStray(side: MoveDirectory, name: string): void {
   side.services.world.logger.warn(
     { folder: side.path(name) },
     "replica move between log directories was interrupted, and the other copy is missing: renamed this copy with the suffix -stray",

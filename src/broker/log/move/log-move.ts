@@ -19,12 +19,12 @@ import { tryRenameDirectory } from "../../../platform/world/move-directory.js";
 import { CompactedMark } from "../compact/compacted-mark.js";
 import { isDeleted, segmentName } from "../files/file-names.js";
 import { writeMarkerFile, writeSmallFile } from "../files/small-files.js";
-import { KEEP_UP } from "../pace/pace.js";
-import { PacedJob } from "../pace/pacer.js";
+import { KEEP_UP } from "../pace/background-io-pace.js";
+import { PacedJob } from "../pace/background-io-pacer.js";
 import type { PartitionLog } from "../partition-log.js";
 import { DirectoryCopy, type Pace } from "./directory-copy.js";
 import { futureName, makeFuture, MOVING_IN, MOVING_OUT, strayFuture } from "./move-names.js";
-import { MoveEnded, type Side } from "./side.js";
+import { MoveEnded, type MoveDirectory } from "./move-directory.js";
 
 /** The writer is paused for the final copy once this few bytes remain, or a pass takes at most `SHORT_PASS_MS`. */
 const REST_MAX_BYTES = 4 * 1024 * 1024;
@@ -42,8 +42,8 @@ export class LogMove {
 
   constructor(
     readonly log: PartitionLog,
-    readonly source: Side,
-    readonly target: Side,
+    readonly source: MoveDirectory,
+    readonly target: MoveDirectory,
   ) {
     this.#future = futureName(log);
     this.#copy = new DirectoryCopy(log, source, target, target.path(this.#future));
@@ -167,7 +167,7 @@ export class LogMove {
     );
   }
 
-  async #remove(side: Side, name: string): Promise<void> {
+  async #remove(side: MoveDirectory, name: string): Promise<void> {
     const { disk, diskSpace, reclaimer } = side.services;
     await side.wait(isDeleted(name) ? reclaimer.removeDeleted(side.path(name)) : disk.removeTree(side.path(name)));
     await side.wait(disk.syncDirectory(side.directory.path));
@@ -270,6 +270,6 @@ export class LogMove {
 }
 
 /** Removes a move marker. A marked copy must not accept writes, so an error takes the log directory offline. */
-function unmark(side: Side, marker: string): Promise<void> {
+function unmark(side: MoveDirectory, marker: string): Promise<void> {
   return side.wait(unlinkDurably(side.services.disk, marker)).catch((cause: unknown) => side.fail(cause));
 }

@@ -1,7 +1,7 @@
 /** The file and directory names used while a log moves between log directories. */
 import { uuidToBytes, type Uuid } from "../../../platform/base/ids.js";
 import type { Disk } from "../../../platform/world/disk.js";
-import { setAside } from "../directory/set-aside.js";
+import { retirePartitionDirectory } from "../directory/retire-partition-directory.js";
 
 /**
  * Marker files for the copy and the original. An unmarked copy of the same log supersedes a marked one. The files are
@@ -36,7 +36,12 @@ export async function makeFuture(disk: Disk, directory: string, name: string): P
 
 /** Durably renames a partial copy whose original is missing to `-stray`. @returns the new name */
 export async function strayFuture(disk: Disk, directory: string, name: string, unique: Uuid): Promise<string> {
-  const stray = await setAside(disk, directory, name, name.replace(/[0-9a-f]{32}-future$/, `${hex(unique)}-stray`));
+  const stray = await retirePartitionDirectory(
+    disk,
+    directory,
+    name,
+    name.replace(/[0-9a-f]{32}-future$/, `${hex(unique)}-stray`),
+  );
   await disk.syncDirectory(directory);
   return stray;
 }

@@ -3,7 +3,7 @@
  * Leaders, followers and recovery all `apply` batches. Only a leader checks them first (batch-admission.ts).
  */
 import { assert } from "../../../platform/base/assert.js";
-import type { Slice } from "../../../platform/world/slices.js";
+import type { Slice } from "../../../platform/world/time-slices.js";
 import type { World } from "../../../platform/world/world.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import type { AppendError, LogSettings, ProducerState, TransactionEnd } from "../types.js";

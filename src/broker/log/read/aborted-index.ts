@@ -13,8 +13,8 @@ import {
   ENTRY_BYTES,
   type AbortedTransaction,
 } from "../producers/transactions.js";
-import type { PageCache, PageTable } from "./page-cache.js";
-import type { Search } from "./search.js";
+import type { PageCache, PageTable } from "./index-page-cache.js";
+import type { Search } from "./search-runner.js";
 
 /** The estimated heap size of one decoded entry. */
 const HEAP_BYTES = 128;

@@ -18,7 +18,7 @@ export function checkBatches(parts: readonly Uint8Array[], plan: ReadPlan, stamp
   const bytes = new Pieces(parts);
   let next = stamps.first;
   // The size and end offset of the verified prefix. A batch after an offset gap counts as verified only once the next
-  // batch is known to start after it (ordered-walk.ts).
+  // batch is known to start after it (verified-header-walk.ts).
   let goodBytes = 0;
   let goodNext = next;
   while (bytes.left >= HEADER_BYTES) {

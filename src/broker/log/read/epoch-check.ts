@@ -5,7 +5,7 @@
 import type { LogState } from "../log-state.js";
 import { nullIfCorrupt } from "../recover/corrupt-range.js";
 import type { Segment } from "../segment.js";
-import { placeIn, segmentOf } from "./place.js";
+import { findBatchIn, segmentOf } from "./find-batch.js";
 
 /** Checks the batches of one read, in order. */
 export class EpochCheck {
@@ -39,7 +39,7 @@ export class EpochCheck {
     const { log } = this;
     if (offset < log.start || offset >= log.writtenEnd) return false;
     const segment = log.segments[segmentOf(log.segments, offset)] as Segment;
-    const other = nullIfCorrupt(() => log.services.searches.now(placeIn(log, segment, offset)));
+    const other = nullIfCorrupt(() => log.services.searches.now(findBatchIn(log, segment, offset)));
     return other?.epoch === epoch && other.last < below && this.#contradicts(other.base, epoch);
   }
 }

@@ -2,8 +2,8 @@
 import type { AbortedTransaction } from "../producers/transactions.js";
 import type { Segment } from "../segment.js";
 import { siblingPath } from "./index-files.js";
-import { segmentOf } from "./place.js";
-import type { Search } from "./search.js";
+import { segmentOf } from "./find-batch.js";
+import type { Search } from "./search-runner.js";
 
 /** Returns the aborted transactions that overlap [from, upTo), in marker order. */
 export function* findAborted(segments: readonly Segment[], from: number, upTo: number): Search<AbortedTransaction[]> {

@@ -1,4 +1,4 @@
-/** Steps from batch header to batch header. It only checks the framing: ordered-walk.ts verifies the offsets. */
+/** Steps from batch header to batch header. It only checks the framing: verified-header-walk.ts verifies the offsets. */
 import {
   HEADER_BYTES,
   LOG_OVERHEAD_BYTES,
@@ -14,7 +14,7 @@ import {
 } from "../../../protocol/records/batch.js";
 import type { PooledFile } from "../files/file-pool.js";
 import { LogError } from "../types.js";
-import type { Search } from "./search.js";
+import type { Search } from "./search-runner.js";
 
 /** Most walks cover one index interval. Reads grow with the number of steps. */
 const CHUNK_BYTES = { min: 8 * 1024, max: 256 * 1024 } as const;

@@ -2,12 +2,12 @@
  * Loads the largest timestamps of a log's segments, and rebuilds indexes that are found to be corrupt. A rebuild waits
  * for the log's serial queue, so tasks in that queue must not await these methods.
  */
-import type { LogLane } from "../log-lane.js";
+import type { LogTaskQueue } from "../log-task-queue.js";
 import type { LogState } from "../log-state.js";
 import { Segment } from "../segment.js";
-import { checkMax, checkMaxForDeletion } from "./max-check.js";
-import { OrderedWalk, type WalkedSegment } from "./ordered-walk.js";
-import { StaleSearch, unlessCorrupt, type Search } from "./search.js";
+import { checkMax, checkMaxForDeletion } from "./max-timestamp-check.js";
+import { VerifiedHeaderWalk, type WalkedSegment } from "./verified-header-walk.js";
+import { StaleSearch, unlessCorrupt, type Search } from "./search-runner.js";
 
 /** On a full disk a rebuilt index stays in memory, and therefore has at most this many entries. */
 const ENTRIES_IN_MEMORY_MAX = 1024;
@@ -18,7 +18,7 @@ export class IndexChecks {
 
   constructor(
     readonly state: LogState,
-    readonly lane: LogLane,
+    readonly lane: LogTaskQueue,
   ) {}
 
   /** Ensures that `segment.max` is loaded, unless the segment has been removed from the log. */
@@ -58,7 +58,7 @@ export class IndexChecks {
     function* check(): Search<void> {
       const max = known === undefined ? yield* times.lastSaved(indexes.source(segment, times)) : known;
       if (needsRebuild(segment)) return;
-      const walk = new OrderedWalk(indexes, asWritten(segment));
+      const walk = new VerifiedHeaderWalk(indexes, asWritten(segment));
       const verdict = yield* depth === "partial"
         ? checkMax(walk, max, depth)
         : checkMaxForDeletion(walk, times, max, depth);
@@ -81,7 +81,7 @@ export class IndexChecks {
       indexIntervalBytes,
       services.diskSpace.isFull ? segment.written / ENTRIES_IN_MEMORY_MAX : 0,
     );
-    const walk = new OrderedWalk(services.indexes, asWritten(segment));
+    const walk = new VerifiedHeaderWalk(services.indexes, asWritten(segment));
     const isWhole =
       (await services.searches.later(unlessCorrupt(indexAll(walk, rebuilt, intervalBytes)), isCurrent)) !== null;
     if (!isCurrent()) return;
@@ -133,7 +133,7 @@ function asWritten({ base, next, file, written, offsets }: Segment): WalkedSegme
   return { base, next, file, written, offsets };
 }
 
-function* indexAll(walk: OrderedWalk, into: Segment, intervalBytes: number): Search<true> {
+function* indexAll(walk: VerifiedHeaderWalk, into: Segment, intervalBytes: number): Search<true> {
   for (let more = yield* walk.begin(); more; more = yield* walk.next()) {
     yield* walk.confirm();
     into.accept(walk.batch.header, intervalBytes);

@@ -5,7 +5,7 @@ import { isExhausted, type Disk } from "../../../platform/world/disk.js";
 import { segmentName } from "../files/file-names.js";
 import { syncFile, writeTail } from "../files/small-files.js";
 import type { Segment } from "../segment.js";
-import type { PageCache } from "./page-cache.js";
+import type { PageCache } from "./index-page-cache.js";
 import type { IndexSource, PagedIndex } from "./paged-index.js";
 import { AbortedIndex } from "./aborted-index.js";
 import type { AbortedTransaction } from "../producers/transactions.js";

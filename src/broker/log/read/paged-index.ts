@@ -1,12 +1,12 @@
 /**
  * An offset index or time index that is searched in place: its first `saved` entries are in the file, and the rest in
- * memory. Index files have no checksum, so an entry is only a hint until its batch confirms it (ordered-walk.ts).
+ * memory. Index files have no checksum, so an entry is only a hint until its batch confirms it (verified-header-walk.ts).
  *
  * Entries are only appended. A truncation or a rebuild makes a new PagedIndex, so no cached page becomes stale.
  */
 import { OFFSET_ENTRY_BYTES, OffsetIndex } from "./offset-index.js";
-import type { PageCache, PageTable } from "./page-cache.js";
-import type { Search } from "./search.js";
+import type { PageCache, PageTable } from "./index-page-cache.js";
+import type { Search } from "./search-runner.js";
 import { TIME_ENTRY_BYTES, TimeIndex, type TimeEntry } from "./time-index.js";
 
 /** The last offset of a batch, and where the batch begins. */

@@ -8,9 +8,9 @@ import type { LogState } from "../log-state.js";
 import { LogError, type FileRange, type ReadPlan } from "../types.js";
 import type { Segment } from "../segment.js";
 import { EpochCheck } from "./epoch-check.js";
-import { OrderedWalk } from "./ordered-walk.js";
-import { placeIn, segmentOf, type Place } from "./place.js";
-import type { Search } from "./search.js";
+import { VerifiedHeaderWalk } from "./verified-header-walk.js";
+import { findBatchIn, segmentOf, type BatchLocation } from "./find-batch.js";
+import type { Search } from "./search-runner.js";
 import type { OffsetEntry } from "./paged-index.js";
 
 export interface PlanOptions {
@@ -128,7 +128,7 @@ function* planSegments(log: LogState, from: number, upTo: number, options: PlanO
     if (segment.base >= upTo) break;
     if (hot) segment.offsets.seekEnd();
     const skipsEmpty = begin < 0 && options.skipsEmpty === true;
-    const place = yield* placeIn(log, segment, Math.max(next, segment.base), skipsEmpty);
+    const place = yield* findBatchIn(log, segment, Math.max(next, segment.base), skipsEmpty);
     if (place === null) continue;
     if (place.base >= upTo) break;
     if (begin < 0) begin = place.base;
@@ -180,7 +180,7 @@ function isFull(
 function* stopIn(
   log: LogState,
   segment: Segment,
-  place: Place,
+  place: BatchLocation,
   {
     remainingBytes,
     upTo,
@@ -199,7 +199,7 @@ function* stopIn(
     const atLimit = yield* offsets.findLast(indexes.source(segment, offsets), (entry) => entry.position <= limit);
     if (atLimit?.entry.position === last.position) return { position: last.position, next: last.offset, isRough: true };
   }
-  const walk = new OrderedWalk(indexes, segment);
+  const walk = new VerifiedHeaderWalk(indexes, segment);
   const { batch } = walk;
   if (
     !(isBehind && (yield* walk.beginAt(last))) &&

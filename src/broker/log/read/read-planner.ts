@@ -4,9 +4,9 @@ import type { LogState } from "../log-state.js";
 import type { Segment } from "../segment.js";
 import { LogError, type LentBytes, type ReadPlan } from "../types.js";
 import type { IndexChecks } from "./index-checks.js";
-import { segmentOf } from "./place.js";
+import { segmentOf } from "./find-batch.js";
 import { planNewest, planRead, type PlanOptions } from "./read-plan.js";
-import { StaleSearch } from "./search.js";
+import { StaleSearch } from "./search-runner.js";
 import { readLater } from "./log-reads.js";
 
 /** The limit on synchronous reads per search, even in cached files. A huge `index.interval.bytes` can exceed it. */

@@ -1,15 +1,15 @@
 /** Executes a read plan: returns its records and aborted transactions, unless the log changes during the read. */
 import { bytesTotal } from "../../../platform/base/bytes.js";
 import type { Offset } from "../../../platform/base/ids.js";
-import { isPromise } from "../../../platform/base/realm.js";
+import { isPromise } from "../../../platform/base/cross-realm.js";
 import { DiskFault } from "../../../platform/world/disk.js";
 import type { Lease } from "../../../platform/world/memory-pool.js";
 import type { PartitionLog } from "../partition-log.js";
 import type { AbortedTransaction } from "../producers/transactions.js";
 import { LogError, type LentBytes, type ReadPlan } from "../types.js";
 import { findAborted } from "./find-aborted.js";
-import { StaleSearch } from "./search.js";
-import { StoredRead } from "./stored-bytes.js";
+import { StaleSearch } from "./search-runner.js";
+import { StoredRead } from "./deferred-record-bytes.js";
 
 type Read = ReadRecords | typeof INTERRUPTED;
 

@@ -2,17 +2,17 @@
 import { epoch, offset } from "../../../platform/base/ids.js";
 import { isIntact } from "../../../protocol/records/batch.js";
 import { findTimestamp as findRecord } from "../../../protocol/records/find-timestamp.js";
-import type { Slice } from "../../../platform/world/slices.js";
+import type { Slice } from "../../../platform/world/time-slices.js";
 import type { LogState, RunSearch } from "../log-state.js";
 import type { FoundBatch } from "../recover/batch-scan.js";
 import { corruptRangeError, isPlaceholder } from "../recover/corrupt-range.js";
 import { scanIntact, type ScanPoint } from "../recover/intact-scan.js";
 import type { Segment } from "../segment.js";
 import { LogError, type TimestampHit } from "../types.js";
-import { OrderedWalk } from "./ordered-walk.js";
-import { scanStart } from "./place.js";
+import { VerifiedHeaderWalk } from "./verified-header-walk.js";
+import { scanStart } from "./find-batch.js";
 import type { IndexChecks } from "./index-checks.js";
-import { StaleSearch, unlessCorrupt, type Search } from "./search.js";
+import { StaleSearch, unlessCorrupt, type Search } from "./search-runner.js";
 import type { TimeEntry } from "./time-index.js";
 
 /** First record at or after the log's start and below `upTo` that is not earlier than `timestampMs`. */
@@ -107,7 +107,7 @@ function* lastTimeEntry(log: LogState, segment: Segment, matches: (entry: TimeEn
   const isWanted = (entry: TimeEntry) => entry.offset < log.writtenEnd && matches(entry);
   const entry = (yield* times.findLast(indexes.source(segment, times), isWanted))?.entry;
   if (entry === undefined) return -1;
-  const agrees = yield* unlessCorrupt(new OrderedWalk(indexes, segment).hasTime(entry));
+  const agrees = yield* unlessCorrupt(new VerifiedHeaderWalk(indexes, segment).hasTime(entry));
   if (agrees === false && !segment.wasReindexed) times.needsRebuild = true;
   return agrees === true ? entry.offset : -1;
 }

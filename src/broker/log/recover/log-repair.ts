@@ -3,7 +3,7 @@ import { offset, type Offset } from "../../../platform/base/ids.js";
 import type { LogAppender } from "../append/log-appender.js";
 import type { LogCompaction } from "../compact/log-compaction.js";
 import type { CompactionParts } from "../compact/types.js";
-import { placeIn, segmentOf } from "../read/place.js";
+import { findBatchIn, segmentOf } from "../read/find-batch.js";
 import type { Segment } from "../segment.js";
 import { nullIfCorrupt, type CorruptRange } from "./corrupt-range.js";
 import { findCorruption, salvage, type FoundCorruption } from "./salvage.js";
@@ -43,7 +43,7 @@ export class LogRepair {
     if (wrong === undefined) return null;
     state.discardCorruptEpochs(wrong.start);
     if (wrong.start >= state.writtenEnd) return null;
-    const search = placeIn(state, this.#segmentAt(wrong.start), wrong.start);
+    const search = findBatchIn(state, this.#segmentAt(wrong.start), wrong.start);
     const place = nullIfCorrupt(() => state.services.searches.now(search));
     if (place === null || place.epoch > newest || place.epoch < Math.max(0, state.epochs.last))
       return offset(wrong.start);

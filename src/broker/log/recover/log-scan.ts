@@ -8,7 +8,7 @@ import { classifyBadBatch } from "./bad-batch.js";
 import { placeholderFor, type CorruptRange } from "./corrupt-range.js";
 import type { LeaderEpochCache } from "../leader-epoch-cache.js";
 import type { Producers } from "../producers/producer-state.js";
-import { abortedBelow, indexedPrefix } from "./resume.js";
+import { abortedBelow, indexedPrefix } from "./resume-indexing.js";
 import type { RecoveryOptions } from "./plan-recovery.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { scanBatches, type NextSegment, type ScanOptions } from "./batch-scan.js";

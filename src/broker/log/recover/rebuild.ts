@@ -4,7 +4,7 @@
 import { segmentName } from "../files/file-names.js";
 import { readProducers } from "../producers/producer-snapshot.js";
 import { Producers } from "../producers/producer-state.js";
-import { scanStart } from "../read/place.js";
+import { scanStart } from "../read/find-batch.js";
 import { scanSegment, type Visit } from "./batch-scan.js";
 import type { Segment } from "../segment.js";
 import type { DirectoryServices } from "../directory/directory-services.js";

@@ -1,6 +1,6 @@
 /** Lists, reads and removes the files of a partition directory during log recovery. */
 import type { Disk, DiskEntry } from "../../../platform/world/disk.js";
-import type { Slice } from "../../../platform/world/slices.js";
+import type { Slice } from "../../../platform/world/time-slices.js";
 import {
   COMPACTED,
   EPOCH_CHECKPOINT,

@@ -21,7 +21,7 @@ import { Producers } from "../producers/producer-state.js";
 import { loadAborted, loadSnapshot, trustedIndex } from "./rebuild.js";
 import { Segment } from "../segment.js";
 import { quarantine } from "./quarantine.js";
-import { replaceByCopy } from "../files/linked-file.js";
+import { replaceByCopy } from "../files/hard-linked-file.js";
 import { writeMarkerFile } from "../files/small-files.js";
 import { syncRecovered } from "./sync-recovered.js";
 import { RecoveryDirectory } from "./recovery-directory.js";

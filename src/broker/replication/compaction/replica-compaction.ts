@@ -13,7 +13,7 @@ import { expiryOf } from "../../../platform/world/expiry.js";
 import type { World } from "../../../platform/world/world.js";
 import { DeferredTask } from "../deferred-task.js";
 import { onCorruption } from "../leader/corruption.js";
-import type { ReplicaManagerParts } from "../parts.js";
+import type { ReplicaManagerParts } from "../replica-manager-dependencies.js";
 import type { Replica } from "../replica.js";
 import { chooseLog, minRatioOf } from "./choose-log.js";
 import { IoRate } from "./io-rate.js";

@@ -5,7 +5,7 @@ import { UnusableLogDirectory } from "../../log/directory/directory-owner.js";
 import { openLogDirectory, type LogDirectory } from "../../log/directory/log-directory.js";
 import { markUnsynced } from "../../log/directory/mark-unsynced.js";
 import type { Reserve, SpaceLevel } from "../../log/directory/disk-space.js";
-import { DiskGuard } from "./guarded-world.js";
+import { DiskGuard } from "./disk-failure-guard.js";
 import type { NodeCaches } from "../../log/directory/directory-services.js";
 
 export interface SlotOptions {

@@ -8,7 +8,7 @@ import type { NodeId } from "../../../platform/base/ids.js";
 import type { TopicIdPartition } from "../../../controller/coordination/coordination.js";
 import { waitsForEnds, wasLastEligible } from "../../../controller/coordination/decide/elections.js";
 import type { PartitionImage } from "../../../controller/metadata/image.js";
-import { conditionOf } from "../../../controller/metadata/replica-condition.js";
+import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
 
 export interface OfflineReplica extends TopicIdPartition {
   /**
@@ -35,7 +35,7 @@ export function isLastCopy(p: PartitionImage, self: NodeId): boolean {
 }
 
 /**
- * Recognizes the state in which decide/give-up.ts leaves a partition that no other broker can host. After an ordinary
+ * Recognizes the state in which decide/accept-data-loss.ts leaves a partition that no other broker can host. After an ordinary
  * loss, `lastKnownElr` would contain this broker.
  */
 function wasGivenUp(p: PartitionImage): boolean {

@@ -10,15 +10,15 @@ import {
   lacksAwaitedDirectory,
   mayLackLog,
   type ReplicaCondition,
-} from "../../../controller/metadata/replica-condition.js";
+} from "../../../controller/metadata/replica-disk-condition.js";
 import type { World } from "../../../platform/world/world.js";
 import { partitionDirName } from "../../log/files/file-names.js";
 import type { LogDirectory } from "../../log/directory/log-directory.js";
 import type { FetcherManager } from "../follower/fetcher-manager.js";
 import type { LocalReplicas } from "../local-replicas.js";
-import type { ReplicaManagerParts } from "../parts.js";
+import type { ReplicaManagerParts } from "../replica-manager-dependencies.js";
 import { keyOf, type Replica } from "../replica.js";
-import { ConditionReports } from "./condition-reports.js";
+import { ConditionReports } from "./replica-condition-reports.js";
 import type { DirectorySlot } from "./directory-slot.js";
 import { isSlowAmong } from "./disk-speed.js";
 import { isLastCopy, mayReplaceLog, mustAwaitLog, nextStep, type OfflineReplica } from "./offline-replicas.js";

@@ -5,7 +5,7 @@ import type { Timer } from "../../../platform/world/clock.js";
 import { DiskFault, isFull } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import type { LogDirectory } from "../../log/directory/log-directory.js";
-import type { ReplicaManagerParts } from "../parts.js";
+import type { ReplicaManagerParts } from "../replica-manager-dependencies.js";
 import { nextSpeed, NORMAL, WINDOW_MS, type DiskSpeed, type SlowDisk, type SyncWindow } from "./disk-speed.js";
 
 /**

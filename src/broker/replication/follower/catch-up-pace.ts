@@ -1,6 +1,6 @@
 /**
  * Paces the fetches from one leader while all fetched partitions are catching up. Each response is one pacing step
- * (log/pace/pace.ts). Partitions in tail replication do not use fetches, so a pause does not delay them. Redundancy has
+ * (log/pace/background-io-pace.ts). Partitions in tail replication do not use fetches, so a pause does not delay them. Redundancy has
  * priority, so there is no pacing
  *
  *   - while a fetched partition is in sync, is about to join the ISR, or has too few in-sync replicas;
@@ -10,8 +10,8 @@
 import { replicationFactor } from "../../../controller/metadata/image.js";
 import type { BrokerDefaults } from "../../../controller/metadata/setting-layers.js";
 import { effectiveMinIsr } from "../../../controller/metadata/topic-settings.js";
-import { KEEP_UP } from "../../log/pace/pace.js";
-import { PacedJob } from "../../log/pace/pacer.js";
+import { KEEP_UP } from "../../log/pace/background-io-pace.js";
+import { PacedJob } from "../../log/pace/background-io-pacer.js";
 import type { FetchReply } from "./fetch-messages.js";
 import type { FetchSessionParts } from "./fetch-session-handler.js";
 import type { FollowedPartition } from "./followed-partition.js";

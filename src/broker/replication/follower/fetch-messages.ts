@@ -4,7 +4,7 @@ import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
 import type { FetchRequest, FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
 import type { Input } from "../../../protocol/wire/schema.js";
 import { HEADER_BYTES, leaderEpochAt, baseOffsetAt, LOG_OVERHEAD_BYTES } from "../../../protocol/records/batch.js";
-import type { LeaderReply } from "./follower-steps.js";
+import type { LeaderReply } from "./fetch-response-rules.js";
 import { UNCOUNTED, type FetchPosition } from "./next-fetch.js";
 
 export interface Listed {

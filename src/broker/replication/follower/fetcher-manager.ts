@@ -7,7 +7,7 @@ import { Fetcher, type FetcherParts } from "./fetcher.js";
 
 /**
  * How long a successful contact counts as proof that a broker is reachable. It is shorter than `UNREACHABLE_MS`
- * (successor.ts), so that the contact is more recent than the reported failure.
+ * (leadership-handover.ts), so that the contact is more recent than the reported failure.
  */
 const REACHED_MS = 5_000;
 

@@ -6,15 +6,15 @@
  * count those offsets as acknowledged. Once a partition is in sync, tail.ts takes over on the same connection.
  *
  *   fetch-session-handler.ts ──request──▶ leader ──response─▶ process-partition-reply.ts
- *   (next-fetch.ts decides)                                  (follower-steps.ts decides)
+ *   (next-fetch.ts decides)                                  (fetch-response-rules.ts decides)
  */
 import { backoffMs } from "../../../platform/base/backoff.js";
 import { boundedDelayMs } from "../../../platform/base/bounded-delay.js";
 import type { NodeId } from "../../../platform/base/ids.js";
-import { isPromise } from "../../../platform/base/realm.js";
+import { isPromise } from "../../../platform/base/cross-realm.js";
 import { isAlive } from "../../../controller/coordination/decide/context.js";
 import { ProtocolError } from "../../../protocol/wire/frame.js";
-import { decodeDelivery } from "../../../protocol/wire/internal/tail.js";
+import { decodeDelivery } from "../../../protocol/wire/internal/tail-replication.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import { NetworkFault } from "../../../platform/world/network.js";
 import type { LogDirectories } from "../log-directories.js";

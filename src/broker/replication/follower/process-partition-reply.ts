@@ -1,5 +1,5 @@
 /**
- * Applies the leader's response to one partition's log, as follower-steps.ts decides: appends, truncates, quarantines
+ * Applies the leader's response to one partition's log, as fetch-response-rules.ts decides: appends, truncates, quarantines
  * corrupt batches, or resets the log.
  */
 import { epoch as toEpoch, offset as toOffset, offset, type Epoch } from "../../../platform/base/ids.js";
@@ -11,7 +11,7 @@ import { isElectable, newestLeaderEpoch, takesRecords } from "./eligibility.js";
 import type { PartitionReply } from "./fetch-messages.js";
 import type { FetchSessionParts } from "./fetch-session-handler.js";
 import type { FollowedPartition } from "./followed-partition.js";
-import { onReply, type FollowerLog } from "./follower-steps.js";
+import { onReply, type FollowerLog } from "./fetch-response-rules.js";
 import type { FetchPosition } from "./next-fetch.js";
 
 /**
@@ -109,7 +109,7 @@ function append(
   return synced === null ? raised : Promise.all([synced, raised]).then(() => undefined);
 }
 
-/** The log as follower-steps.ts sees it. Metadata is looked up only when a decision needs it, which is rare. */
+/** The log as fetch-response-rules.ts sees it. Metadata is looked up only when a decision needs it, which is rare. */
 class OwnLog implements FollowerLog {
   constructor(
     readonly parts: FetchSessionParts,

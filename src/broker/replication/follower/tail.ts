@@ -15,7 +15,7 @@ import {
   WINDOW_VERSION,
   type TailDelivery,
   type TailReport,
-} from "../../../protocol/wire/internal/tail.js";
+} from "../../../protocol/wire/internal/tail-replication.js";
 import type { World } from "../../../platform/world/world.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { Replica } from "../replica.js";

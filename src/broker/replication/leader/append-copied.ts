@@ -5,7 +5,7 @@
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { Epoch } from "../../../platform/base/ids.js";
-import type { Slice } from "../../../platform/world/slices.js";
+import type { Slice } from "../../../platform/world/time-slices.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import {
@@ -15,11 +15,11 @@ import {
   recordCountAt,
   splitBatches,
 } from "../../../protocol/records/batch.js";
-import { validateCopied } from "../../../protocol/records/validate-copied.js";
+import { validateCopied } from "../../../protocol/records/validate-copied-batches.js";
 import type { LocalReplicas } from "../local-replicas.js";
 import type { Purgatory } from "../purgatory.js";
 import type { Replica } from "../replica.js";
-import type { ProduceItem } from "../replicas.js";
+import type { ProduceItem } from "../request-types.js";
 import { acknowledgement } from "./append.js";
 
 /**

@@ -3,10 +3,10 @@
  * requires (docs/concepts/guarantees.md).
  */
 import { Coalesced } from "../../../platform/base/coalesced.js";
-import type { Eventually, Later } from "../../../platform/base/later.js";
-import { isPromise } from "../../../platform/base/realm.js";
+import type { Eventually, Later } from "../../../platform/base/later-value.js";
+import { isPromise } from "../../../platform/base/cross-realm.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
-import { conditionOf } from "../../../controller/metadata/replica-condition.js";
+import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
@@ -16,15 +16,15 @@ import { ValidationPool } from "../../../protocol/records/validation-pool.js";
 import type { World } from "../../../platform/world/world.js";
 import { fullBroker, diskFullMessage } from "../disks/disk-space-rules.js";
 import type { FoundLeader, LocalReplicas } from "../local-replicas.js";
-import type { ReplicaManagerParts } from "../parts.js";
+import type { ReplicaManagerParts } from "../replica-manager-dependencies.js";
 import type { Replica, Role, TopicRules } from "../replica.js";
-import type { ProduceItem, ProduceOptions, ProduceOutcome } from "../replicas.js";
+import type { ProduceItem, ProduceOptions, ProduceOutcome } from "../request-types.js";
 import { schemasUnchecked } from "../schema-verifier.js";
-import { isFailure } from "../traffic.js";
+import { isFailure } from "../traffic-counters.js";
 import { ANY_MOVE, type Awaited, type Purgatory } from "../purgatory.js";
 import type { ReplicaSignal } from "../replica-signal.js";
-import { isHandingOver } from "./successor.js";
-import { Isolation } from "./isolation.js";
+import { isHandingOver } from "./leadership-handover.js";
+import { Isolation } from "./network-isolation.js";
 import { CONFIRM_MS } from "./read.js";
 import { failed, type Pending, rejected } from "./produce-outcome.js";
 import { ProducerAdmission } from "./producer-admission.js";

@@ -5,7 +5,7 @@
 import { offset as toOffset, type NodeId } from "../../../platform/base/ids.js";
 import type { Coordination } from "../../../controller/coordination/coordination.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
-import { conditionOf } from "../../../controller/metadata/replica-condition.js";
+import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { FoundLeader } from "../local-replicas.js";
 import type { Replica } from "../replica.js";

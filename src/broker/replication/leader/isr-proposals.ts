@@ -9,10 +9,10 @@
 import { boundedDelayMs } from "../../../platform/base/bounded-delay.js";
 import { epoch as toEpoch, type NodeId } from "../../../platform/base/ids.js";
 import type { Coordination, IsrChange, IsrOutcome } from "../../../controller/coordination/coordination.js";
-import { mayJoin } from "../../../controller/coordination/decide/replica-conditions.js";
+import { mayJoin } from "../../../controller/coordination/decide/replica-disk-conditions.js";
 import { isAlive } from "../../../controller/coordination/decide/context.js";
 import { unreachableMs } from "../../../controller/coordination/peer-reports.js";
-import { conditionOf } from "../../../controller/metadata/replica-condition.js";
+import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";
 import {
@@ -25,9 +25,9 @@ import {
   wantedIsr,
 } from "./leader-view.js";
 import type { IsrRules, LeaderView } from "./leader-view.js";
-import { updateDrain, wantedHandover, type Handover, type SuccessorRules } from "./successor.js";
+import { updateDrain, wantedHandover, type Handover, type SuccessorRules } from "./leadership-handover.js";
 import type { Replica } from "../replica.js";
-import { countIsrChange } from "../traffic.js";
+import { countIsrChange } from "../traffic-counters.js";
 
 const BATCH_MAX = 1_000;
 /** The maximum number of calls in flight. The controller client enforces each call's timeout. */

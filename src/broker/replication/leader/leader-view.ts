@@ -7,8 +7,8 @@ import { assert, unreachable } from "../../../platform/base/assert.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { IsrOutcome } from "../../../controller/coordination/coordination.js";
 import { replicationFactor, type PartitionImage } from "../../../controller/metadata/image.js";
-import { slowReplicas } from "../../../controller/metadata/replica-condition.js";
-import { joinDeadlineMs, slowDeadlineMs, type CatchUpRound } from "./join-wait.js";
+import { slowReplicas } from "../../../controller/metadata/replica-disk-condition.js";
+import { joinDeadlineMs, slowDeadlineMs, type CatchUpRound } from "./isr-join-wait.js";
 
 const NOT_FETCHED = -Infinity;
 
@@ -60,13 +60,13 @@ export interface LeaderView {
   isr: readonly NodeId[];
   /** The ISR that was proposed to the controller, until it is decided. */
   proposed: readonly NodeId[] | null;
-  /** The pending proposal is a handover (successor.ts). Meaningless while `proposed` is null. */
+  /** The pending proposal is a handover (leadership-handover.ts). Meaningless while `proposed` is null. */
   isResigning: boolean;
-  /** When this slow leader started trying to hand over leadership (successor.ts), or null. */
+  /** When this slow leader started trying to hand over leadership (leadership-handover.ts), or null. */
   drainSinceMs: number | null;
   /** The end of the last batch with acks=1, which is acknowledged before any follower has it. */
   acknowledgedEnd: number;
-  /** Followers outside the ISR that the high watermark waits for, each with its deadline (join-wait.ts). */
+  /** Followers outside the ISR that the high watermark waits for, each with its deadline (isr-join-wait.ts). */
   joining: readonly { readonly id: NodeId; readonly untilMs: number }[];
   /** The replicas whose condition is "slow" in this partition epoch. */
   slow: readonly NodeId[];

@@ -5,7 +5,7 @@ import type { World } from "../../../platform/world/world.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { LogError } from "../../log/types.js";
 import type { FoundLeader } from "../local-replicas.js";
-import type { Isolation } from "../replicas.js";
+import type { Isolation } from "../request-types.js";
 import { isCorruption, onCorruption } from "./corruption.js";
 
 export interface ListOffsetOptions {

@@ -1,7 +1,7 @@
 /** The outcome of a produced batch, before and after its wait for replication. */
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { Replica, Role } from "../replica.js";
-import type { ProduceOutcome } from "../replicas.js";
+import type { ProduceOutcome } from "../request-types.js";
 
 export type Pending = {
   readonly outcome: ProduceOutcome;

@@ -8,7 +8,7 @@ import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { HEADER_BYTES, MAGIC, readBatchHeader, type BatchHeader } from "../../../protocol/records/batch.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import { keyOf } from "../replica.js";
-import type { PartitionRef, ProduceItem, ProduceOptions } from "../replicas.js";
+import type { PartitionRef, ProduceItem, ProduceOptions } from "../request-types.js";
 import type { OrderFacts } from "../../log/types.js";
 
 /**

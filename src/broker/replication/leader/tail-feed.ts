@@ -9,7 +9,7 @@ import { InvariantError } from "../../../platform/base/assert.js";
 import { bytesTotal } from "../../../platform/base/bytes.js";
 import { nodeId, offset, type Epoch, type NodeId } from "../../../platform/base/ids.js";
 import { LogError, type LentBytes } from "../../log/partition-log.js";
-import { encodeDelivery, type TailReport } from "../../../protocol/wire/internal/tail.js";
+import { encodeDelivery, type TailReport } from "../../../protocol/wire/internal/tail-replication.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";
 import type { LocalReplicas } from "../local-replicas.js";

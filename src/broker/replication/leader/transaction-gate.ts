@@ -6,7 +6,7 @@
 import type { VerificationGuard } from "../../log/partition-log.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { Replica } from "../replica.js";
-import type { Outcome, ProduceOptions } from "../replicas.js";
+import type { Outcome, ProduceOptions } from "../request-types.js";
 import type { TransactionalProducer, TransactionVerifier } from "../transaction-verifier.js";
 import { idempotentHeader } from "./rejected-sequences.js";
 

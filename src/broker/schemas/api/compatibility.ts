@@ -1,9 +1,9 @@
 /** Checks a schema against a subject's versions, according to the subject's compatibility level. */
-import type { RegistryResponse } from "../../../protocol/schemas/call.js";
+import type { RegistryResponse } from "../../../protocol/schemas/registry-call.js";
 import type { Incompatibility } from "../../../protocol/schemas/format.js";
 import { configInForce } from "../state/settings.js";
 import type { Version } from "../state/state.js";
-import { checkValid, findText, type Posted, readPosted } from "./posted.js";
+import { checkValid, findText, type Posted, readPosted } from "./posted-schema.js";
 import { type ApiRequest, demand, flag, ok, throwVersionNotFound, versionNumber } from "./request.js";
 
 /** Without a version number, performs the same check as a registration. */

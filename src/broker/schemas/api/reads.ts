@@ -1,5 +1,5 @@
 /** The routes that read subjects, versions and schemas. */
-import type { RegistryResponse } from "../../../protocol/schemas/call.js";
+import type { RegistryResponse } from "../../../protocol/schemas/registry-call.js";
 import { fieldsOf } from "../../../protocol/schemas/unsupported.js";
 import { rejectCall } from "../errors.js";
 import type { JsonObject } from "../state/content.js";

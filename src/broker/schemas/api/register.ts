@@ -2,7 +2,7 @@
  * Registers and looks up schemas. A registration first looks for an existing version, then checks the mode, validity
  * and compatibility, and finally assigns the version and id.
  */
-import type { RegistryResponse } from "../../../protocol/schemas/call.js";
+import type { RegistryResponse } from "../../../protocol/schemas/registry-call.js";
 import { HIGHEST_NUMBER } from "../limits.js";
 import { rejectCall } from "../errors.js";
 import { canonical, guidOf, isSameContent } from "../state/content.js";
@@ -20,7 +20,7 @@ import {
   movesMessageIndexes,
   type Posted,
   readPosted,
-} from "./posted.js";
+} from "./posted-schema.js";
 import { schemaFields, versionResponse } from "./reads.js";
 import {
   type ApiRequest,

@@ -1,10 +1,10 @@
 /** The request type for route handlers, and shared helpers that read its parameters and body. */
-import type { Slices } from "../../../platform/world/slices.js";
-import type { RegistryResponse } from "../../../protocol/schemas/call.js";
+import type { Slices } from "../../../platform/world/time-slices.js";
+import type { RegistryResponse } from "../../../protocol/schemas/registry-call.js";
 import { isInContext } from "../../../protocol/schemas/unsupported.js";
 import { HIGHEST_NUMBER, REGISTRY_LIMITS } from "../limits.js";
 import type { SchemaParser } from "../parsing/parser.js";
-import type { PendingCall } from "../queue.js";
+import type { PendingCall } from "../call-queue.js";
 import { rejectCall } from "../errors.js";
 import type { RegistryAction, Rights } from "../registry.js";
 import { type JsonObject, parseObject } from "../state/content.js";

@@ -1,6 +1,6 @@
 /** The /config and /mode routes. A null subject means the global setting. */
 import { rejectCall } from "../errors.js";
-import { LEVELS } from "../../../protocol/schemas/levels.js";
+import { LEVELS } from "../../../protocol/schemas/compatibility-levels.js";
 import { isOff, UNSUPPORTED_SETTINGS } from "../../../protocol/schemas/unsupported.js";
 import type { JsonObject } from "../state/content.js";
 import { checkWritable, configInForce, modeInForce, MODES, unsupportedInForce } from "../state/settings.js";

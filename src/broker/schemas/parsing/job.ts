@@ -1,6 +1,6 @@
 /** Parses, prints and compares schemas on a worker thread. */
 import { createHash } from "node:crypto";
-import { errorMessage, isErrorNamed } from "../../../platform/base/realm.js";
+import { errorMessage, isErrorNamed } from "../../../platform/base/cross-realm.js";
 import type { Job } from "../../../platform/world/world.js";
 import type {
   Incompatibility,

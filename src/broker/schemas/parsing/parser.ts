@@ -1,6 +1,6 @@
 /** The interface to the parser thread. It caches fingerprints, so that known schemas are not parsed again. */
 import type { SchemaType } from "../../../protocol/schemas/format.js";
-import type { PendingCall } from "../queue.js";
+import type { PendingCall } from "../call-queue.js";
 import { rejectCall, RegistryRejection } from "../errors.js";
 import { type Content, isSchemaType } from "../state/content.js";
 import { type Import, importsOf, sourceOf } from "../state/imports.js";

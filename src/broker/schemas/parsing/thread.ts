@@ -1,10 +1,10 @@
 /** The parser thread. It starts on the first request, and stops when it is idle or a job times out. */
 import { WORKER_ENDED } from "../../../platform/world/worker-failure.js";
-import { errorCode, errorMessage } from "../../../platform/base/realm.js";
+import { errorCode, errorMessage } from "../../../platform/base/cross-realm.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { OwnWorker, World } from "../../../platform/world/world.js";
 import { memoryLimits, REGISTRY_LIMITS } from "../limits.js";
-import { CallQueue, type PendingCall } from "../queue.js";
+import { CallQueue, type PendingCall } from "../call-queue.js";
 import { RegistryRejection } from "../errors.js";
 import {
   type Compared,

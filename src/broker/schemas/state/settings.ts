@@ -1,5 +1,5 @@
 /** Resolves compatibility levels and modes: the subject's setting, then the global setting, then the default. */
-import { LEVELS, type Level } from "../../../protocol/schemas/levels.js";
+import { LEVELS, type Level } from "../../../protocol/schemas/compatibility-levels.js";
 import { GLOBAL_CONTEXT, isOff, UNSUPPORTED_SETTINGS } from "../../../protocol/schemas/unsupported.js";
 import { rejectCall } from "../errors.js";
 import type { JsonObject } from "./content.js";

@@ -8,19 +8,19 @@
 import type { PartitionImage } from "../../../controller/metadata/image.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
 import { topicSettingText } from "../../../controller/metadata/topic-settings.js";
-import { SPANS } from "../../../platform/base/history.js";
+import { SPANS } from "../../../platform/base/counter-history.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { partitionFields } from "../describe.js";
+import { partitionFields } from "../metadata-fields.js";
 import { handler } from "../handler.js";
 import type { BrokerServices } from "../services.js";
 import { describeGroups } from "./groups.js";
 import { describeLogs, describeTraffic } from "./logs.js";
-import { Walk } from "./walk.js";
+import { ActivityScan } from "./activity-scan.js";
 
 export const describeActivity = handler("DescribeActivity", async (services, request, context) => {
   if (!["", ...Object.keys(SPANS)].includes(request.span)) return { body: { errorCode: errorCode("INVALID_REQUEST") } };
   const span = SPANS[request.span === "5m" ? "5m" : "1h"];
-  const walk = new Walk(services, context, request.topics);
+  const walk = new ActivityScan(services, context, request.topics);
   const hasLayout = request.wantsLayout && request.knownPosition !== walk.image.position;
   const hasDisks = request.wantsDisks && context.could("describe", "cluster");
   const body = {
@@ -47,7 +47,7 @@ function describeDisks({ replicas }: BrokerServices) {
 /** A disk that has been unresponsive for this long is not queried. */
 const SILENT_MS = 200;
 
-async function hasDiskNotes(walk: Walk): Promise<boolean> {
+async function hasDiskNotes(walk: ActivityScan): Promise<boolean> {
   const { replicas, world } = walk.services;
   let hasNotes =
     replicas.compaction.hasFailures ||
@@ -68,7 +68,7 @@ async function hasDiskNotes(walk: Walk): Promise<boolean> {
  * The placement of all partitions. It is much smaller than a Metadata response, because identical combinations of
  * leader, replicas and ISR are sent only once.
  */
-async function describeLayout(walk: Walk) {
+async function describeLayout(walk: ActivityScan) {
   const { image } = walk;
   const indexes = new Map<string, number>();
   const placements: ReturnType<typeof placementOf>[] = [];
@@ -95,7 +95,7 @@ function keyOf({ leader, replicas, isr, adding, removing }: PartitionImage): str
   return adding.length + removing.length === 0 ? key : `${key} ${adding.join()} ${removing.join()}`;
 }
 
-function placementOf({ image, context }: Walk, partition: PartitionImage) {
+function placementOf({ image, context }: ActivityScan, partition: PartitionImage) {
   const { listener } = context.connection;
   const { leaderId, replicaNodes, isrNodes } = partitionFields(image, partition, 0, listener, "LISTENER_NOT_FOUND");
   // The reassignment fields require the same permission as ListPartitionReassignments.
@@ -105,7 +105,7 @@ function placementOf({ image, context }: Walk, partition: PartitionImage) {
   return { leaderId, replicaNodes, isrNodes, adding: adding.filter((id) => !removing.includes(id)), isMoving };
 }
 
-function minIsrOf({ image, context, services }: Walk, topic: string): number {
+function minIsrOf({ image, context, services }: ActivityScan, topic: string): number {
   if (!context.could("describe-configs", "topic", topic)) return 1;
   return Number(topicSettingText(image, topic, "min.insync.replicas", services.settings.defaults) ?? 1);
 }

@@ -1,24 +1,24 @@
 /** Describes the groups that this broker coordinates, their offsets, and the share group offsets that it stores. */
-import { noSums, type Span } from "../../../platform/base/history.js";
-import type { Progress } from "../../groups/progress.js";
-import { openGivenUp } from "../../../protocol/wire/internal/given-up.js";
-import { LongList } from "../../../protocol/wire/long-list.js";
+import { noSums, type Span } from "../../../platform/base/counter-history.js";
+import type { Progress } from "../../groups/commit-progress.js";
+import { openGivenUp } from "../../../protocol/wire/internal/given-up-share-records.js";
+import { LongList } from "../../../protocol/wire/long-response-list.js";
 import { DescribeActivityResponse } from "../../../protocol/wire/internal/describe-activity.js";
-import { doneUpTo } from "../../share/state/progress.js";
+import { doneUpTo } from "../../share/state/group-progress.js";
 import type { Input } from "../../../protocol/wire/schema.js";
-import type { Walk } from "./walk.js";
+import type { ActivityScan } from "./activity-scan.js";
 
 type DescribedGroup = NonNullable<Input<typeof DescribeActivityResponse>["groups"]>[number];
 
 const INT32_MAX = 0x7fffffff;
 
 /** @param name a group id, or null for all groups */
-export async function describeGroups(walk: Walk, name: string | null, span: Span) {
+export async function describeGroups(walk: ActivityScan, name: string | null, span: Span) {
   const describe = () => encodeGroups(walk, name, span);
   return await (name === null ? walk.services.groups.listings.run(describe) : describe());
 }
 
-async function encodeGroups(walk: Walk, name: string | null, span: Span) {
+async function encodeGroups(walk: ActivityScan, name: string | null, span: Span) {
   const { coordination, groups } = walk.services;
   if (!coordination.leased) return []; // another broker may be the coordinator by now
   const described = new LongList<DescribedGroup>(DescribeActivityResponse, "groups", walk.context.version);
@@ -57,7 +57,7 @@ function progressOf({ sinceMs, moved }: Progress, span: Span, nowMs: number) {
   return { progressSinceMs: sinceMs, progress: sums[0] };
 }
 
-async function shareOffsets(walk: Walk, only: string | null, span: Span) {
+async function shareOffsets(walk: ActivityScan, only: string | null, span: Span) {
   const { shareState, world } = walk.services;
   const groups = new Map<string, { readonly offsets: OffsetLists; givenUp: number; loadedMs: number }>();
   for (const state of shareState.states()) {
@@ -95,7 +95,7 @@ class OffsetLists {
     topic.offsets.push(offset);
   }
 
-  shown(walk: Walk) {
+  shown(walk: ActivityScan) {
     return [...this.topics.values()].filter(({ name }) => walk.shows(name));
   }
 }

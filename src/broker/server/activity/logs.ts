@@ -1,14 +1,14 @@
 /** Offsets, sizes and traffic of the partitions that this broker leads. */
-import { latelyMs, noSums, type History, type Span } from "../../../platform/base/history.js";
+import { latelyMs, noSums, type History, type Span } from "../../../platform/base/counter-history.js";
 import type { TopicImage } from "../../../controller/metadata/image.js";
 import type { Replica } from "../../replication/replica.js";
-import { TRAFFIC_COLUMNS, TRAFFIC_WIDTH } from "../../replication/traffic.js";
-import type { Walk } from "./walk.js";
+import { TRAFFIC_COLUMNS, TRAFFIC_WIDTH } from "../../replication/traffic-counters.js";
+import type { ActivityScan } from "./activity-scan.js";
 
 /** Above this number of partitions, a scan of all replicas replaces individual lookups. */
 const LOOKUPS_MAX = 5_000;
 
-export async function describeLogs(walk: Walk) {
+export async function describeLogs(walk: ActivityScan) {
   const { clock } = walk.services.world;
   const topics = walk.topics();
   const wallOffsetMs = walk.nowMs - clock.nowMs();
@@ -35,14 +35,14 @@ function noLogs(name: string) {
   return { name, ledSinceMs: 0, partitions: none(), starts: none(), ends: none(), bytes: none() };
 }
 
-function replicasOf({ services: { replicas } }: Walk, topics: readonly TopicImage[]): Iterable<Replica> {
+function replicasOf({ services: { replicas } }: ActivityScan, topics: readonly TopicImage[]): Iterable<Replica> {
   if (topics.reduce((sum, { partitionCount }) => sum + partitionCount, 0) > LOOKUPS_MAX) return replicas.held;
   return topics.flatMap(({ id, partitionCount }) =>
     Array.from({ length: partitionCount }, (_, i) => replicas.replica(id, i) ?? []).flat(),
   );
 }
 
-export async function describeTraffic(walk: Walk, span: Span) {
+export async function describeTraffic(walk: ActivityScan, span: Span) {
   const { traffic } = walk.services.replicas;
   const isTotal = walk.names === null && walk.context.could("describe", "cluster");
   const histories = isTotal
@@ -58,11 +58,11 @@ export async function describeTraffic(walk: Walk, span: Span) {
   return { sinceMs: traffic.sinceMs, rates: [ratesOf(walk, histories)], markers, ...flows((column) => sums[column]) };
 }
 
-function historiesOf({ services }: Walk, topics: readonly { readonly name: string }[]): readonly History[] {
+function historiesOf({ services }: ActivityScan, topics: readonly { readonly name: string }[]): readonly History[] {
   return topics.flatMap(({ name }) => services.replicas.traffic.topics.get(name)?.history.amounts ?? []);
 }
 
-function ratesOf({ nowMs }: Walk, histories: readonly History[]) {
+function ratesOf({ nowMs }: ActivityScan, histories: readonly History[]) {
   const amounts = histories.map((one) => one.lately(nowMs));
   return flows((column) => (amounts.reduce((sum, one) => sum + (one[column] ?? 0), 0) * 1000) / latelyMs(nowMs));
 }

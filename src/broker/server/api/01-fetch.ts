@@ -18,15 +18,15 @@
  * metadata quorum uses a separate protocol.
  */
 import { nodeId } from "../../../platform/base/ids.js";
-import { andThen, type Eventually } from "../../../platform/base/later.js";
+import { andThen, type Eventually } from "../../../platform/base/later-value.js";
 import type { FetchRequest } from "../../../protocol/wire/messages/01-fetch.js";
 import { FROM_FOLLOWERS } from "../../replication/rack-reads.js";
-import type { ConsumerRack, FetchedPartition, FetchOptions } from "../../replication/replicas.js";
+import type { ConsumerRack, FetchedPartition, FetchOptions } from "../../replication/request-types.js";
 import { followerFetch } from "../fetch/follower-fetch.js";
 import { fetchBody, hasChanges, rememberSent, rejectFetch, type FetchResult, type Found } from "../fetch/response.js";
 import type { SessionPartition } from "../fetch/sessions.js";
 import { handler } from "../handler.js";
-import { provesReplica } from "../peers/node-proof.js";
+import { provesReplica } from "../peers/node-authentication.js";
 import type { RequestContext } from "../request-context.js";
 import type { FetchServices } from "../services.js";
 

@@ -21,7 +21,7 @@ import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import type { MetadataRequest, MetadataResponse } from "../../../protocol/wire/messages/03-metadata.js";
 import type { Input } from "../../../protocol/wire/schema.js";
 import { authorizedOnCluster, authorizedOperations } from "../access.js";
-import { brokersOn, controllerOf, isTopicName, partitionFields } from "../describe.js";
+import { brokersOn, controllerOf, isTopicName, partitionFields } from "../metadata-fields.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";

@@ -14,13 +14,13 @@
 import { NO_UUID } from "../../../platform/base/ids.js";
 import { noOffset, type FetchedOffset } from "../../groups/read-offsets.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
-import { LongList } from "../../../protocol/wire/long-list.js";
+import { LongList } from "../../../protocol/wire/long-response-list.js";
 import { OffsetFetchResponse, type OffsetFetchRequest } from "../../../protocol/wire/messages/09-offset-fetch.js";
 import type { Input } from "../../../protocol/wire/schema.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
-import { ASK_AGAIN, eachGroup } from "./each-group.js";
+import { ASK_AGAIN, eachGroup } from "./multi-group-requests.js";
 import { namedTopic } from "./named-topic.js";
 
 type RequestedGroup = OffsetFetchRequest["groups"][number];

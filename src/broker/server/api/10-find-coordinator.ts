@@ -15,7 +15,7 @@ import { asDialled } from "../dialled-address.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
-import type { AllowedError } from "./transactional.js";
+import type { AllowedError } from "./transaction-errors.js";
 
 const GROUP = 0;
 const TRANSACTION = 1;

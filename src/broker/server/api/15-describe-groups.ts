@@ -12,7 +12,7 @@ import { authorizedOperations } from "../access.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
-import { ASK_AGAIN, eachGroupId } from "./each-group.js";
+import { ASK_AGAIN, eachGroupId } from "./multi-group-requests.js";
 
 export const describeGroups = handler("DescribeGroups", async (services, request, context) => ({
   body: {

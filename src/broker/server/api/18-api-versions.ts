@@ -13,7 +13,7 @@ import { ADVERTISED } from "../../../protocol/wire/apis.js";
 import type { Input } from "../../../protocol/wire/schema.js";
 import { brokerStateOf, finalizedFeatures, supportedFeatures } from "../broker-state.js";
 import { handler } from "../handler.js";
-import { admitNode, nodeThatShows } from "../peers/node-proof.js";
+import { admitNode, nodeThatShows } from "../peers/node-authentication.js";
 import { short } from "../quotas/accounts.js";
 import { QUORUM_APIS } from "../quorum-apis.js";
 

@@ -13,7 +13,7 @@ import type { AdminResult } from "../../../controller/coordination/admin.js";
 import { errorCode, errorFields } from "../../../protocol/wire/errors.js";
 import type { Outcome } from "../admin.js";
 import { handler } from "../handler.js";
-import { CONFIG_SOURCE } from "../resources.js";
+import { CONFIG_SOURCE } from "../config-codes.js";
 import { alterTopics } from "./altered-topics.js";
 
 export const createTopics = handler("CreateTopics", async (services, request, context) => {

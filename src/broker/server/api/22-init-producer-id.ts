@@ -16,7 +16,7 @@ import type { ProducerOutcome } from "../../transactions/requests.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
-import { codeOf, type AllowedError } from "./transactional.js";
+import { codeOf, type AllowedError } from "./transaction-errors.js";
 
 export const initProducerId = handler("InitProducerId", async (services, request, context) => {
   const outcome = await begin(services, request, context);

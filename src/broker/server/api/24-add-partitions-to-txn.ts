@@ -14,7 +14,7 @@ import type { TopicPartition } from "../../transactions/transaction.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
-import { codeOf, type AllowedError } from "./transactional.js";
+import { codeOf, type AllowedError } from "./transaction-errors.js";
 
 const BATCHED_SINCE = 4;
 

@@ -12,7 +12,7 @@ import { OFFSETS_TOPIC } from "../../groups/offsets-topic.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
-import { codeOf, type AllowedError } from "./transactional.js";
+import { codeOf, type AllowedError } from "./transaction-errors.js";
 
 export const addOffsetsToTxn = handler("AddOffsetsToTxn", async (services, request, context) => {
   const error = await addOffsets(services, request, context);

@@ -8,7 +8,7 @@
  * Needs WRITE on the transactional id.
  */
 import { handler } from "../handler.js";
-import { codeOf } from "./transactional.js";
+import { codeOf } from "./transaction-errors.js";
 
 const EPOCH_RISES_SINCE = 5;
 

@@ -9,7 +9,7 @@
 import { errorFields } from "../../../protocol/wire/errors.js";
 import { CLUSTER_DENIED, NO_AUTHORIZER } from "../access.js";
 import { handler } from "../handler.js";
-import { entryFields, readFilter, resourceFields } from "./access-rules.js";
+import { entryFields, readFilter, resourceFields } from "./acl-conversion.js";
 
 export const describeAcls = handler("DescribeAcls", ({ authorizer: { rules } }, request, context) => {
   if (!context.may("describe", "cluster")) return { body: CLUSTER_DENIED };

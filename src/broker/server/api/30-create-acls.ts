@@ -10,7 +10,7 @@ import { errorFields } from "../../../protocol/wire/errors.js";
 import { CLUSTER_DENIED, NO_AUTHORIZER } from "../access.js";
 import { alterRules } from "../alter-security.js";
 import { handler } from "../handler.js";
-import { readRule } from "./access-rules.js";
+import { readRule } from "./acl-conversion.js";
 
 export const createAcls = handler("CreateAcls", async (services, request, context) => {
   const rejectAll = (rejection: typeof NO_AUTHORIZER) => ({

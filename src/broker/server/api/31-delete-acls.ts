@@ -12,7 +12,7 @@ import { CLUSTER_DENIED, NO_AUTHORIZER } from "../access.js";
 import { DONE } from "../admin.js";
 import { alterRules } from "../alter-security.js";
 import { handler } from "../handler.js";
-import { entryFields, readFilter, resourceFields } from "./access-rules.js";
+import { entryFields, readFilter, resourceFields } from "./acl-conversion.js";
 
 /** How long to wait for up-to-date metadata, because a filter may target an ACL that was just created. */
 const UP_TO_DATE_MS = 10_000;

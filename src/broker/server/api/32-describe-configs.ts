@@ -19,10 +19,10 @@ import type {
 import type { Input } from "../../../protocol/wire/schema.js";
 import { THIS_IS_BROKER } from "../../../platform/base/wire-phrases.js";
 import { configDenial } from "../access.js";
-import { isTopicName } from "../describe.js";
+import { isTopicName } from "../metadata-fields.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
-import { CONFIG_SOURCE, CONFIG_TYPE, configTypeOf } from "../resources.js";
+import { CONFIG_SOURCE, CONFIG_TYPE, configTypeOf } from "../config-codes.js";
 import type { BrokerServices } from "../services.js";
 
 type Result = NonNullable<Input<typeof DescribeConfigsResponse>["results"]>[number];

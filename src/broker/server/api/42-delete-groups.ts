@@ -6,7 +6,7 @@
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { handler } from "../handler.js";
-import { eachGroupId } from "./each-group.js";
+import { eachGroupId } from "./multi-group-requests.js";
 
 export const deleteGroups = handler("DeleteGroups", async (services, request, context) => {
   const remove = async (groupId: string) =>

@@ -8,7 +8,7 @@ import { errorFields } from "../../../protocol/wire/errors.js";
 import { readFilter } from "../../../protocol/security/quotas/filter.js";
 import { CLUSTER_DENIED } from "../access.js";
 import { handler } from "../handler.js";
-import { namedEntity, quotasIn } from "../quotas/kept-quotas.js";
+import { namedEntity, quotasIn } from "../quotas/stored-quotas.js";
 
 export const describeClientQuotas = handler("DescribeClientQuotas", (services, request, context) => {
   if (!context.may("describe-configs", "cluster")) return { body: { ...CLUSTER_DENIED, entries: null } };

@@ -7,12 +7,12 @@
 import type { SecurityAlteration } from "../../../controller/coordination/admin.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import type { AlterClientQuotasRequest } from "../../../protocol/wire/messages/49-alter-client-quotas.js";
-import { readOperations, readOwner } from "../../../protocol/security/quotas/alteration.js";
+import { readOperations, readOwner } from "../../../protocol/security/quotas/alter-validation.js";
 import { DENIED } from "../access.js";
 import { alterEach, DONE, splitDuplicates, type Outcome, type Verdict } from "../admin.js";
 import { alterSecurity } from "../alter-security.js";
 import { handler } from "../handler.js";
-import { keptEntry } from "../quotas/kept-quotas.js";
+import { storedEntry } from "../quotas/stored-quotas.js";
 
 type Entry = AlterClientQuotasRequest["entries"][number];
 type Verdicts = readonly (readonly [Entry, Verdict<SecurityAlteration>])[];
@@ -45,7 +45,7 @@ function validate(entry: Entry): Verdict<SecurityAlteration> {
   if (new Set(entry.ops.map(({ key }) => key)).size < entry.ops.length) return duplicate(entry);
   const changes = readOperations(owner.value, entry.ops);
   if (!changes.ok) return { error: "INVALID_REQUEST", message: changes.wrong };
-  return { change: { ...keptEntry(owner.value), changes: changes.value } };
+  return { change: { ...storedEntry(owner.value), changes: changes.value } };
 }
 
 function duplicate({ entity }: Entry): Outcome {

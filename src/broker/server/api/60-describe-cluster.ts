@@ -8,7 +8,7 @@
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { authorizedOnCluster } from "../access.js";
-import { brokersOn, controllerOf } from "../describe.js";
+import { brokersOn, controllerOf } from "../metadata-fields.js";
 import { handler } from "../handler.js";
 
 const BROKERS = 1;

@@ -5,7 +5,7 @@
 import { groupBy } from "../../../platform/base/group-by.js";
 import { handler } from "../handler.js";
 import type { BrokerServices } from "../services.js";
-import { codeOf, type AllowedError } from "./transactional.js";
+import { codeOf, type AllowedError } from "./transaction-errors.js";
 
 export const describeTransactions = handler("DescribeTransactions", async (services, request, context) => {
   const { transactions, peers } = services;

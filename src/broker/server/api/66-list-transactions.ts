@@ -12,7 +12,7 @@ import { Matcher } from "../../groups/consumer/patterns/matcher.js";
 import { PatternError } from "../../groups/consumer/patterns/parse.js";
 import { STATUS_NAMES } from "../../transactions/transaction.js";
 import { handler } from "../handler.js";
-import { codeOf, type AllowedError } from "./transactional.js";
+import { codeOf, type AllowedError } from "./transaction-errors.js";
 
 const KNOWN: ReadonlySet<string> = new Set(STATUS_NAMES);
 

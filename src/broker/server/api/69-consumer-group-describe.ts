@@ -14,7 +14,7 @@ import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
 import { CONSUMER_GROUPS_LEVEL } from "./68-consumer-group-heartbeat.js";
-import { ASK_AGAIN, eachGroupId } from "./each-group.js";
+import { ASK_AGAIN, eachGroupId } from "./multi-group-requests.js";
 
 const MEMBER_TYPES = { classic: 0, consumer: 1 };
 

@@ -7,9 +7,9 @@
  */
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
-import { brokersOn } from "../describe.js";
+import { brokersOn } from "../metadata-fields.js";
 import { handler } from "../handler.js";
-import { RESOURCE_TYPE } from "../resources.js";
+import { RESOURCE_TYPE } from "../config-codes.js";
 
 type Names = (image: MetadataImage, listener: string) => readonly string[];
 

@@ -9,7 +9,7 @@ import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import type { DescribeTopicPartitionsResponse } from "../../../protocol/wire/messages/75-describe-topic-partitions.js";
 import type { Input } from "../../../protocol/wire/schema.js";
 import { authorizedOperations } from "../access.js";
-import { isTopicName, partitionFields } from "../describe.js";
+import { isTopicName, partitionFields } from "../metadata-fields.js";
 import { handler } from "../handler.js";
 
 type Topic = NonNullable<Input<typeof DescribeTopicPartitionsResponse>["topics"]>[number];

@@ -11,7 +11,7 @@ import { authorizedOperations, DENIED } from "../access.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
-import { eachGroupId } from "./each-group.js";
+import { eachGroupId } from "./multi-group-requests.js";
 
 const HIDDEN = {
   error: DENIED.topic.error,

@@ -4,7 +4,7 @@
  *
  * Needs CLUSTER_ACTION on the cluster, or the session token of another broker.
  */
-import { givenUpToWire } from "../../../protocol/wire/internal/given-up.js";
+import { givenUpToWire } from "../../../protocol/wire/internal/given-up-share-records.js";
 import { batchToWire } from "../../share/state/state-records.js";
 import { handler } from "../handler.js";
 import { serveShareState } from "./share-state.js";

@@ -5,7 +5,7 @@
  *
  * Needs CLUSTER_ACTION on the cluster, or the session token of another broker.
  */
-import { givenUpFromWire } from "../../../protocol/wire/internal/given-up.js";
+import { givenUpFromWire } from "../../../protocol/wire/internal/given-up-share-records.js";
 import { batchFromWire } from "../../share/state/state-records.js";
 import { handler } from "../handler.js";
 import { serveShareState } from "./share-state.js";

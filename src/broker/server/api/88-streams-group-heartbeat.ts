@@ -24,7 +24,7 @@ import { CLUSTER_METADATA_TOPIC, isInternalTopic } from "../../../controller/met
 import { errorCode } from "../../../protocol/wire/errors.js";
 import type { StreamsGroupHeartbeatRequest } from "../../../protocol/wire/messages/88-streams-group-heartbeat.js";
 import { DENIED } from "../access.js";
-import { isTopicName } from "../describe.js";
+import { isTopicName } from "../metadata-fields.js";
 import { handler } from "../handler.js";
 import { chargePartitions } from "../quotas/mutations.js";
 import type { RequestContext } from "../request-context.js";

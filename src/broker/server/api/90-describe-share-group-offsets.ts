@@ -11,13 +11,13 @@
 import { NO_UUID } from "../../../platform/base/ids.js";
 import type { ShareTopicOffsets } from "../../groups/share/offsets.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
-import { givenUpToWire, NONE_GIVEN_UP } from "../../../protocol/wire/internal/given-up.js";
+import { givenUpToWire, NONE_GIVEN_UP } from "../../../protocol/wire/internal/given-up-share-records.js";
 import type { DescribeShareGroupOffsetsRequest } from "../../../protocol/wire/messages/90-describe-share-group-offsets.js";
 import { DENIED } from "../access.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
-import { eachGroup } from "./each-group.js";
+import { eachGroup } from "./multi-group-requests.js";
 
 type AskedGroup = DescribeShareGroupOffsetsRequest["groups"][number];
 

@@ -7,7 +7,7 @@
  */
 import { NO_UUID } from "../../../platform/base/ids.js";
 import { NO_GROUP_ID, reject, type Rejection } from "../../groups/member.js";
-import type { StartOffset } from "../../groups/share/lifecycle.js";
+import type { StartOffset } from "../../groups/share/state-lifecycle.js";
 import type { TopicImage } from "../../../controller/metadata/image.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import { DENIED } from "../access.js";

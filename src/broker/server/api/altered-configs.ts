@@ -9,7 +9,7 @@ import { errorFields } from "../../../protocol/wire/errors.js";
 import { configDenial } from "../access.js";
 import { alterEach, resultAt, splitDuplicates, type Outcome, type Verdict } from "../admin.js";
 import type { RequestContext } from "../request-context.js";
-import { configTypeOf } from "../resources.js";
+import { configTypeOf } from "../config-codes.js";
 import type { BrokerServices } from "../services.js";
 import { wrongMatch } from "../telemetry/subscriptions.js";
 

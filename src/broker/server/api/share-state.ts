@@ -2,7 +2,7 @@
 import type { Uuid } from "../../../platform/base/ids.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import { rejection, type Sender } from "../../share/state/coordinator.js";
-import type { StateRequest } from "../../share/state/decide.js";
+import type { StateRequest } from "../../share/state/state-transitions.js";
 import type { StateView } from "../../share/state/share-state.js";
 import { DENIED } from "../access.js";
 import type { RequestContext } from "../request-context.js";

@@ -4,7 +4,7 @@
  *
  * Needs DESCRIBE on the cluster.
  */
-import { brokerReport } from "../../../controller/coordination/report.js";
+import { brokerReport } from "../../../controller/coordination/status-report.js";
 import { CLUSTER_DENIED } from "../access.js";
 import { handler } from "../handler.js";
 

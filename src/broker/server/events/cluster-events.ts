@@ -14,13 +14,13 @@ import { DescribeEventsRequest, DescribeEventsResponse } from "../../../protocol
 import type { EventSource, EventsView, Reach } from "../../../platform/base/events.js";
 import { dialOnce, type DialEnd } from "../../../platform/world/dial-once.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
-import { within } from "../../../platform/world/within.js";
+import { within } from "../../../platform/world/promise-timeout.js";
 import type { World } from "../../../platform/world/world.js";
 import type { PeerLinks } from "../peers/peer-links.js";
 import { askController } from "./controller-calls.js";
 import type { Report } from "./merge.js";
 import { select, type EventQuery, type Selection } from "./select.js";
-import { RESPONSE_TIMEOUT_MS, Turns } from "./turns.js";
+import { RESPONSE_TIMEOUT_MS, ReadThrottle } from "./read-throttle.js";
 
 /** If a node has not responded after this time, its port is probed for the rest of the timeout. */
 const DOUBT_MS = 400;
@@ -36,7 +36,7 @@ type NodeResponse = Selection & Required<Pick<EventSource, "state">>;
 
 export class ClusterEvents {
   readonly #startedMs: number;
-  readonly #turns: Turns;
+  readonly #turns: ReadThrottle;
   #gatherings = 0;
   #lostMs: number | null = null;
 
@@ -47,7 +47,7 @@ export class ClusterEvents {
     const { clock, events } = world;
     const { coordination } = parts;
     this.#startedMs = clock.wallMs();
-    this.#turns = new Turns(clock);
+    this.#turns = new ReadThrottle(clock);
     coordination.onSession((state) => {
       if (state === "lost" && this.#lostMs === null) {
         this.#lostMs = clock.nowMs();

@@ -4,7 +4,7 @@ import type { SourceState } from "../../../platform/base/events.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
 import type { World } from "../../../platform/world/world.js";
 import { select, type EventQuery, type Selection } from "./select.js";
-import { Turns } from "./turns.js";
+import { ReadThrottle } from "./read-throttle.js";
 
 const EVENTS = "kontiki.controller.v1.Controller/Events";
 
@@ -28,7 +28,7 @@ export function serveEvents(
   status: () => { readonly clusterId: string; readonly awaits: string | null },
 ): void {
   const startedMs = world.clock.wallMs();
-  const turns = new Turns(world.clock);
+  const turns = new ReadThrottle(world.clock);
   serveCalls<Request>(world, EVENTS, async (request): Promise<Response | null> => {
     const { clusterId, awaits } = status();
     if (!isValid(request) || (request.clusterId !== "" && clusterId !== "" && request.clusterId !== clusterId))

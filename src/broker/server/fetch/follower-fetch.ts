@@ -6,7 +6,7 @@
  */
 import type { FetchRequest } from "../../../protocol/wire/messages/01-fetch.js";
 import { HIGH_WATERMARK_WAIT_MS } from "../../replication/leader/leader-view.js";
-import type { FetchedPartition, FetchOptions } from "../../replication/replicas.js";
+import type { FetchedPartition, FetchOptions } from "../../replication/request-types.js";
 import type { RequestContext } from "../request-context.js";
 import type { FetchServices } from "../services.js";
 import { fetchBody, hasChanges, rememberSent, type FetchResult, type Found } from "./response.js";

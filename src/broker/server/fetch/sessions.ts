@@ -10,7 +10,7 @@ import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
 import { MemoryShare } from "../../../platform/world/memory.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { FetchRequest } from "../../../protocol/wire/messages/01-fetch.js";
-import type { FetchItem } from "../../replication/replicas.js";
+import type { FetchItem } from "../../replication/request-types.js";
 
 /** A sentinel that differs from every offset, and from the -1 in error responses. */
 export const NEVER_SENT = -2;

@@ -7,8 +7,8 @@
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import { waitsForEnds } from "../../../controller/coordination/decide/elections.js";
-import { copyStateOf, obstacleOf } from "../../../controller/coordination/decide/give-up.js";
-import { firstNewOffset } from "../../../controller/metadata/given-up.js";
+import { copyStateOf, obstacleOf } from "../../../controller/coordination/decide/accept-data-loss.js";
+import { firstNewOffset } from "../../../controller/metadata/offset-after-data-loss.js";
 import type { PartitionImage } from "../../../controller/metadata/image.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import type { GiveUpPartitionRequest } from "../../../protocol/wire/internal/give-up-partition.js";

@@ -7,7 +7,7 @@ import { bytesTotal } from "../../../platform/base/bytes.js";
 import { Lease } from "../../../platform/world/memory-pool.js";
 import type { Connection } from "../../../platform/world/network.js";
 import { DeferredBytes } from "../../../platform/base/deferred-bytes.js";
-import type { ReadMemory } from "../../replication/replicas.js";
+import type { ReadMemory } from "../../replication/request-types.js";
 import { replicationBytes } from "../../replication/transfer-size.js";
 import type { Reply } from "../reply.js";
 import { isRepeatable } from "./api-classes.js";

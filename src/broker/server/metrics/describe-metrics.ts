@@ -12,7 +12,7 @@ import type {
   DescribeMetricsResponse,
 } from "../../../protocol/wire/internal/describe-metrics.js";
 import type { Infer, Input } from "../../../protocol/wire/schema.js";
-import type { Slice, Slices } from "../../../platform/world/slices.js";
+import type { Slice, Slices } from "../../../platform/world/time-slices.js";
 import { CLUSTER_DENIED } from "../access.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";

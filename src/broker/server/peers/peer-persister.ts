@@ -17,7 +17,7 @@ import type {
   StateWrite,
 } from "../../share/persister.js";
 import { rejection, type ShareCoordinator, type StateOutcome } from "../../share/state/coordinator.js";
-import type { StateRequest } from "../../share/state/decide.js";
+import type { StateRequest } from "../../share/state/state-transitions.js";
 import { hasPartition, type StateView } from "../../share/state/share-state.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";

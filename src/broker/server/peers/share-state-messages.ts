@@ -2,11 +2,11 @@
 import type { NodeId, Uuid } from "../../../platform/base/ids.js";
 import { messagesOf } from "../../../protocol/wire/apis.js";
 import { errorName } from "../../../protocol/wire/errors.js";
-import { givenUpFromWire, givenUpToWire } from "../../../protocol/wire/internal/given-up.js";
+import { givenUpFromWire, givenUpToWire } from "../../../protocol/wire/internal/given-up-share-records.js";
 import type { ReadShareGroupStateResponse } from "../../../protocol/wire/messages/84-read-share-group-state.js";
 import type { SharePartitionKey } from "../../share/persister.js";
 import { rejection, type StateOutcome } from "../../share/state/coordinator.js";
-import type { StateRequest } from "../../share/state/decide.js";
+import type { StateRequest } from "../../share/state/state-transitions.js";
 import { NO_STATE } from "../../share/state/share-state.js";
 import { batchFromWire, batchToWire } from "../../share/state/state-records.js";
 import type { Purpose } from "./peer-handshake.js";

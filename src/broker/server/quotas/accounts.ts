@@ -1,5 +1,5 @@
 /** Tracks each client's recent quota usage. Clients that share a quota share an account. */
-import type { ClientQuotaKey } from "../../../protocol/security/quotas/alteration.js";
+import type { ClientQuotaKey } from "../../../protocol/security/quotas/alter-validation.js";
 import { entityKey, matchQuota, type Limits, type QuotaMatch } from "../../../protocol/security/quotas/entities.js";
 import type { Principal } from "../../../protocol/security/principal.js";
 import { Rate, type SampleWindow, TokenBucket } from "../../../protocol/security/quotas/rate.js";

@@ -11,14 +11,14 @@
  * Nodes of this cluster have no quotas.
  */
 import type { MetadataImage } from "../../../controller/metadata/image.js";
-import { CLIENT_QUOTAS, type ClientQuotaKey } from "../../../protocol/security/quotas/alteration.js";
+import { CLIENT_QUOTAS, type ClientQuotaKey } from "../../../protocol/security/quotas/alter-validation.js";
 import { entityKey, type Limits } from "../../../protocol/security/quotas/entities.js";
 import { NODE } from "../../../protocol/security/principal.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import type { RequestContext } from "../request-context.js";
 import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
 import { Accounts, type Account, type QuotaWindows } from "./accounts.js";
-import { quotasIn } from "./kept-quotas.js";
+import { quotasIn } from "./stored-quotas.js";
 
 /** The resources that a request used. */
 export interface Cost {

@@ -12,13 +12,13 @@
  */
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import { listOf } from "../../../controller/metadata/setting-value.js";
-import { CONNECTION_RATE } from "../../../protocol/security/quotas/alteration.js";
+import { CONNECTION_RATE } from "../../../protocol/security/quotas/alter-validation.js";
 import { plainAddress } from "../../../protocol/security/quotas/address.js";
 import { Rate, type SampleWindow } from "../../../protocol/security/quotas/rate.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
 import { quotaWindows } from "./client-quotas.js";
-import { quotasIn } from "./kept-quotas.js";
+import { quotasIn } from "./stored-quotas.js";
 
 /** The parts of a connection that the limits use. */
 export interface LimitedConnection {

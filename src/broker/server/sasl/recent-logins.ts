@@ -3,7 +3,7 @@
  * change clears the cache, because users are stored in the metadata.
  */
 import { createHash } from "node:crypto";
-import type { Credentials } from "../../../protocol/security/sasl/authorization.js";
+import type { Credentials } from "../../../protocol/security/sasl/http-authorization-header.js";
 import type { Verdict } from "../../../protocol/security/sasl/exchange.js";
 import type { Clock } from "../../../platform/world/clock.js";
 

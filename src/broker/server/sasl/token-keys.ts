@@ -3,9 +3,9 @@
  * `sasl.oauthbearer.jwks.endpoint.refresh.ms`. Since providers rotate their keys, a token with an unknown key causes a
  * rate-limited early refresh.
  */
-import { errorMessage } from "../../../platform/base/realm.js";
-import { keysFor, validateToken, readToken } from "../../../protocol/security/sasl/token.js";
-import { readKeySet, type TokenKey } from "../../../protocol/security/sasl/key-set.js";
+import { errorMessage } from "../../../platform/base/cross-realm.js";
+import { keysFor, validateToken, readToken } from "../../../protocol/security/sasl/jwt.js";
+import { readKeySet, type TokenKey } from "../../../protocol/security/sasl/jwks.js";
 import type { TokenRules } from "../../../protocol/security/sasl/server-options.js";
 import type { Verdict } from "../../../protocol/security/sasl/exchange.js";
 import type { Timer } from "../../../platform/world/clock.js";

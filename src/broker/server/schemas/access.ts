@@ -1,5 +1,5 @@
 /** Schema registry authorization. A caller's permissions on a subject are its permissions on the subject's topic. */
-import type { RegistryResponse } from "../../../protocol/schemas/call.js";
+import type { RegistryResponse } from "../../../protocol/schemas/registry-call.js";
 import { CallRegistryRequest } from "../../../protocol/wire/internal/call-registry.js";
 import { principalTexts } from "../../../protocol/security/principal.js";
 import type { Caller, RegistryAction, Rights } from "../../schemas/registry.js";

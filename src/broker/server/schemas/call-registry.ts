@@ -6,7 +6,7 @@
  * is never forwarded again.
  */
 import { asBuffer } from "../../../protocol/records/batch.js";
-import { registryError, type RegistryResponse } from "../../../protocol/schemas/call.js";
+import { registryError, type RegistryResponse } from "../../../protocol/schemas/registry-call.js";
 import { NODE } from "../../../protocol/security/principal.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import { REGISTRY_LIMITS } from "../../schemas/limits.js";

@@ -2,11 +2,11 @@
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { Coordination } from "../../../controller/coordination/coordination.js";
 import { asBuffer } from "../../../protocol/records/batch.js";
-import type { RegistryCall } from "../../../protocol/schemas/call.js";
+import type { RegistryCall } from "../../../protocol/schemas/registry-call.js";
 import { messagesOf } from "../../../protocol/wire/apis.js";
 import { errorName } from "../../../protocol/wire/errors.js";
 import type { Clock } from "../../../platform/world/clock.js";
-import { within } from "../../../platform/world/within.js";
+import { within } from "../../../platform/world/promise-timeout.js";
 import type { GroupCoordinator } from "../../groups/coordinator.js";
 import { OFFSETS_TOPIC } from "../../groups/offsets-topic.js";
 import type { RegistryGroups } from "../../schemas/other-writers.js";

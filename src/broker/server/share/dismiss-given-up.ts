@@ -5,7 +5,7 @@
  * Needs READ on the group and on each topic.
  */
 import { errorFields, type ErrorName } from "../../../protocol/wire/errors.js";
-import { NONE_GIVEN_UP, type DismissGivenUpRequest } from "../../../protocol/wire/internal/given-up.js";
+import { NONE_GIVEN_UP, type DismissGivenUpRequest } from "../../../protocol/wire/internal/given-up-share-records.js";
 import { DENIED } from "../access.js";
 import { handler } from "../handler.js";
 import type { BrokerServices } from "../services.js";

@@ -6,7 +6,7 @@ import { SHARE_GROUPS_LEVEL } from "../../../controller/metadata/records.js";
 import { rejection, type Rejection } from "../../share/rejection.js";
 import type { Member, TopicPartition } from "../../share/sessions.js";
 import { DENIED } from "../access.js";
-import { leaderEndpoints } from "../describe.js";
+import { leaderEndpoints } from "../metadata-fields.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
 

@@ -1,7 +1,7 @@
 /** Records the slowest requests during a trace, and sums up the others. Its memory is bounded. */
 import { FetchRequest } from "../../../protocol/wire/messages/01-fetch.js";
 import { ProduceRequest } from "../../../protocol/wire/messages/00-produce.js";
-import type { TraceSlowResponse } from "../../../protocol/wire/internal/trace-slow.js";
+import type { TraceSlowResponse } from "../../../protocol/wire/internal/trace-slow-requests.js";
 import type { Pause, ThreadWatch, World } from "../../../platform/world/world.js";
 import { quantileMs, Times } from "../request-times.js";
 import { RequestTrace, type Client, type Moment } from "./request-trace.js";

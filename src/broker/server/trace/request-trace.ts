@@ -2,7 +2,7 @@
 import { NO_UUID } from "../../../platform/base/ids.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import { AppendTrace } from "../../replication/leader/append-trace.js";
-import type { FetchedPartition } from "../../replication/replicas.js";
+import type { FetchedPartition } from "../../replication/request-types.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import type { SessionPartition } from "../fetch/sessions.js";
 import type { Reply } from "../reply.js";

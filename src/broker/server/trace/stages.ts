@@ -5,7 +5,7 @@
  *                                       └─followers─┘
  *   for a fetch:  begun ─(waits for records: not counted)─▶ found ─log─▶ answered
  */
-import type { TraceSlowResponse } from "../../../protocol/wire/internal/trace-slow.js";
+import type { TraceSlowResponse } from "../../../protocol/wire/internal/trace-slow-requests.js";
 import type { AppendStages } from "../../replication/leader/append-trace.js";
 
 /** Times on the monotonic clock; Infinity until they are reached. */

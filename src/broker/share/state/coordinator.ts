@@ -3,7 +3,7 @@
  * offset and the states of later records in the partition of `__share_group_state` that the key hashes to. Partition
  * leaders and group coordinators call it through a `Persister`.
  *
- *   request ─▶ decide.ts ─▶ state-records.ts ─▶ log ─▶ committed ─▶ reply
+ *   request ─▶ state-transitions.ts ─▶ state-records.ts ─▶ log ─▶ committed ─▶ reply
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { Coordination } from "../../../controller/coordination/coordination.js";
@@ -21,8 +21,8 @@ import { SHARE_COORDINATOR_FULL } from "../../../platform/base/wire-phrases.js";
 import type { SharePartitionKey } from "../persister.js";
 import { groupAsClient } from "../session-memory.js";
 import type { SettingsReader } from "../../../controller/metadata/broker-settings.js";
-import { decide, type StateRequest } from "./decide.js";
-import { ShareProgress } from "./progress.js";
+import { decide, type StateRequest } from "./state-transitions.js";
+import { ShareProgress } from "./group-progress.js";
 import { hasPartition, keyText, NO_STATE, type StateView } from "./share-state.js";
 import { PRUNE_MIN_BYTES, stateBytes, StateShard } from "./state-shard.js";
 

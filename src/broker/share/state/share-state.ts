@@ -1,7 +1,7 @@
 /** The share coordinator's state for one share partition, and how an update changes it. */
 import { uuid } from "../../../platform/base/ids.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
-import { mergeGivenUp } from "../../../protocol/wire/internal/given-up.js";
+import { mergeGivenUp } from "../../../protocol/wire/internal/given-up-share-records.js";
 import type { SharePartitionKey, ShareState, StateSummary, StateWrite } from "../persister.js";
 import { mergeBatches } from "./state-batches.js";
 

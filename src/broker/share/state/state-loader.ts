@@ -3,7 +3,7 @@
  * records by key. A key's last snapshot and later updates are decoded on first access, and their batches are merged in
  * one step.
  */
-import { SHARE_STATE_KEYS } from "../../../protocol/wire/internal/prefix.js";
+import { SHARE_STATE_KEYS } from "../../../protocol/wire/internal/version-prefix.js";
 import { ProtocolError } from "../../../protocol/wire/schema.js";
 import type { StoredRecord } from "../../shards/shard.js";
 import type { SharePartitionKey } from "../persister.js";

@@ -2,14 +2,14 @@
  * The records of `__share_group_state`, as Kafka 4.3 writes them. A snapshot has the whole state of a share partition,
  * an update a change; a snapshot without a value deletes it.
  */
-import { givenUpFromWire, givenUpToWire } from "../../../protocol/wire/internal/given-up.js";
+import { givenUpFromWire, givenUpToWire } from "../../../protocol/wire/internal/given-up-share-records.js";
 import {
   decodeKey,
   decodeVersioned,
   encodeKey,
   encodeVersioned,
   SHARE_STATE_KEYS,
-} from "../../../protocol/wire/internal/prefix.js";
+} from "../../../protocol/wire/internal/version-prefix.js";
 import {
   ShareSnapshotKey,
   ShareSnapshotValue,
@@ -19,7 +19,7 @@ import {
 import { ProtocolError } from "../../../protocol/wire/schema.js";
 import type { CoordinatorRecord } from "../../shards/shard.js";
 import type { SharePartitionKey, StateBatch } from "../persister.js";
-import type { Change } from "./decide.js";
+import type { Change } from "./state-transitions.js";
 import type { StateUpdate, StoredState } from "./share-state.js";
 import { isValidBatch, mergeBatches } from "./state-batches.js";
 

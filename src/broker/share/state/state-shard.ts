@@ -15,7 +15,7 @@ import { PendingReplies, type Reply } from "../../shards/pending-replies.js";
 import type { CoordinatorShard, PrunedLog, StoredRecord } from "../../shards/shard.js";
 import type { World } from "../../../platform/world/world.js";
 import type { SharePartitionKey } from "../persister.js";
-import type { Change } from "./decide.js";
+import type { Change } from "./state-transitions.js";
 import { hasPartition, keyText, snapshotOf, type StoredState } from "./share-state.js";
 import { StateLoader, type FoundState } from "./state-loader.js";
 import { stateRecord } from "./state-records.js";

@@ -1,5 +1,5 @@
 /** The page for users, ACLs and quotas. */
-import { Page, Tabs } from "../kit/parts.js";
+import { Page, Tabs } from "../kit/components.js";
 import { href } from "../kit/route.js";
 import { Acls } from "./acls.js";
 import { Quotas } from "./quotas.js";

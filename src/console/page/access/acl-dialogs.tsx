@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
-import type { AclRow, AclsView } from "../../../protocol/reports/access.js";
-import { useForm } from "../changes/change.js";
-import { Field } from "../kit/parts.js";
-import { AccessChange } from "./restricted.js";
+import type { AclRow, AclsView } from "../../../protocol/reports/users-acls-quotas.js";
+import { useForm } from "../changes/change-dialog.js";
+import { Field } from "../kit/components.js";
+import { AccessChange } from "./restricted-list.js";
 
 const PURPOSES = [
   { label: "Producing to a topic", role: "producer", type: "topic", field: "Topic" },

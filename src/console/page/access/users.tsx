@@ -1,13 +1,13 @@
-import type { Restricted, UserRow } from "../../../protocol/reports/access.js";
-import { useForm } from "../changes/change.js";
+import type { Restricted, UserRow } from "../../../protocol/reports/users-acls-quotas.js";
+import { useForm } from "../changes/change-dialog.js";
 import { Filter, useList } from "../kit/list.js";
-import { Badge, Empty, Field } from "../kit/parts.js";
+import { Badge, Empty, Field } from "../kit/components.js";
 import { href } from "../kit/route.js";
 import { useSession } from "../kit/session.js";
 import { type Column, Table } from "../kit/table.js";
-import { marked } from "../kit/text.js";
+import { marked } from "../kit/escaped-text.js";
 import { useView } from "../kit/use-view.js";
-import { AccessChange, Action, RestrictedList, useDialog, useMayChange } from "./restricted.js";
+import { AccessChange, Action, RestrictedList, useDialog, useMayChange } from "./restricted-list.js";
 
 export function Users() {
   const { user } = useSession();

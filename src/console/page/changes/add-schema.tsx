@@ -1,9 +1,9 @@
 /** Adds a schema to any subject, or a version to the subject that is shown. */
 import type { SubjectVersion } from "../../../protocol/reports/subjects.js";
-import { Field } from "../kit/parts.js";
-import { readableLines } from "../schemas/readable.js";
+import { Field } from "../kit/components.js";
+import { prettyLines } from "../schemas/pretty-print.js";
 import { TYPE_NAMES } from "../schemas/type-names.js";
-import { Change, Opener, useForm } from "./change.js";
+import { Change, Opener, useForm } from "./change-dialog.js";
 
 interface AddSchemaProps {
   subject?: string;
@@ -20,7 +20,7 @@ function Dialog({ subject = "", like, onClose }: AddSchemaProps & { onClose: () 
   const [form, control] = useForm(() => ({
     subject,
     type: like?.type ?? "AVRO",
-    schema: readableLines(like?.schema ?? "").join("\n"),
+    schema: prettyLines(like?.schema ?? "").join("\n"),
     references: like?.references.map((one) => `${one.name}=${one.subject}:${one.version}`).join("\n") ?? "",
   }));
   return (

@@ -1,6 +1,6 @@
-import { Field } from "../kit/parts.js";
+import { Field } from "../kit/components.js";
 import { go } from "../kit/route.js";
-import { Change, Opener, useForm } from "./change.js";
+import { Change, Opener, useForm } from "./change-dialog.js";
 
 export function CreateTopic() {
   return <Opener label="Create topic">{(close) => <Dialog onClose={close} />}</Opener>;

@@ -1,7 +1,7 @@
 /** Deletes a group, or its offsets of one topic. */
-import { Field } from "../kit/parts.js";
+import { Field } from "../kit/components.js";
 import { go } from "../kit/route.js";
-import { Change, Opener, useForm } from "./change.js";
+import { Change, Opener, useForm } from "./change-dialog.js";
 
 export function DeleteGroup({ group }: { group: string }) {
   return (

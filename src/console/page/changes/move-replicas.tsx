@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
-import type { MoveTarget } from "../../../protocol/reports/changes.js";
-import { Field, Loaded } from "../kit/parts.js";
+import type { MoveTarget } from "../../../protocol/reports/change-requests.js";
+import { Field, Loaded } from "../kit/components.js";
 import { useView } from "../kit/use-view.js";
-import { Change, Opener, useForm } from "./change.js";
+import { Change, Opener, useForm } from "./change-dialog.js";
 
 export function MoveTopic({ topic }: { topic: string }) {
   return (

@@ -1,10 +1,10 @@
 /** The dialog that produces a new record, or an edited copy of an existing record. */
 import { useRef, useState } from "preact/hooks";
-import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/changes.js";
+import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/change-requests.js";
 import type { ShownRecord } from "../../../protocol/reports/records.js";
-import { Field } from "../kit/parts.js";
-import { AS_TYPED, Change, Opener, useForm } from "./change.js";
-import { inForm, NEW_RECORD, typedJson, typedRecord } from "./typed-record.js";
+import { Field } from "../kit/components.js";
+import { AS_TYPED, Change, Opener, useForm } from "./change-dialog.js";
+import { inForm, NEW_RECORD, jsonField, recordFields } from "./record-form-fields.js";
 
 const FORMS = { text: "Text", schema: "Schema", hex: "Hex", null: "Null", same: "Unchanged" } as const;
 
@@ -18,8 +18,8 @@ export function ProduceAgain({ topic, record }: { topic: string; record: ShownRe
 
 function Dialog(props: { topic: string; like?: ShownRecord; onDone?: () => void; onClose: () => void }) {
   const { topic, like, onDone, onClose } = props;
-  const [first] = useState(() => (like === undefined ? NEW_RECORD : typedRecord(like)));
-  const [json] = useState(() => ({ key: like && typedJson(like, "key"), value: like && typedJson(like, "value") }));
+  const [first] = useState(() => (like === undefined ? NEW_RECORD : recordFields(like)));
+  const [json] = useState(() => ({ key: like && jsonField(like, "key"), value: like && jsonField(like, "value") }));
   const [parts, setParts] = useState({ ...first, key: json.key ?? first.key, value: json.value ?? first.value });
   const [place, control] = useForm({ topic, partition: `${like?.partition ?? ""}` });
   const source = like === undefined ? null : { topic, partition: like.partition, offset: like.offset };

@@ -1,6 +1,6 @@
-import { Field } from "../kit/parts.js";
-import { withZone } from "../records/typed-time.js";
-import { Change, Opener, useForm } from "./change.js";
+import { Field } from "../kit/components.js";
+import { withZone } from "../records/time-zone.js";
+import { Change, Opener, useForm } from "./change-dialog.js";
 
 interface Group {
   group: string;

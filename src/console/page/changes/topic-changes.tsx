@@ -3,10 +3,10 @@ import { useState } from "preact/hooks";
 import { amountText, unitOf } from "../../../platform/format/amounts.js";
 import type { SettingRow } from "../../../protocol/reports/topics.js";
 import { count } from "../kit/format.js";
-import { Field } from "../kit/parts.js";
+import { Field } from "../kit/components.js";
 import { go } from "../kit/route.js";
-import { withZone } from "../records/typed-time.js";
-import { Change, Opener, useForm } from "./change.js";
+import { withZone } from "../records/time-zone.js";
+import { Change, Opener, useForm } from "./change-dialog.js";
 
 interface DialogProps {
   topic: string;

@@ -5,14 +5,14 @@ import type { Overview, Trouble } from "../../../protocol/reports/overview.js";
 import { Why } from "../groups/group-table.js";
 import { NoGroups } from "../groups/groups-page.js";
 import { count, plural } from "../kit/format.js";
-import { Card, Loaded, Page, Sign, Time, Verdict } from "../kit/parts.js";
+import { Card, Loaded, Page, Sign, Time, Verdict } from "../kit/components.js";
 import { href, useParam } from "../kit/route.js";
 import { Table } from "../kit/table.js";
 import { useView } from "../kit/use-view.js";
-import { Advice, Amount, capitalized, Gaps, GroupLink, HEALTH_TONES, PartitionLink } from "../kit/words.js";
+import { Advice, Amount, capitalized, Gaps, GroupLink, HEALTH_TONES, PartitionLink } from "../kit/links-and-labels.js";
 import { Nodes } from "./nodes.js";
 import { TrafficCharts } from "./traffic.js";
-import { troubleText } from "./trouble-text.js";
+import { partitionHealthText } from "./partition-health-text.js";
 
 export function ClusterPage() {
   const [span] = useParam("span");
@@ -71,7 +71,7 @@ function Health({ verdict, troubles, partitions, coordination, nodes, topics }: 
 function TroubleLine({ reason, codes, count: all, partitions }: Trouble) {
   return (
     <li>
-      {capitalized(troubleText({ reason, codes }))}. See why:{" "}
+      {capitalized(partitionHealthText({ reason, codes }))}. See why:{" "}
       {partitions.map((one, i) => (
         <span key={`${one.topic}-${one.partition}`}>
           {i > 0 && ", "}

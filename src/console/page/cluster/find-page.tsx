@@ -1,10 +1,10 @@
 /** The results of the header's search: matching topics and groups, and links to search topics for a record key. */
 import type { GroupsView } from "../../../protocol/reports/groups.js";
-import type { Paged } from "../../../protocol/reports/live.js";
+import type { Paged } from "../../../protocol/reports/common-view-types.js";
 import type { TopicsView } from "../../../protocol/reports/topics.js";
 import { GroupTable } from "../groups/group-table.js";
 import { count } from "../kit/format.js";
-import { Card, Loaded, Page } from "../kit/parts.js";
+import { Card, Loaded, Page } from "../kit/components.js";
 import { href, topicHref, useParam } from "../kit/route.js";
 import { useView } from "../kit/use-view.js";
 import { TopicTable } from "../topics/topics-page.js";

@@ -1,9 +1,9 @@
 import type { NodeRow } from "../../../protocol/reports/overview.js";
 import { bytes } from "../kit/format.js";
-import { Badge, Card } from "../kit/parts.js";
+import { Badge, Card } from "../kit/components.js";
 import { href } from "../kit/route.js";
 import { type Column, Table } from "../kit/table.js";
-import { Amount, None } from "../kit/words.js";
+import { Amount, None } from "../kit/links-and-labels.js";
 import { byteRate } from "./traffic.js";
 
 const COLUMNS: readonly Column<NodeRow>[] = [

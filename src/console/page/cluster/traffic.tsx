@@ -1,7 +1,7 @@
-import type { Flows, Traffic } from "../../../protocol/reports/live.js";
+import type { Flows, Traffic } from "../../../protocol/reports/common-view-types.js";
 import { Chart, type Line, SpanSwitch } from "../kit/chart.js";
 import { brief, bytes } from "../kit/format.js";
-import { Card } from "../kit/parts.js";
+import { Card } from "../kit/components.js";
 
 export const byteRate = (n: number) => `${bytes(n)}/s`;
 export const recordRate = (n: number) => `${brief(n)}/s`;

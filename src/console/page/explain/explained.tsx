@@ -1,9 +1,9 @@
 /** Renders the same diagnosis as `kontiki explain`: cause, evidence, remedies and event history. */
 import type { Explanation, Finding, TimelineEntry } from "../../../protocol/reports/explanation.js";
 import { ago } from "../kit/format.js";
-import { Card, Command, Empty, Time, type Tone, Verdict } from "../kit/parts.js";
-import { marked } from "../kit/text.js";
-import { capitalized, Gaps } from "../kit/words.js";
+import { Card, Command, Empty, Time, type Tone, Verdict } from "../kit/components.js";
+import { marked } from "../kit/escaped-text.js";
+import { capitalized, Gaps } from "../kit/links-and-labels.js";
 
 /** The poll interval is long, because each explanation queries every node. */
 export const EXPLAIN_EVERY_MS = 5_000;

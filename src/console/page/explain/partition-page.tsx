@@ -1,5 +1,5 @@
 import type { Explanation } from "../../../protocol/reports/explanation.js";
-import { Loaded, Page } from "../kit/parts.js";
+import { Loaded, Page } from "../kit/components.js";
 import { href, topicHref } from "../kit/route.js";
 import { useView } from "../kit/use-view.js";
 import { Explained, EXPLAIN_EVERY_MS } from "./explained.js";

@@ -1,14 +1,14 @@
 /** Lists a share group's dead letters. Each request reads all pending dead letters, so the list does not poll. */
 import { quoted } from "../../../platform/format/shell.js";
 import type { DeadLettersView, LetterRow } from "../../../protocol/reports/dead-letters.js";
-import { RedriveLetters } from "../changes/redrive-letters.js";
+import { RedriveLetters } from "../changes/redrive-dead-letters.js";
 import { count } from "../kit/format.js";
-import { Card, Command, Empty, Loaded, Time } from "../kit/parts.js";
+import { Card, Command, Empty, Loaded, Time } from "../kit/components.js";
 import { topicHref } from "../kit/route.js";
 import { type Column, Table } from "../kit/table.js";
-import { Text } from "../kit/text.js";
+import { Text } from "../kit/escaped-text.js";
 import { useView } from "../kit/use-view.js";
-import { Amount, None, TopicLink } from "../kit/words.js";
+import { Amount, None, TopicLink } from "../kit/links-and-labels.js";
 
 const COLUMNS: readonly Column<LetterRow>[] = [
   { title: "Discarded", wide: true, cell: ({ timestamp }) => <Time atMs={timestamp} /> },

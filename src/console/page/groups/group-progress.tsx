@@ -2,11 +2,11 @@
 import type { GroupPartitionRow, GroupView, DeliveryRange, ShareDeliveries } from "../../../protocol/reports/groups.js";
 import { count, duration } from "../kit/format.js";
 import { Filter, Pager } from "../kit/list.js";
-import { Badge, Card, Empty } from "../kit/parts.js";
+import { Badge, Card, Empty } from "../kit/components.js";
 import { useParam } from "../kit/route.js";
 import { type Column, type Order, Table } from "../kit/table.js";
-import { marked } from "../kit/text.js";
-import { Amount, None, PartitionLink } from "../kit/words.js";
+import { marked } from "../kit/escaped-text.js";
+import { Amount, None, PartitionLink } from "../kit/links-and-labels.js";
 
 export function Offsets({ view: { group, partitions }, order }: { view: GroupView; order: Order }) {
   const [search] = useParam("search");

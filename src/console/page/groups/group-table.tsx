@@ -2,11 +2,11 @@ import type { ComponentChildren } from "preact";
 import type { GroupRow } from "../../../protocol/reports/groups.js";
 import type { LaggingGroup } from "../../../protocol/reports/overview.js";
 import { count } from "../kit/format.js";
-import { Badge } from "../kit/parts.js";
+import { Badge } from "../kit/components.js";
 import { groupHref } from "../kit/route.js";
 import { type Column, type Order, Table } from "../kit/table.js";
-import { marked } from "../kit/text.js";
-import { Amount, GroupLink, groupName } from "../kit/words.js";
+import { marked } from "../kit/escaped-text.js";
+import { Amount, GroupLink, groupName } from "../kit/links-and-labels.js";
 
 const COLUMNS: readonly Column<GroupRow>[] = [
   { title: "Group", sort: "name", cell: ({ name }) => <GroupLink name={name} /> },

@@ -2,11 +2,11 @@ import type { GroupSort, GroupsView } from "../../../protocol/reports/groups.js"
 import type { Overview } from "../../../protocol/reports/overview.js";
 import { plural } from "../kit/format.js";
 import { Filter, Pager, useList } from "../kit/list.js";
-import { Empty, Loaded, Page } from "../kit/parts.js";
+import { Empty, Loaded, Page } from "../kit/components.js";
 import { href } from "../kit/route.js";
 import { useSession } from "../kit/session.js";
 import { useView } from "../kit/use-view.js";
-import { Gaps } from "../kit/words.js";
+import { Gaps } from "../kit/links-and-labels.js";
 import { GroupTable } from "./group-table.js";
 
 const REASONS_EVERY_MS = 20_000;

@@ -2,10 +2,10 @@ import type { GroupView, MemberRow } from "../../../protocol/reports/groups.js";
 import type { Awaited, MemberActivity, Rebalances } from "../../../protocol/reports/rebalances.js";
 import { recordRate } from "../cluster/traffic.js";
 import { ago, count, duration } from "../kit/format.js";
-import { Badge, Card, Empty, Notice } from "../kit/parts.js";
+import { Badge, Card, Empty, Notice } from "../kit/components.js";
 import { type Column, Table } from "../kit/table.js";
-import { marked } from "../kit/text.js";
-import { Amount, None, ranges, TopicLink } from "../kit/words.js";
+import { marked } from "../kit/escaped-text.js";
+import { Amount, None, ranges, TopicLink } from "../kit/links-and-labels.js";
 
 const AWAITED: { readonly [what in Awaited]: string } = {
   join: "to rejoin",

@@ -1,8 +1,8 @@
 import type { Rebalance, Rebalances } from "../../../protocol/reports/rebalances.js";
 import { count, duration } from "../kit/format.js";
-import { Badge, Card, Empty, Time } from "../kit/parts.js";
+import { Badge, Card, Empty, Time } from "../kit/components.js";
 import { type Column, Table } from "../kit/table.js";
-import { marked } from "../kit/text.js";
+import { marked } from "../kit/escaped-text.js";
 import { AwaitedMembers } from "./members.js";
 
 const COLUMNS: readonly Column<Rebalance>[] = [

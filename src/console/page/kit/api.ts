@@ -1,5 +1,5 @@
 /** Sends requests to the console server. Events that affect the whole page are dispatched on `window`: see `onNews`. */
-import type { ErrorView } from "../../../protocol/reports/session.js";
+import type { ErrorView } from "../../../protocol/reports/console-session.js";
 
 export type Query = { readonly [name: string]: string | number | boolean | null | undefined };
 

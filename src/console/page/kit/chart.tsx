@@ -3,9 +3,9 @@
  * readers treat the chart as a slider.
  */
 import { useLayoutEffect, useState } from "preact/hooks";
-import type { Series, Span } from "../../../protocol/reports/live.js";
+import type { Series, Span } from "../../../protocol/reports/common-view-types.js";
 import { clock } from "./format.js";
-import { areaPath, linePath, roundedUp, SIZE } from "./lines.js";
+import { areaPath, linePath, roundedUp, SIZE } from "./chart-paths.js";
 import { useParam } from "./route.js";
 
 export interface Line {

@@ -1,8 +1,8 @@
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { messageOf } from "./api.js";
-import { Notice } from "./parts.js";
-import { marked } from "./text.js";
+import { Notice } from "./components.js";
+import { marked } from "./escaped-text.js";
 
 interface ConfirmProps {
   title: string;

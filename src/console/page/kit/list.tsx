@@ -1,6 +1,6 @@
 /** Controls for long lists. The server filters, sorts and paginates them according to the URL's query parameters. */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { Paged } from "../../../protocol/reports/live.js";
+import type { Paged } from "../../../protocol/reports/common-view-types.js";
 import type { Query } from "./api.js";
 import { count } from "./format.js";
 import { setParams, useRoute } from "./route.js";

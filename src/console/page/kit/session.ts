@@ -1,6 +1,6 @@
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
-import type { SessionView } from "../../../protocol/reports/session.js";
+import type { SessionView } from "../../../protocol/reports/console-session.js";
 
 export const Session = createContext<SessionView | null>(null);
 

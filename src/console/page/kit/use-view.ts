@@ -1,6 +1,6 @@
 /** A hook that fetches a view's data from the server, and polls for updates while the browser tab is visible. */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { Live } from "../../../protocol/reports/live.js";
+import type { Live } from "../../../protocol/reports/common-view-types.js";
 import { ApiError, get, messageOf, onNews, type Query, queryText } from "./api.js";
 
 const REFRESH_MS = 2_000;

@@ -1,11 +1,11 @@
 /** Renders diagrams from src/console/drawings as Preact elements. */
 import { h, type VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { picturesOf } from "../../drawings/moment.js";
+import { picturesOf } from "../../drawings/quorum-state.js";
 import { PICTURE_STYLE } from "../../drawings/style.js";
 import type { Picture, Shape } from "../../drawings/svg.js";
 import type { Moment } from "../../../protocol/reports/quorum.js";
-import { Card } from "../kit/parts.js";
+import { Card } from "../kit/components.js";
 
 /** Below this width, a diagram is scaled down instead of laid out again. */
 const MIN_WIDTH = 300;

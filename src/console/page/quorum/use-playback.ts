@@ -1,7 +1,7 @@
 /** The playback clock of the simulation player. */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { Step } from "../../drawings/story.js";
-import type { Period } from "../../drawings/lanes.js";
+import type { Step } from "../../drawings/playback-steps.js";
+import type { Period } from "../../drawings/role-history.js";
 
 /** A multiple of real time, or `guided`: real time, with a pause at each step to read its caption. */
 export type Speed = "guided" | number;

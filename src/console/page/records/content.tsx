@@ -4,10 +4,10 @@
 import { useMemo, useState } from "preact/hooks";
 import type { ShownBytes, ShownRecord } from "../../../protocol/reports/records.js";
 import { count, bytes as sizeText } from "../kit/format.js";
-import { Notice } from "../kit/parts.js";
-import { Text } from "../kit/text.js";
+import { Notice } from "../kit/components.js";
+import { Text } from "../kit/escaped-text.js";
 import { anyTextOf, bytesOf, decodedOf, first, hex, schemaOf, textOf } from "./bytes.js";
-import { formsOf } from "./forms.js";
+import { displayFormatsOf } from "./display-formats.js";
 import { likelyNumberOf, numbersOf } from "./numbers.js";
 import { SchemaLink } from "./schema-link.js";
 
@@ -78,7 +78,7 @@ export function Content({ title, part, absent, subject, onSave }: ContentProps) 
   const schema = part?.schema;
   const [chosen, choose] = useState<string | null>(null);
   const forms = useMemo(
-    () => (part === null || (part.bytes === 0 && schema === undefined) ? null : formsOf(part)),
+    () => (part === null || (part.bytes === 0 && schema === undefined) ? null : displayFormatsOf(part)),
     [part],
   );
   const form = forms?.all.find(({ name }) => name === chosen) ?? forms?.all[0];

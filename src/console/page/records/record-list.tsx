@@ -4,13 +4,13 @@ import type { ShownRecord } from "../../../protocol/reports/records.js";
 import { ProduceAgain } from "../changes/produce-record.js";
 import { messageOf } from "../kit/api.js";
 import { dateTime, plural } from "../kit/format.js";
-import { Facts, Notice } from "../kit/parts.js";
+import { Facts, Notice } from "../kit/components.js";
 import { topicHref } from "../kit/route.js";
 import { useSession } from "../kit/session.js";
 import { bytesOf } from "./bytes.js";
 import { Brief, Content, Headers } from "./content.js";
 import { save, wholeOf } from "./download.js";
-import { DRAWN } from "./forms.js";
+import { DRAWN } from "./display-formats.js";
 import type { Row } from "./use-live.js";
 
 export const timeOf = ({ timestamp }: ShownRecord) => (timestamp === -1 ? "no time" : dateTime(timestamp));

@@ -5,13 +5,13 @@ import type { Direction, RecordsStep, ShownRecord } from "../../../protocol/repo
 import { Produce } from "../changes/produce-record.js";
 import { messageOf } from "../kit/api.js";
 import { count, plural } from "../kit/format.js";
-import { Card, Command, Empty, Notice } from "../kit/parts.js";
+import { Card, Command, Empty, Notice } from "../kit/components.js";
 import { setParams, useRoute } from "../kit/route.js";
-import { Text } from "../kit/text.js";
+import { Text } from "../kit/escaped-text.js";
 import { saveRecords } from "./download.js";
 import { RecordList, timeOf } from "./record-list.js";
 import { type Search, SearchForm } from "./search-form.js";
-import { withZone } from "./typed-time.js";
+import { withZone } from "./time-zone.js";
 import { LIVE_ROWS_MAX, useLive } from "./use-live.js";
 import { PAGE_RECORDS, type Scan, type Start, useScan } from "./use-scan.js";
 

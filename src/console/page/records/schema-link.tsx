@@ -1,7 +1,7 @@
 /** A link to the subject and version of the schema that decoded a record. */
 import type { IdView } from "../../../protocol/reports/subjects.js";
 import { subjectHref } from "../kit/route.js";
-import { Text } from "../kit/text.js";
+import { Text } from "../kit/escaped-text.js";
 import { useView } from "../kit/use-view.js";
 
 /** @param subject the preferred subject if the schema is registered under several */

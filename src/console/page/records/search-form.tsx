@@ -1,7 +1,7 @@
 /** The record search form. Its state is stored in the URL, so that a search can be shared as a link. */
 import { useLayoutEffect, useState } from "preact/hooks";
 import type { RecordsQuery } from "../../../protocol/reports/records.js";
-import { Field } from "../kit/parts.js";
+import { Field } from "../kit/components.js";
 
 export type Search = Omit<RecordsQuery, "topic">;
 

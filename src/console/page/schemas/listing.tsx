@@ -2,8 +2,8 @@
  * Renders a schema with line numbers. Changed lines have a sign and a label, so they are identifiable without colour.
  */
 import { plural } from "../kit/format.js";
-import { Notice } from "../kit/parts.js";
-import { Text } from "../kit/text.js";
+import { Notice } from "../kit/components.js";
+import { Text } from "../kit/escaped-text.js";
 import { first } from "../records/bytes.js";
 import type { Line } from "./difference.js";
 

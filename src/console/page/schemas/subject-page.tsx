@@ -3,15 +3,15 @@ import { useMemo } from "preact/hooks";
 import type { Subject, SubjectVersion, SubjectView } from "../../../protocol/reports/subjects.js";
 import { AddSchema } from "../changes/add-schema.js";
 import { count, plural } from "../kit/format.js";
-import { Card, Empty, Facts, Field, Loaded, Notice, Page } from "../kit/parts.js";
+import { Card, Empty, Facts, Field, Loaded, Notice, Page } from "../kit/components.js";
 import { href, setParams, subjectHref, useParam } from "../kit/route.js";
 import { type Column, Table } from "../kit/table.js";
-import { Text } from "../kit/text.js";
+import { Text } from "../kit/escaped-text.js";
 import { useView } from "../kit/use-view.js";
 import { save } from "../records/download.js";
 import { aroundChanges, differenceOf, type Line } from "./difference.js";
 import { Listing } from "./listing.js";
-import { readableLines } from "./readable.js";
+import { prettyLines } from "./pretty-print.js";
 import { RegistryOff, SCHEMAS_EVERY_MS } from "./subjects-page.js";
 import { TYPE_NAMES } from "./type-names.js";
 
@@ -117,7 +117,7 @@ const keyOf = ({ id, version }: SubjectVersion) => `${id} ${version}`;
 
 function Whole({ version }: { version: SubjectVersion }) {
   return useMemo(() => {
-    const lines = readableLines(version.schema).map((text, i): Line => ({ kind: "same", text, number: i + 1 }));
+    const lines = prettyLines(version.schema).map((text, i): Line => ({ kind: "same", text, number: i + 1 }));
     return <Listing label="Schema" lines={lines} />;
   }, [keyOf(version)]);
 }
@@ -152,5 +152,5 @@ function comparedLines(version: SubjectVersion, other: SubjectVersion): readonly
     ...references.map((one) => `// reference ${one.name}: ${one.subject}, version ${one.version}`),
   ];
   const others = new Set(commentsOf(other));
-  return [...readableLines(version.schema), ...commentsOf(version).filter((line) => !others.has(line))];
+  return [...prettyLines(version.schema), ...commentsOf(version).filter((line) => !others.has(line))];
 }

@@ -3,11 +3,11 @@ import type { SubjectRow, SubjectsView } from "../../../protocol/reports/subject
 import { AddSchema } from "../changes/add-schema.js";
 import { plural } from "../kit/format.js";
 import { Filter, Pager, useList } from "../kit/list.js";
-import { Command, Empty, Loaded, Page } from "../kit/parts.js";
+import { Command, Empty, Loaded, Page } from "../kit/components.js";
 import { href, subjectHref, useRoute } from "../kit/route.js";
 import { useSession } from "../kit/session.js";
 import { type Column, Table } from "../kit/table.js";
-import { Text } from "../kit/text.js";
+import { Text } from "../kit/escaped-text.js";
 import { useView } from "../kit/use-view.js";
 import { TYPE_NAMES } from "./type-names.js";
 

@@ -1,20 +1,20 @@
 /** The root component: the common page layout, and routing from URLs to views. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { SessionView } from "../../../protocol/reports/session.js";
+import type { SessionView } from "../../../protocol/reports/console-session.js";
 import { AccessPage } from "../access/access-page.js";
-import { BrokerPage } from "../access/broker-page.js";
+import { BrokerPage } from "../access/broker-settings-page.js";
 import { ClusterPage } from "../cluster/cluster-page.js";
 import { FindPage } from "../cluster/find-page.js";
 import { PartitionPage } from "../explain/partition-page.js";
 import { GroupPage } from "../groups/group-page.js";
 import { GroupsPage } from "../groups/groups-page.js";
 import { messageOf, onNews } from "../kit/api.js";
-import { Loaded, Notice, Page, Time, Empty } from "../kit/parts.js";
+import { Loaded, Notice, Page, Time, Empty } from "../kit/components.js";
 import { useRoute } from "../kit/route.js";
 import { Session } from "../kit/session.js";
 import { useView } from "../kit/use-view.js";
-import { PlayerPage } from "../quorum/player-page.js";
+import { PlayerPage } from "../quorum/simulation-player-page.js";
 import { QuorumPage } from "../quorum/quorum-page.js";
 import { SubjectPage } from "../schemas/subject-page.js";
 import { SubjectsPage } from "../schemas/subjects-page.js";

@@ -1,5 +1,5 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
-import type { SessionView } from "../../../protocol/reports/session.js";
+import type { SessionView } from "../../../protocol/reports/console-session.js";
 import { post } from "../kit/api.js";
 import { Search } from "../kit/list.js";
 import { go, href, setParams, useRoute } from "../kit/route.js";

@@ -1,6 +1,6 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { messageOf, post } from "../kit/api.js";
-import { Field, Notice, Page } from "../kit/parts.js";
+import { Field, Notice, Page } from "../kit/components.js";
 import { useSession } from "../kit/session.js";
 
 /** The login page. It keeps the URL, so a deep link opens its view after login. */

@@ -2,11 +2,11 @@ import type { PartitionRow, TopicView } from "../../../protocol/reports/topics.j
 import { MovePartition } from "../changes/move-replicas.js";
 import { bytes, count } from "../kit/format.js";
 import { Pager } from "../kit/list.js";
-import { Badge, Card } from "../kit/parts.js";
+import { Badge, Card } from "../kit/components.js";
 import { partitionHref, topicHref } from "../kit/route.js";
 import { useSession } from "../kit/session.js";
 import { type Column, type Order, Table } from "../kit/table.js";
-import { Amount, HEALTH_TONES, None } from "../kit/words.js";
+import { Amount, HEALTH_TONES, None } from "../kit/links-and-labels.js";
 
 export function Partitions({ view: { topic, partitions, may }, order }: { view: TopicView; order: Order }) {
   const move: Column<PartitionRow> = {

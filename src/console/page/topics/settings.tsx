@@ -3,11 +3,11 @@ import type { SettingRow } from "../../../protocol/reports/topics.js";
 import { SettingDialog } from "../changes/topic-changes.js";
 import { bytes, duration } from "../kit/format.js";
 import { Filter } from "../kit/list.js";
-import { Badge, Card, Empty } from "../kit/parts.js";
+import { Badge, Card, Empty } from "../kit/components.js";
 import { useParam } from "../kit/route.js";
 import { useSession } from "../kit/session.js";
 import { type Column, Table } from "../kit/table.js";
-import { Advice, None } from "../kit/words.js";
+import { Advice, None } from "../kit/links-and-labels.js";
 
 const SOURCES = {
   topic: "this topic",

@@ -5,12 +5,12 @@ import { CreateTopic } from "../changes/create-topic.js";
 import { byteRate } from "../cluster/traffic.js";
 import { plural, bytes, count } from "../kit/format.js";
 import { Filter, Pager, Toggle, useList } from "../kit/list.js";
-import { Command, Empty, Loaded, Page, Badge } from "../kit/parts.js";
+import { Command, Empty, Loaded, Page, Badge } from "../kit/components.js";
 import { href, useRoute } from "../kit/route.js";
 import { useSession } from "../kit/session.js";
 import { type Column, type Order, Table } from "../kit/table.js";
 import { useView } from "../kit/use-view.js";
-import { Gaps, Amount, HEALTH_TONES, TopicLink } from "../kit/words.js";
+import { Gaps, Amount, HEALTH_TONES, TopicLink } from "../kit/links-and-labels.js";
 
 export function TopicsPage() {
   const params = useRoute().query;

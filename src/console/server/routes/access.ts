@@ -1,11 +1,11 @@
 /** Routes for users, ACLs, quotas and broker settings. */
-import type { QuotaOwner } from "../../../protocol/reports/access.js";
+import type { QuotaOwner } from "../../../protocol/reports/users-acls-quotas.js";
 import { UsageError } from "../../../client/cluster/errors.js";
 import { ENTITY_TYPES } from "../../../tools/access/quotas.js";
-import * as acls from "../../../tools/overview/access/acls.js";
-import * as brokers from "../../../tools/overview/access/broker-settings.js";
-import * as quotas from "../../../tools/overview/access/quotas.js";
-import * as users from "../../../tools/overview/access/users.js";
+import * as acls from "../../../tools/console-views/access/acls.js";
+import * as brokers from "../../../tools/console-views/access/broker-settings.js";
+import * as quotas from "../../../tools/console-views/access/quotas.js";
+import * as users from "../../../tools/console-views/access/users.js";
 import { type Body, required, text, texts } from "../body.js";
 import { changeRoutes } from "../change-routes.js";
 import type { Routes } from "../route.js";

@@ -4,20 +4,20 @@ import {
   applyConfigure,
   previewAddPartitions,
   previewConfigure,
-} from "../../../tools/overview/changes/alter-topic.js";
-import { applyCreate, previewCreate } from "../../../tools/overview/changes/create-topic.js";
+} from "../../../tools/console-views/changes/alter-topic.js";
+import { applyCreate, previewCreate } from "../../../tools/console-views/changes/create-topic.js";
 import {
   applyDeleteGroup,
   applyDeleteOffsets,
   previewDeleteGroup,
   previewDeleteOffsets,
-} from "../../../tools/overview/changes/delete-group.js";
-import { applyDelete, previewDelete } from "../../../tools/overview/changes/delete-topic.js";
-import { applyEmpty, previewEmpty } from "../../../tools/overview/changes/empty-topic.js";
-import { applyMove, moveTargets, previewMove } from "../../../tools/overview/changes/move-replicas.js";
-import { applyProduce, previewProduce } from "../../../tools/overview/changes/produce-record.js";
-import { applyRedrive, deadLettersView, previewRedrive } from "../../../tools/overview/changes/redrive-letters.js";
-import { applyReset, previewReset } from "../../../tools/overview/changes/reset-offsets.js";
+} from "../../../tools/console-views/changes/delete-group.js";
+import { applyDelete, previewDelete } from "../../../tools/console-views/changes/delete-topic.js";
+import { applyEmpty, previewEmpty } from "../../../tools/console-views/changes/empty-topic.js";
+import { applyMove, moveTargets, previewMove } from "../../../tools/console-views/changes/move-replicas.js";
+import { applyProduce, previewProduce } from "../../../tools/console-views/changes/produce-record.js";
+import { applyRedrive, deadLettersView, previewRedrive } from "../../../tools/console-views/changes/redrive-letters.js";
+import { applyReset, previewReset } from "../../../tools/console-views/changes/reset-offsets.js";
 import { required, text, texts } from "../body.js";
 import { changeRoutes } from "../change-routes.js";
 import type { Routes } from "../route.js";

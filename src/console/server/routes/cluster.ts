@@ -1,26 +1,26 @@
 /** Routes for the cluster overview, the quorum and topics. */
 import { addressText } from "../../../platform/world/address.js";
 import { UsageError } from "../../../client/cluster/errors.js";
-import { adviserFor } from "../../../tools/common/advice.js";
+import { adviserFor } from "../../../tools/common/suggested-commands.js";
 import { advised } from "../../../tools/explain/explain.js";
-import { ViewMemory } from "../../../tools/overview/activity/memory.js";
-import { overview } from "../../../tools/overview/overview.js";
-import { sortsOf } from "../../../tools/overview/paging.js";
-import { quorumView } from "../../../tools/overview/quorum.js";
-import { PARTITION_SORTS, TOPIC_SORTS, topicsView, topicView } from "../../../tools/overview/topics.js";
+import { ViewCache } from "../../../tools/console-views/activity/view-cache.js";
+import { overview } from "../../../tools/console-views/overview.js";
+import { sortsOf } from "../../../tools/console-views/paging.js";
+import { quorumView } from "../../../tools/console-views/quorum.js";
+import { PARTITION_SORTS, TOPIC_SORTS, topicsView, topicView } from "../../../tools/console-views/topics.js";
 import type { Routes } from "../route.js";
 
 export const CLUSTER_ROUTES: Routes = {
   overview: {
     get: ({ client, kept, query }) => {
       const adviser = adviserFor(addressText(client.address), "console");
-      return overview(client, kept(ViewMemory), { span: query.span(), quick: query.flag("quick") }, adviser);
+      return overview(client, kept(ViewCache), { span: query.span(), quick: query.flag("quick") }, adviser);
     },
   },
   quorum: { get: ({ client }) => quorumView(client) },
   topics: {
     get: ({ client, kept, query }) =>
-      topicsView(client, kept(ViewMemory), {
+      topicsView(client, kept(ViewCache), {
         ...query.list(sortsOf(TOPIC_SORTS)),
         unhealthy: query.flag("unhealthy"),
         internal: query.flag("internal"),
@@ -28,7 +28,7 @@ export const CLUSTER_ROUTES: Routes = {
   },
   topic: {
     get: ({ client, kept, query }) =>
-      topicView(client, kept(ViewMemory), query.required("name"), {
+      topicView(client, kept(ViewCache), query.required("name"), {
         ...query.list(sortsOf(PARTITION_SORTS)),
         unhealthy: query.flag("unhealthy"),
         span: query.span(),

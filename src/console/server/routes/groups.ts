@@ -1,17 +1,17 @@
 /** Routes for groups: lag, members, rebalances and diagnosis. */
 import { advised, groupRebalances } from "../../../tools/explain/explain.js";
-import { ViewMemory } from "../../../tools/overview/activity/memory.js";
-import { GROUP_PARTITION_SORTS, GROUP_SORTS, groupsView, groupView } from "../../../tools/overview/groups.js";
-import { sortsOf } from "../../../tools/overview/paging.js";
+import { ViewCache } from "../../../tools/console-views/activity/view-cache.js";
+import { GROUP_PARTITION_SORTS, GROUP_SORTS, groupsView, groupView } from "../../../tools/console-views/groups.js";
+import { sortsOf } from "../../../tools/console-views/paging.js";
 import type { Routes } from "../route.js";
 
 export const GROUP_ROUTES: Routes = {
   groups: {
-    get: ({ client, kept, query }) => groupsView(client, kept(ViewMemory), query.list(sortsOf(GROUP_SORTS))),
+    get: ({ client, kept, query }) => groupsView(client, kept(ViewCache), query.list(sortsOf(GROUP_SORTS))),
   },
   group: {
     get: ({ client, kept, query }) =>
-      groupView(client, kept(ViewMemory), query.required("name"), {
+      groupView(client, kept(ViewCache), query.required("name"), {
         ...query.list(sortsOf(GROUP_PARTITION_SORTS)),
         span: query.span(),
       }),

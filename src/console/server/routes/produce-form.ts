@@ -1,5 +1,5 @@
 /** Parses the form for producing a record from a request body. */
-import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/changes.js";
+import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/change-requests.js";
 import { UsageError } from "../../../client/cluster/errors.js";
 import { INT32_MAX, wholeNumber } from "../../../tools/common/input-values.js";
 import { type Body, required, text, texts } from "../body.js";

@@ -1,6 +1,12 @@
 /** Routes that search, follow and fetch records. */
 import { UsageError } from "../../../client/cluster/errors.js";
-import { newRecords, RECORDS_MAX, recordsStep, StepTurns, wholeRecord } from "../../../tools/overview/records.js";
+import {
+  newRecords,
+  RECORDS_MAX,
+  recordsStep,
+  StepTurns,
+  wholeRecord,
+} from "../../../tools/console-views/record-browser.js";
 import { CodecCache } from "../../../tools/schemas/codec-cache.js";
 import type { RecordsQuery } from "../../../protocol/reports/records.js";
 import { type Body, required, text, texts } from "../body.js";

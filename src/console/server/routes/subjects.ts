@@ -2,8 +2,8 @@
 import { UsageError } from "../../../client/cluster/errors.js";
 import { RegistryResponseError } from "../../../client/schemas/errors.js";
 import { INT32_MAX } from "../../../tools/common/input-values.js";
-import { applyAddSchema, previewAddSchema } from "../../../tools/overview/changes/add-schema.js";
-import { subjectsView, subjectView, versionOfId } from "../../../tools/overview/subjects.js";
+import { applyAddSchema, previewAddSchema } from "../../../tools/console-views/changes/add-schema.js";
+import { subjectsView, subjectView, versionOfId } from "../../../tools/console-views/subjects.js";
 import { required, texts } from "../body.js";
 import { changeRoutes } from "../change-routes.js";
 import { HttpError } from "../responses.js";

@@ -6,7 +6,7 @@ import { decideConfigs } from "./configs.js";
 import type { DecideContext, Decision } from "./context.js";
 import { decideElections } from "./elections.js";
 import { decideFeatureUpgrade } from "./feature-upgrade.js";
-import { decideGiveUp } from "./give-up.js";
+import { decideGiveUp } from "./accept-data-loss.js";
 import { decideReassignments } from "./reassign.js";
 import { decideAlterSecurity } from "./security.js";
 import { decideCreatePartitions, decideCreateTopics, decideDeleteTopics } from "./topics.js";

@@ -8,7 +8,7 @@ import type { BrokerState, ClusterImage } from "../../metadata/cluster-image.js"
 import { CORDONED } from "../../metadata/cordon.js";
 import type { PartitionImage } from "../../metadata/image.js";
 import { replay } from "../../metadata/replay.js";
-import { isConditionId } from "../../metadata/replica-condition.js";
+import { isConditionId } from "../../metadata/replica-disk-condition.js";
 import { isInternalTopic } from "../../metadata/topic-name.js";
 import type { MetadataRecord } from "../../metadata/records.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";

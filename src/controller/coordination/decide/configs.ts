@@ -4,7 +4,7 @@
  */
 import type { AdminReply, AdminResult, CommandOf, ConfigAlteration, ConfigReplacement } from "../admin.js";
 import { brokerSetting, type BrokerSettingName } from "../../metadata/broker-settings.js";
-import { droppedText } from "../../metadata/dropped-settings.js";
+import { droppedText } from "../../metadata/removed-kafka-settings.js";
 import { clientMetricsSetting } from "../../metadata/client-metrics-settings.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import { CORDONED } from "../../metadata/cordon.js";

@@ -5,7 +5,7 @@ import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { PartitionImage } from "../../metadata/image.js";
 import type { RowFacts } from "../../metadata/partition-columns.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
-import { conditionOf, lacksAwaitedDirectory } from "../../metadata/replica-condition.js";
+import { conditionOf, lacksAwaitedDirectory } from "../../metadata/replica-disk-condition.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
 import { changed, changeEach, elected, topicRules } from "./partition-change.js";
 

@@ -7,11 +7,11 @@ import type { IsrChange, IsrOutcome } from "../coordination.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { PartitionImage } from "../../metadata/image.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
-import { conditionOf } from "../../metadata/replica-condition.js";
+import { conditionOf } from "../../metadata/replica-disk-condition.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
 import { changed, eligibleBeside, elected, topicRules, withoutMember, type TopicRules } from "./partition-change.js";
 import { finished } from "./reassign.js";
-import { mayJoin } from "./replica-conditions.js";
+import { mayJoin } from "./replica-disk-conditions.js";
 
 /** Moves leadership off a broker that is stopping or has a stalled disk, once another live replica is in the ISR. */
 function handedOver(image: ClusterImage, p: PartitionImage, rules: TopicRules): PartitionChange | null {

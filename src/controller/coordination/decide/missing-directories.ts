@@ -16,7 +16,7 @@ import {
   isConditionId,
   withAwaited,
   withCondition,
-} from "../../metadata/replica-condition.js";
+} from "../../metadata/replica-disk-condition.js";
 import type { BrokerRegistration } from "../coordination.js";
 import { wasLastEligible } from "./elections.js";
 

@@ -4,7 +4,7 @@ import type { ClusterImage } from "../../metadata/cluster-image.js";
 import { awaitsFirstStart, replicationFactor, type PartitionImage } from "../../metadata/image.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
 import type { RowFacts } from "../../metadata/partition-columns.js";
-import { conditionOf, withoutAwaited } from "../../metadata/replica-condition.js";
+import { conditionOf, withoutAwaited } from "../../metadata/replica-disk-condition.js";
 import { effectiveMinIsr, topicSettingText } from "../../metadata/topic-settings.js";
 import type { DecideContext } from "./context.js";
 

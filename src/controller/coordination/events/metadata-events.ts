@@ -6,7 +6,7 @@
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { BrokerImage, ImageChanges, PartitionImage } from "../../metadata/image.js";
-import { conditionOf } from "../../metadata/replica-condition.js";
+import { conditionOf } from "../../metadata/replica-disk-condition.js";
 import type { DrainCause, FenceCause, NodeFacts, PartitionFacts, ReplicaCause } from "../../../platform/base/events.js";
 import { WHOLE_TOPIC, type EventRing } from "../../../platform/world/event-ring.js";
 import { same } from "../decide/partition-change.js";

@@ -1,6 +1,6 @@
 /**
  * Detects broker failures on the active controller in Raft mode. It monitors heartbeats and Raft responses
- * (verdict.ts), and probes a broker's port when its session ends. Two refused connections prove that the broker is
+ * (broker-liveness.ts), and probes a broker's port when its session ends. Two refused connections prove that the broker is
  * dead, provided that it was reachable at that address before (reachable-addresses.ts).
  */
 import type { NodeId } from "../../../platform/base/ids.js";
@@ -9,7 +9,15 @@ import type { Timer } from "../../../platform/world/clock.js";
 import { NetworkFault } from "../../../platform/world/network.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
 import type { World } from "../../../platform/world/world.js";
-import { coordinatesUntilMs, isLate, judge, silentForMs, type Facts, type Signs, type Liveness } from "./verdict.js";
+import {
+  coordinatesUntilMs,
+  isLate,
+  checkLiveness,
+  silentForMs,
+  type Facts,
+  type Signs,
+  type Liveness,
+} from "./broker-liveness.js";
 
 /** How long a failure must persist before it counts. This allows reading heartbeats that arrived while busy. */
 const CONFIRM_MS = { suspect: 30, fenced: 100 };
@@ -193,7 +201,7 @@ export class FailureDetector {
         continue;
       }
       if (nowMs - dueMs > FROZEN_MS && nowMs >= watched.heardMs + leaseMs) watched.heardMs = nowMs - leaseMs / 2;
-      const { verdict, nextMs: worseMs } = judge(broker, watched, this.#facts(id));
+      const { verdict, nextMs: worseMs } = checkLiveness(broker, watched, this.#facts(id));
       if (verdict === "alive") watched.doubt = null;
       const confirmMs = verdict === "alive" ? null : this.#confirm(watched, verdict, nowMs);
       nextMs = Math.min(nextMs, confirmMs ?? Math.max(worseMs, nowMs + REST_MS));

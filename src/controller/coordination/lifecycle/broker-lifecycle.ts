@@ -19,10 +19,10 @@ import {
   type Registering,
 } from "../decide/brokers.js";
 import type { DecideContext } from "../decide/context.js";
-import { clearSlowBlock } from "../decide/replica-conditions.js";
+import { clearSlowBlock } from "../decide/replica-disk-conditions.js";
 import type { DecisionLog, Outcome } from "../decision-log.js";
 import type { Absence } from "../events/metadata-events.js";
-import { walkPartitions, type WalkParts } from "./partition-walk.js";
+import { walkPartitions, type WalkParts } from "./batched-partition-updates.js";
 
 export interface BrokerLifecycleHooks {
   /**

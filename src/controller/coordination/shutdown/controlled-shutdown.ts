@@ -8,7 +8,7 @@
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";
 import type { NodeId } from "../../../platform/base/ids.js";
-import { UNDECIDED, type StopVerdict } from "./verdict.js";
+import { UNDECIDED, type ShutdownDecision } from "./shutdown-approval.js";
 
 export type ControlledShutdown = Pick<ShutdownRequest, "standing" | "leave" | "stay" | "ask">;
 
@@ -56,7 +56,7 @@ export const MOVE_MS = 5_000;
 
 export const STAYS: StopStanding = { phase: "stays", waits: [], broke: [], costs: [] };
 
-const NO_RESPONSE: StopVerdict = {
+const NO_RESPONSE: ShutdownDecision = {
   ...UNDECIDED,
   harms: ["no active controller is available to approve the controlled shutdown"],
 };
@@ -70,7 +70,7 @@ export class ShutdownRequest {
   #moveMs = 0;
   #timer: Timer | null = null;
   #waiting: (() => void)[] = [];
-  #asked: ((verdict: StopVerdict | null) => void)[] = [];
+  #asked: ((verdict: ShutdownDecision | null) => void)[] = [];
 
   /** @param onSay called when a state change should be sent without waiting for the next scheduled heartbeat */
   constructor(
@@ -130,10 +130,10 @@ export class ShutdownRequest {
   }
 
   /** Checks whether the node could shut down now. Resolves with null if the controller does not support the check. */
-  ask(deadlineMs: number): Promise<StopVerdict | null> {
+  ask(deadlineMs: number): Promise<ShutdownDecision | null> {
     return new Promise((resolve) => {
       const timer = this.world.clock.after(deadlineMs, () => onResult(NO_RESPONSE));
-      const onResult = (verdict: StopVerdict | null): void => {
+      const onResult = (verdict: ShutdownDecision | null): void => {
         timer.cancel();
         this.#asked = this.#asked.filter((callback) => callback !== onResult);
         resolve(verdict);
@@ -146,7 +146,7 @@ export class ShutdownRequest {
   /** Handles the response to a heartbeat that carried `said`. */
   hear(
     said: ReturnType<ShutdownRequest["says"]>,
-    reply: { readonly safeToStop: boolean; readonly stop?: StopVerdict },
+    reply: { readonly safeToStop: boolean; readonly stop?: ShutdownDecision },
   ): void {
     const { stop } = reply;
     if (said.wish !== undefined && stop?.partial !== true)

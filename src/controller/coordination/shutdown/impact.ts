@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import { replicationFactor } from "../../metadata/image.js";
-import { slowReplicas } from "../../metadata/replica-condition.js";
+import { slowReplicas } from "../../metadata/replica-disk-condition.js";
 import { effectiveMinIsr } from "../../metadata/topic-settings.js";
 import { isAlive, type DecideContext } from "../decide/context.js";
 import type { Cursor } from "../decide/partition-change.js";

@@ -9,7 +9,7 @@ import type { DecideContext } from "../decide/context.js";
 import { START, type Cursor } from "../decide/partition-change.js";
 import type { Heartbeat, HeartbeatResponse } from "../wire.js";
 import { impactBlock, merged, NO_IMPACT, type Impact } from "./impact.js";
-import { judgeStop, UNDECIDED, type StopVerdict, type StopView } from "./verdict.js";
+import { decideShutdown, UNDECIDED, type ShutdownDecision, type StopView } from "./shutdown-approval.js";
 
 export interface StopFacts {
   readonly image: () => ClusterImage;
@@ -47,10 +47,10 @@ interface Known {
   kind: "asks" | "wants" | "leaves";
   together: boolean;
   look: { readonly from: Cursor; readonly found: Impact };
-  verdict: StopVerdict;
+  verdict: ShutdownDecision;
 }
 
-const LOOKING: StopVerdict = { ...UNDECIDED, waits: ["the active controller is checking this node's partitions"] };
+const LOOKING: ShutdownDecision = { ...UNDECIDED, waits: ["the active controller is checking this node's partitions"] };
 
 export class ShutdownQueue {
   readonly #known = new Map<NodeId, Known>();
@@ -80,7 +80,7 @@ export class ShutdownQueue {
   }
 
   /** Processes a heartbeat. Returns the decision on its shutdown request, or null if it contains none. */
-  hear(id: NodeId, beat: Beat): StopVerdict | null {
+  hear(id: NodeId, beat: Beat): ShutdownDecision | null {
     const nowMs = this.world.clock.nowMs();
     if (beat.hanging === true) this.#hanging.add(id);
     else this.#hanging.delete(id);
@@ -117,7 +117,7 @@ export class ShutdownQueue {
     };
   }
 
-  #decide(id: NodeId, known: Known, nowMs: number): StopVerdict {
+  #decide(id: NodeId, known: Known, nowMs: number): ShutdownDecision {
     if (known.kind === "leaves") return { ...known.verdict, may: true, waits: [], harms: [] };
     const asking = {
       id,
@@ -125,14 +125,14 @@ export class ShutdownQueue {
       together: known.together,
     };
     const view = this.#view(nowMs);
-    let verdict = judgeStop(view, { ...asking, impact: NO_IMPACT });
+    let verdict = decideShutdown(view, { ...asking, impact: NO_IMPACT });
     if (!verdict.together) {
       const { next, ...found } = impactBlock(this.facts.image(), id, known.look.from, LIMIT, this.context);
       const impact = merged(known.look.found, found);
       known.look = next === null ? { from: START, found: NO_IMPACT } : { from: next, found: impact };
       // The result of the previous scan may be stale.
       if (next !== null) return { ...known.verdict, may: false, partial: true };
-      verdict = judgeStop(view, { ...asking, impact });
+      verdict = decideShutdown(view, { ...asking, impact });
     }
     known.verdict = verdict;
     if (verdict.may && known.kind === "wants") {

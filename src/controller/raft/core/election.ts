@@ -8,7 +8,7 @@ import { memberKey, ORIGIN, type MemberKey } from "../types.js";
 import { isAsComplete } from "./entries.js";
 import { becomeLeader } from "./leader.js";
 import type { Message, MessageOf } from "./messages.js";
-import { learnRenewal, renewalLeftMs } from "./renewal.js";
+import { learnRenewal, renewalLeftMs } from "./lease-renewal.js";
 import {
   enterTerm,
   mayCampaign,

@@ -3,7 +3,7 @@ import { assert } from "../../../platform/base/assert.js";
 import { ORIGIN, type Index, type LogPoint, type MemberKey, type Snapshot } from "../types.js";
 import type { MessageOf } from "./messages.js";
 import { trustLeader } from "./timeouts.js";
-import { extendRenewal } from "./renewal.js";
+import { extendRenewal } from "./lease-renewal.js";
 import type { Out, Raft } from "./state.js";
 
 /** A message from the leader of this term arrived. */

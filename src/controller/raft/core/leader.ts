@@ -10,7 +10,7 @@ import { minLeaderTimeoutMs, type MessageOf } from "./messages.js";
 import { noteDelay } from "./timeouts.js";
 import { announce, arrived, probe, replicate, restart, sendChunk, trackMembers } from "./progress.js";
 import { confirmReads } from "./reads.js";
-import { beginRound } from "./renewal.js";
+import { beginRound } from "./lease-renewal.js";
 import { stepDown, type LeaderRole, type Out, type Progress, type Raft } from "./state.js";
 
 /** The maximum delay before followers are sent a new commit index while later entries are still uncommitted. */

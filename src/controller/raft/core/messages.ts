@@ -69,7 +69,7 @@ export type Event =
   | { readonly kind: "connected"; readonly peer: MemberKey }
   /** `refused`: a new connection was refused, so the process has ended. */
   | { readonly kind: "disconnected"; readonly peer: MemberKey; readonly refused: boolean }
-  /** Stalled: a sync takes much longer than recent ones (store/write-lane.ts). */
+  /** Stalled: a sync takes much longer than recent ones (store/group-commit-queue.ts). */
   | { readonly kind: "disk"; readonly stalled: boolean }
   /** This member's own snapshot is durable. */
   | { readonly kind: "compacted"; readonly snapshot: Snapshot }

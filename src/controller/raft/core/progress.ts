@@ -3,7 +3,7 @@ import { assert } from "../../../platform/base/assert.js";
 import { everyone } from "../members.js";
 import { memberKey, ORIGIN, type Index, type MemberKey } from "../types.js";
 import type { MessageOf } from "./messages.js";
-import { renewalMs } from "./renewal.js";
+import { renewalMs } from "./lease-renewal.js";
 import type { LeaderRole, Out, Progress, Raft } from "./state.js";
 
 /** Adds and removes progress entries to match the current members. */

@@ -2,7 +2,7 @@
  * Adaptive election and check-quorum timeouts. If messages have been arriving on time, missing heartbeats indicate a
  * failed machine, and members time out about as quickly as the controller fails over a broker. After recent delays, the
  * machines are considered overloaded and the timeouts are longer. Safety does not depend on these timeouts: see
- * renewal.ts.
+ * lease-renewal.ts.
  */
 import { quorumValue } from "../members.js";
 import { minLeaderTimeoutMs } from "./messages.js";

@@ -3,7 +3,7 @@
  * chroot of the connect string.
  *
  *     client.ts      operations, the chroot
- *     session.ts     one session over many connections: request-queue.ts, watches.ts, servers.ts
+ *     session.ts     one session over many connections: request-queue.ts, watches.ts, server-selection.ts
  *     connection.ts  one connection: frames, pings, timeouts
  */
 import type { World } from "../../../platform/world/world.js";

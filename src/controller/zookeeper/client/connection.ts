@@ -23,7 +23,7 @@ import {
   XIDS,
   type ZkError,
 } from "../wire/messages.js";
-import { dialFaultText } from "./servers.js";
+import { dialFaultText } from "./server-selection.js";
 
 /** This is enough for a list of 100,000 children with names of 36 characters. */
 const FRAME_IN_MAX_BYTES = 4 * 1024 * 1024;

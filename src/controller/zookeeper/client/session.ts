@@ -12,15 +12,15 @@
  */
 import type { Timer } from "../../../platform/world/clock.js";
 import { addressText } from "../../../platform/world/address.js";
-import { Reminder } from "../../../platform/world/reminder.js";
+import { Reminder } from "../../../platform/world/warning-reminder.js";
 import type { Remote } from "../../../platform/world/network.js";
-import { within } from "../../../platform/world/within.js";
+import { within } from "../../../platform/world/promise-timeout.js";
 import type { World } from "../../../platform/world/world.js";
 import { type JuteReader, JuteWriter } from "../wire/jute.js";
 import { type ConnectResponse, OPCODES, type WatchEvent, XIDS } from "../wire/messages.js";
 import { Counters, type ReplyHeader, ServerConnection } from "./connection.js";
 import { type Reply, RequestQueue } from "./request-queue.js";
-import { Servers } from "./servers.js";
+import { Servers } from "./server-selection.js";
 import { Watches } from "./watches.js";
 
 export interface ZooKeeperConfig {

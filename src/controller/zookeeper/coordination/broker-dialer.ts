@@ -5,7 +5,7 @@
 import { backoffMs } from "../../../platform/base/backoff.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import { encodeCall } from "../../coordination/calls/envelope.js";
-import type { BrokerSessions } from "../../coordination/sessions.js";
+import type { BrokerSessions } from "../../coordination/broker-session-server.js";
 import { LEAD, type Push } from "../../coordination/wire.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { RpcAddress, RpcStream } from "../../../platform/world/rpc.js";

@@ -11,16 +11,16 @@ import { Coalesced } from "../../../platform/base/coalesced.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import { ActiveController, logTopics } from "../../coordination/active-controller.js";
 import { decideContext, type DecideContext, type OwnSettings } from "../../coordination/decide/context.js";
-import { foundingRecords } from "../../coordination/decide/founding.js";
+import { bootstrapRecords } from "../../coordination/decide/bootstrap-records.js";
 import { noteMetadata } from "../../coordination/events/metadata-events.js";
 import type { RebalanceSettings } from "../../coordination/lifecycle/leader-rebalance.js";
-import type { SessionHost } from "../../coordination/sessions.js";
+import type { SessionHost } from "../../coordination/broker-session-server.js";
 import type { ControllerResponse } from "../../coordination/wire.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
 import type { World } from "../../../platform/world/world.js";
 import type { ZooKeeper } from "../client/client.js";
 import { BrokerDialer } from "./broker-dialer.js";
-import { LoadFault, loadMetadata } from "./load.js";
+import { LoadFault, loadMetadata } from "./load-metadata.js";
 import { brokerOf, brokerPath, BROKERS } from "./paths.js";
 import { ZnodeLog, type Fence } from "./znode-log.js";
 import { fromJson, type LivingBroker, ZnodeError } from "./znodes.js";
@@ -106,7 +106,7 @@ export class ElectedController {
       return this.#lose(error.message);
     }
     if (this.log.image.clusterId === "")
-      await this.log.decide(() => ({ records: foundingRecords(clusterId, this.#context), reply: null }));
+      await this.log.decide(() => ({ records: bootstrapRecords(clusterId, this.#context), reply: null }));
     if (this.#ended) return;
     this.#controller.begin();
     this.world.events.note({ kind: "controller-elected", term: this.fence.epoch });

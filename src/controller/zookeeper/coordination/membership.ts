@@ -11,8 +11,8 @@ import type { CallStream } from "../../coordination/calls/call-stream.js";
 import type { BrokerRegistration } from "../../coordination/coordination.js";
 import type { Registering } from "../../coordination/decide/brokers.js";
 import type { Lease, Membership, SessionPort } from "../../coordination/membership.js";
-import type { ReportScope } from "../../coordination/report.js";
-import { BrokerSession } from "../../coordination/session.js";
+import type { ReportScope } from "../../coordination/status-report.js";
+import { BrokerSession } from "../../coordination/broker-session-client.js";
 import type { ControllerResponse } from "../../coordination/wire.js";
 import { ClusterImage } from "../../metadata/cluster-image.js";
 import type { ZooKeeperReport } from "../../../protocol/reports/coordinator-report.js";
@@ -22,13 +22,13 @@ import { Signal } from "../../../platform/world/signal.js";
 import type { World } from "../../../platform/world/world.js";
 import { connectZooKeeper, type ZooKeeper } from "../client/client.js";
 import type { ZooKeeperConfig } from "../client/session.js";
-import { Candidate } from "./candidate.js";
+import { Candidate } from "./controller-candidate.js";
 import type { ControllerConfig } from "./elected-controller.js";
-import { LeadStream } from "./lead-stream.js";
+import { ControllerStream } from "./controller-stream.js";
 import { brokerPath, CONTROLLER } from "./paths.js";
 import { takeProducerIds } from "./producer-ids.js";
 import { joinCluster, prepareNodes, registerBroker, TOO_OLD, unregisterBroker } from "./register.js";
-import { readZnodes, serversSeenBy } from "./report.js";
+import { readZnodes, serversSeenBy } from "./status-report.js";
 import { ZnodeError } from "./znodes.js";
 import type { ZnodeLog } from "./znode-log.js";
 
@@ -57,7 +57,7 @@ export class ZooKeeperMembership implements Membership {
   /** The session on which this broker is registered. Only a registered broker takes part in elections. */
   #joined: ZooKeeper | null = null;
   #session: SessionPort | null = null;
-  #lead: LeadStream | null = null;
+  #lead: ControllerStream | null = null;
   #broker: BrokerRegistration | null = null;
   #clusterId = "";
   /** The broker epoch, which is the creation zxid of this broker's znode. */
@@ -83,7 +83,7 @@ export class ZooKeeperMembership implements Membership {
   start(broker: BrokerRegistration, session: SessionPort): void {
     this.#session = session;
     this.#broker = broker;
-    this.#lead = new LeadStream(this.world, session, (id) => (this.#candidate.controller = id));
+    this.#lead = new ControllerStream(this.world, session, (id) => (this.#candidate.controller = id));
     this.world.own(this.#run(broker), "keeping a session with ZooKeeper");
   }
 

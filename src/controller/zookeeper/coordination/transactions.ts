@@ -1,7 +1,7 @@
 /**
  * Converts the difference between two metadata images into ZooKeeper transactions, with a write for each changed znode.
  * Related writes share a transaction if they fit. If the controller fails partway through a larger topic, the next
- * controller repairs it (load.ts).
+ * controller repairs it (load-metadata.ts).
  */
 import type { ChangeLog } from "../../metadata/changes.js";
 import { type ClusterImage, configKey, type TopicState } from "../../metadata/cluster-image.js";

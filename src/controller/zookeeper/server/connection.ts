@@ -14,7 +14,7 @@ import { OPCODES, readConnectRequest, writeConnectResponse } from "../wire/messa
 import { changeResponse, EMPTY, encodeResponse, encodeEvent, type Response } from "./responses.js";
 import type { Counters } from "./counters.js";
 import { CHANGES, encodeRequest, MEMBER_OPCODES } from "./log-entry.js";
-import type { Outcome } from "./machine.js";
+import type { Outcome } from "./state-machine.js";
 import { handleRead, type Readable } from "./reads.js";
 import { negotiated, type ConnectionKey, type Session } from "./sessions.js";
 

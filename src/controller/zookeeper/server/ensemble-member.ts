@@ -8,8 +8,8 @@ import type { World } from "../../../platform/world/world.js";
 import type { Counters } from "./counters.js";
 import { FollowerRole } from "./follower-role.js";
 import { LeaderRole } from "./leader-role.js";
-import type { ZooKeeperMachine } from "./machine.js";
-import { MEMBERS } from "./member-wire.js";
+import type { ZooKeeperMachine } from "./state-machine.js";
+import { MEMBERS } from "./leader-follower-messages.js";
 import type { MemberRole } from "./member-role.js";
 
 export interface EnsembleMemberConfig {

@@ -3,7 +3,14 @@ import { backoffMs } from "../../../platform/base/backoff.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { RpcAddress, RpcStream } from "../../../platform/world/rpc.js";
 import type { World } from "../../../platform/world/world.js";
-import { decodeFromLeader, encodeActive, encodeRequests, encodeSync, MEMBERS, type FromLeader } from "./member-wire.js";
+import {
+  decodeFromLeader,
+  encodeActive,
+  encodeRequests,
+  encodeSync,
+  MEMBERS,
+  type FromLeader,
+} from "./leader-follower-messages.js";
 import { batchLength, type MemberRole, TurnBatch } from "./member-role.js";
 
 const BACKOFF = { firstMs: 10, maxMs: 200 };

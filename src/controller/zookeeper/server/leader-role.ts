@@ -9,7 +9,7 @@ import { OPCODES } from "../wire/messages.js";
 import type { Counters } from "./counters.js";
 import { Expiry, type Session } from "./sessions.js";
 import { encodeEntry, encodeRequest, NO_CONNECTION } from "./log-entry.js";
-import { decodeToLeader, encodeSynced, encodeAccepted } from "./member-wire.js";
+import { decodeToLeader, encodeSynced, encodeAccepted } from "./leader-follower-messages.js";
 import { batchLength, type MemberRole, TurnBatch } from "./member-role.js";
 
 /**

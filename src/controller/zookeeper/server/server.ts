@@ -18,7 +18,7 @@ import { ClientConnection, type ServerSide } from "./connection.js";
 import { countedWorld, Counters } from "./counters.js";
 import type { DataTree } from "./data-tree.js";
 import { handleFourLetterWord, type ServerCounters, type ServerFacts, type ServerMode } from "./four-letter-words.js";
-import { ZooKeeperMachine } from "./machine.js";
+import { ZooKeeperMachine } from "./state-machine.js";
 import { EnsembleMember } from "./ensemble-member.js";
 import type { ConnectionKey } from "./sessions.js";
 import { Watches } from "./watches.js";

@@ -3,7 +3,7 @@ import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";
 import { promisify } from "node:util";
-import { errorCode } from "../../base/realm.js";
+import { errorCode } from "../../base/cross-realm.js";
 import {
   DiskFault,
   type Disk,
@@ -21,10 +21,10 @@ import { FileDescriptors } from "./file-descriptors.js";
 import { mayLink } from "./may-link.js";
 import { pinFile } from "./pinned-file.js";
 import { space } from "./space.js";
-import { DiskTraffic, type DiskWork, type SyncClass } from "./traffic.js";
+import { IoScheduler, type DiskWork, type SyncClass } from "./io-scheduler.js";
 import { isCaseInsensitive, resolvePath, withSlashes, type DiskRoot } from "./paths.js";
 import { fileQuirks, makeDirectories, retryWhileOpen, syncHandle } from "./file-quirks.js";
-import type { Life } from "../process/life.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import { loopTime } from "../process/loop-time.js";
 
 const STATS_AT_ONCE = 16;
@@ -40,7 +40,7 @@ export class HostDisk implements Disk {
   /** Enough for thousands of metadata records, or 256 small files. */
   readonly ballastBytes = 1024 * 1024;
   readonly #root: DiskRoot;
-  readonly #traffic: DiskTraffic;
+  readonly #traffic: IoScheduler;
   readonly #descriptors: FileDescriptors;
   #ignoresCase: boolean | null = null;
 
@@ -49,13 +49,13 @@ export class HostDisk implements Disk {
    * @param onWait if set, asynchronous calls wait for a descriptor indefinitely, and this is called while they do
    */
   constructor(
-    private readonly life: Life,
+    private readonly life: HostLifetime,
     root: string,
     syncClass: SyncClass,
     onWait: (() => void) | null = null,
   ) {
     this.#root = { rules: path, directory: path.resolve(root) };
-    this.#traffic = new DiskTraffic(life, syncClass);
+    this.#traffic = new IoScheduler(life, syncClass);
     this.#descriptors = new FileDescriptors(life, onWait);
   }
 

@@ -1,5 +1,5 @@
 /** Maps Node's file errors to DiskFault. */
-import { errorCode, errorMessage } from "../../base/realm.js";
+import { errorCode, errorMessage } from "../../base/cross-realm.js";
 import { DiskFault, type DiskFaultCode } from "../../world/disk.js";
 
 export function diskFault(error: unknown, path: string): DiskFault {

@@ -10,9 +10,9 @@
  */
 import * as fs from "node:fs";
 import * as os from "node:os";
-import { errorCode } from "../../base/realm.js";
+import { errorCode } from "../../base/cross-realm.js";
 import { closeNewestClient } from "../network/client-sockets.js";
-import type { Life } from "../process/life.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import { clearTimeout, setTimeout, sleep } from "../real-timers.js";
 
 const SPARE = 4;
@@ -78,7 +78,7 @@ export class FileDescriptors {
 
   /** @param onWait if set, asynchronous work waits for a descriptor indefinitely, and this is called while it does */
   constructor(
-    private readonly life: Life,
+    private readonly life: HostLifetime,
     private readonly onWait: (() => void) | null = null,
   ) {
     this.#keepSpare();

@@ -1,6 +1,6 @@
 /** How files and directories on macOS, Windows and unusual file systems differ from those on Linux. */
 import * as fs from "node:fs";
-import { errorCode } from "../../base/realm.js";
+import { errorCode } from "../../base/cross-realm.js";
 import { sleep } from "../real-timers.js";
 
 /** Yarn's Plug'n'Play replaces file handles with its own, which do not implement `sync()`. */

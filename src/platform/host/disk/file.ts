@@ -6,9 +6,9 @@ import * as fs from "node:fs";
 import { DiskFault, type DiskFile, type FileRegion } from "../../world/disk.js";
 import { diskFault } from "./fault.js";
 import { resetReaders } from "../network/kernel-send.js";
-import type { DiskTraffic } from "./traffic.js";
+import type { IoScheduler } from "./io-scheduler.js";
 import { never } from "../../world/lifetime.js";
-import type { Life } from "../process/life.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import { loopTime } from "../process/loop-time.js";
 
 const WRITE_MAX_PARTS = 1000; // IOV_MAX is 1024
@@ -22,8 +22,8 @@ export class HostFile implements DiskFile {
   #state: "open" | "closing" | "closed" = "open";
 
   constructor(
-    private readonly life: Life,
-    private readonly traffic: DiskTraffic,
+    private readonly life: HostLifetime,
+    private readonly traffic: IoScheduler,
     readonly path: string,
     private readonly fd: number,
   ) {

@@ -2,7 +2,7 @@
 import * as fs from "node:fs";
 import { closeSync, fstatSync, openSync, readFileSync, readSync } from "node:fs";
 import * as path from "node:path";
-import { isError, errorMessage } from "../../base/realm.js";
+import { isError, errorMessage } from "../../base/cross-realm.js";
 import { sizeText } from "../../format/sizes.js";
 
 const CHUNK_BYTES = 64 * 1024;

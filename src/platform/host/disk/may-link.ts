@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import * as fs from "node:fs";
 import * as path from "node:path";
-import { errorCode } from "../../base/realm.js";
+import { errorCode } from "../../base/cross-realm.js";
 
 const OBSTACLES = new Set(["EXDEV", "EACCES", "EPERM"]);
 

@@ -5,9 +5,9 @@ import { dirname } from "node:path";
 import { promisify } from "node:util";
 import type { PinnedFile } from "../../world/disk.js";
 import { hasReaders } from "../network/kernel-send.js";
-import type { Life } from "../process/life.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import { withSystemLibrary } from "../system-library.js";
-import type { DiskTraffic } from "./traffic.js";
+import type { IoScheduler } from "./io-scheduler.js";
 
 /** Only ext4 and XFS: NFS and FUSE rename an open file instead of unlinking it, and overlayfs may copy it. */
 const FILE_SYSTEMS = new Set([0xef53, 0x58465342]);
@@ -17,7 +17,7 @@ const [F_WRLCK, F_UNLCK] = [1, 2];
 type Fcntl = (fd: number, command: number, value: number) => number;
 let fcntl: Fcntl | null | undefined;
 
-export function pinFile(life: Life, traffic: DiskTraffic, path: string, aboveBytes: number): PinnedFile | null {
+export function pinFile(life: HostLifetime, traffic: IoScheduler, path: string, aboveBytes: number): PinnedFile | null {
   const opened = open(path, aboveBytes);
   if (opened === null) return null;
   const { fd, bytes } = opened;

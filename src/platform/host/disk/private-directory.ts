@@ -4,7 +4,7 @@
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs/promises";
 import * as path from "node:path";
-import { errorCode } from "../../base/realm.js";
+import { errorCode } from "../../base/cross-realm.js";
 import { makeDirectories, syncHandle } from "./file-quirks.js";
 
 const READ_BYTES = 1024 * 1024;

@@ -1,7 +1,7 @@
 /** Writes an output file that only its owner can read. */
 import * as fs from "node:fs";
 import * as path from "node:path";
-import { errorCode, errorMessage } from "../../base/realm.js";
+import { errorCode, errorMessage } from "../../base/cross-realm.js";
 
 const WRONG: { readonly [code: string]: string } = {
   EEXIST: "the file already exists; use --force to replace it",

@@ -5,7 +5,7 @@
 import * as http from "node:http";
 import type { Socket } from "node:net";
 import { pipeline } from "node:stream/promises";
-import { errorCode, isBytes } from "../../base/realm.js";
+import { errorCode, isBytes } from "../../base/cross-realm.js";
 import { listenAt, plainHost, startListening } from "../network/listening.js";
 
 export interface HttpReply {

@@ -4,7 +4,7 @@
  */
 import * as http from "node:http";
 import * as net from "node:net";
-import { errorCode } from "../../base/realm.js";
+import { errorCode } from "../../base/cross-realm.js";
 import type { TlsIdentity, TlsServerOptions } from "../../world/tls.js";
 import type { HttpServer } from "./http.js";
 import { connectionFdLimit, openFilesLimit } from "../disk/file-descriptors.js";
@@ -14,7 +14,7 @@ import { descriptorOf } from "../network/socket-calls.js";
 import { unacknowledgedBytes } from "../network/unacknowledged.js";
 import { deadline } from "../process/process.js";
 import { TlsHandshakes } from "../tls/handshake.js";
-import { PendingPeers } from "../tls/queue.js";
+import { PendingPeers } from "../tls/handshake-queue.js";
 
 export interface WebRequest {
   readonly method: string;

@@ -4,7 +4,7 @@
  * waits forever in both cases.)
  */
 import { constants, fstatSync, openSync, write, writeSync } from "node:fs";
-import { errorCode } from "../../base/realm.js";
+import { errorCode } from "../../base/cross-realm.js";
 import { setTimeout } from "../real-timers.js";
 
 const BACKLOG_MAX_BYTES = 4 << 20;

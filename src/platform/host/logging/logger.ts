@@ -4,9 +4,9 @@
  */
 import { isatty } from "node:tty";
 import type pino from "pino";
-import { isError } from "../../base/realm.js";
+import { isError } from "../../base/cross-realm.js";
 import type { LogFields, Logger } from "../../world/logger.js";
-import type { Life } from "../process/life.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import { logFormat } from "./log-format.js";
 import { LogPipe } from "./log-pipe.js";
 import { NodeEvents } from "../process/node-events.js";
@@ -25,7 +25,7 @@ export function humanReadable(print: (text: string) => void): (line: string) => 
 
 /** The log of the process, from which the loggers of its Worlds are made. */
 export interface LogSink {
-  logger(fields: LogFields, life: Life | null): Logger;
+  logger(fields: LogFields, life: HostLifetime | null): Logger;
   /** Writes what is still queued. */
   flush(): void;
 }
@@ -60,7 +60,7 @@ export function openLog(options: {
   };
 }
 
-function silentLogger(life: Life | null): Logger {
+function silentLogger(life: HostLifetime | null): Logger {
   const check = () => life?.check();
   const logger: Logger = {
     debug: check,
@@ -73,7 +73,7 @@ function silentLogger(life: Life | null): Logger {
   return logger;
 }
 
-function loggerOf(inner: pino.Logger, life: Life | null): Logger {
+function loggerOf(inner: pino.Logger, life: HostLifetime | null): Logger {
   const at = (level: Exclude<LogLevel, "silent">) => (fields: LogFields, message: string) => {
     life?.check();
     inner[level](fields, message);

@@ -13,7 +13,7 @@ import {
   type Samples,
   type Scrape,
 } from "../../world/meter.js";
-import { Slices } from "../../world/slices.js";
+import { Slices } from "../../world/time-slices.js";
 import { realNowMs, setImmediate } from "../real-timers.js";
 
 export interface MetricSnapshot extends Samples {

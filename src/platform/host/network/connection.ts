@@ -1,13 +1,13 @@
 /**
  * One TCP connection. All connections of a thread read into one shared buffer, because allocating a buffer per read is
- * the largest cost of receiving in Node. The writes of one event loop turn are sent in one writev at its end (pass.ts).
+ * the largest cost of receiving in Node. The writes of one event loop turn are sent in one writev at its end (event-loop-pass.ts).
  */
 import type * as net from "node:net";
 import type { FileRegion } from "../../world/disk.js";
 import { type Connection, type ConnectionEnd, CONNECTION_MARKS, type Remote } from "../../world/network.js";
 import type { TlsPeer } from "../../world/tls.js";
 import { canSendFiles, forgetSocket, sendNow } from "./kernel-send.js";
-import type { Life } from "../process/life.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import { plainHost } from "./listening.js";
 import { connectionEnd } from "./network-fault.js";
 import { setImmediate } from "../real-timers.js";
@@ -62,7 +62,7 @@ export class HostConnection implements Connection {
 
   /** @param descriptor the socket's file descriptor for sendfile, or -1 if sendfile cannot be used */
   constructor(
-    private readonly life: Life,
+    private readonly life: HostLifetime,
     private readonly socket: net.Socket,
     { tls, descriptor = -1 }: { readonly tls?: TlsPeer; readonly descriptor?: number } = {},
   ) {

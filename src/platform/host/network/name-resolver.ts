@@ -8,11 +8,11 @@ import * as dns from "node:dns";
 import type { LookupAddress } from "node:dns";
 import type * as net from "node:net";
 import { BroadcastChannel } from "node:worker_threads";
-import { errorCode } from "../../base/realm.js";
+import { errorCode } from "../../base/cross-realm.js";
 import { Semaphore } from "../../base/semaphore.js";
-import { KnownNames } from "../../world/known-names.js";
+import { DnsCache } from "../../world/dns-cache.js";
 import { NetworkFault, NoSuchName } from "../../world/network.js";
-import { queryNameFor, readNameSettings } from "./query-name.js";
+import { queryNameFor, readNameSettings } from "./dns-query-name.js";
 import { clearTimeout, realNowMs, setTimeout } from "../real-timers.js";
 
 export type LookUp = (name: string) => Promise<readonly dns.LookupAddress[]>;
@@ -33,7 +33,7 @@ export class NameResolver {
 
   constructor(
     readonly lookUp: LookUp = lookUpBySystem,
-    readonly known: Pick<KnownNames<dns.LookupAddress>, "of" | "note"> = new KnownNames(),
+    readonly known: Pick<DnsCache<dns.LookupAddress>, "of" | "note"> = new DnsCache(),
   ) {}
 
   /** @throws NetworkFault "unresolved" */
@@ -107,8 +107,8 @@ interface LookupResult {
 }
 
 /** Shares DNS results between a process's threads, because its broker and controller connect to the same nodes. */
-function sharedNames(): Pick<KnownNames<LookupAddress>, "of" | "note"> {
-  const known = new KnownNames<LookupAddress>();
+function sharedNames(): Pick<DnsCache<LookupAddress>, "of" | "note"> {
+  const known = new DnsCache<LookupAddress>();
   const channel = new BroadcastChannel(CHANNEL);
   channel.onmessage = (event) => {
     const { name, addresses } = (event as { readonly data: LookupResult }).data; // only this function posts to the channel

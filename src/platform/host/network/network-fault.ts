@@ -1,5 +1,5 @@
 /** Maps Node's socket errors, for failed connections and for those that have ended. */
-import { errorCode, errorMessage } from "../../base/realm.js";
+import { errorCode, errorMessage } from "../../base/cross-realm.js";
 import { type ConnectionEnd, NetworkFault, type NetworkFaultCode } from "../../world/network.js";
 
 export function networkFault(error: unknown): NetworkFault {

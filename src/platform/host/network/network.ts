@@ -1,6 +1,6 @@
 /** TCP on Node: listeners, outgoing connections, and reads into a shared buffer. */
 import * as net from "node:net";
-import { errorCode } from "../../base/realm.js";
+import { errorCode } from "../../base/cross-realm.js";
 import { type Connection, type Listener, type ListenOptions, type Network, NetworkFault } from "../../world/network.js";
 import type { TlsClientOptions, TlsPeer, TlsServerOptions } from "../../world/tls.js";
 import { acceptPending } from "./accept-pending.js";
@@ -8,11 +8,11 @@ import { addClient, removeClient } from "./client-sockets.js";
 import { HostConnection } from "./connection.js";
 import { connectionFdLimit, nextDescriptor, openFilesLimit } from "../disk/file-descriptors.js";
 import { connectKnownFirst } from "./dial-known-address.js";
-import type { Life } from "../process/life.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import { listenAt, plainHost, startListening } from "./listening.js";
 import { nameResolver, type NameResolver } from "./name-resolver.js";
 import { networkFault } from "./network-fault.js";
-import { PreparedNames } from "./prepared-names.js";
+import { DnsPrefetch } from "./dns-prefetch.js";
 import { clearTimeout, realNowMs, setTimeout } from "../real-timers.js";
 import { limitBuffers, unlimitBuffers } from "./socket-buffers.js";
 import { descriptorOf, socketCalls } from "./socket-calls.js";
@@ -50,18 +50,18 @@ export class HostNetwork implements Network {
   readonly #end: number;
   readonly #handshakes = new TlsHandshakes();
   readonly #names: NameResolver;
-  readonly #prepared: PreparedNames;
+  readonly #prepared: DnsPrefetch;
   /** The TCP socket of each accepted connection. */
   readonly #accepted = new WeakMap<Connection, net.Socket>();
 
   /** @param onCrowded called when clients are rejected because the process is close to its limit of open files */
   constructor(
-    private readonly life: Life,
+    private readonly life: HostLifetime,
     private readonly onCrowded: () => void,
     private readonly options: NetworkOptions,
   ) {
     this.#names = options.names ?? nameResolver;
-    this.#prepared = new PreparedNames(life, this.#names);
+    this.#prepared = new DnsPrefetch(life, this.#names);
     this.#end = connectionFdLimit(options.openFilesMax ?? openFilesLimit());
   }
 

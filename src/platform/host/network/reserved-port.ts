@@ -3,14 +3,14 @@
  * that has a connection.
  */
 import * as net from "node:net";
-import type { Life } from "../process/life.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import { addressesOf, startListening } from "./listening.js";
 import { networkFault } from "./network-fault.js";
 
 const LOOPBACK_OF: { readonly [wildcard: string]: string } = { "0.0.0.0": "127.0.0.1", "::": "::1" };
 
 /** Reserves the port until `life` ends, without keeping the process alive. @throws NetworkFault */
-export async function reservePort(life: Life, host: string): Promise<number> {
+export async function reservePort(life: HostLifetime, host: string): Promise<number> {
   const server = net.createServer();
   const keep = (socket: net.Socket) => {
     socket.on("error", () => undefined).unref();

@@ -3,9 +3,9 @@ import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";
 import { inspect } from "node:util";
-import { errorCode, isError } from "../../base/realm.js";
+import { errorCode, isError } from "../../base/cross-realm.js";
 import { oneLine, printable } from "../../base/terminal-text.js";
-import { forPeople } from "../foreign-text.js";
+import { forPeople } from "../untrusted-text.js";
 import type { LogSink } from "../logging/logger.js";
 import { clearTimeout, setTimeout } from "../real-timers.js";
 

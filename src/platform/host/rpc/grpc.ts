@@ -16,7 +16,7 @@ import { HEAD_START_MS, unknownAmong } from "../network/dial-known-address.js";
 import { nameResolver as ownNames, type NameResolver } from "../network/name-resolver.js";
 import { clearTimeout, setTimeout } from "../real-timers.js";
 import { PING_EVERY_MS, watchSilence } from "./keepalive.js";
-import { failedStream } from "./pair.js";
+import { failedStream } from "./stream-pair.js";
 import { secureDialled } from "./secure-dial.js";
 import type { RpcSecurity } from "./security.js";
 

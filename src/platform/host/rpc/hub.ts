@@ -12,8 +12,8 @@ import type { NameResolver } from "../network/name-resolver.js";
 import { setImmediate } from "../real-timers.js";
 import { GrpcDialer, grpcJs } from "./grpc.js";
 import { GrpcListener } from "./grpc-port.js";
-import { failedStream, streamPair } from "./pair.js";
-import { attachPort } from "./port.js";
+import { failedStream, streamPair } from "./stream-pair.js";
+import { attachPort } from "./message-port.js";
 import type { RpcSecurity } from "./security.js";
 
 export interface RpcHubOptions {

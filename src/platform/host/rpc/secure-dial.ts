@@ -5,7 +5,7 @@
  */
 import { once } from "node:events";
 import * as net from "node:net";
-import { errorCode } from "../../base/realm.js";
+import { errorCode } from "../../base/cross-realm.js";
 import { NetworkFault } from "../../world/network.js";
 import type { RpcAddress } from "../../world/rpc.js";
 import type { TlsClientOptions } from "../../world/tls.js";

@@ -5,12 +5,12 @@
  */
 import type { Worker } from "node:worker_threads";
 import { assert } from "../../base/assert.js";
-import { errorMessage, isError } from "../../base/realm.js";
+import { errorMessage, isError } from "../../base/cross-realm.js";
 import { isWorkerFailure, WORKER_ENDED } from "../../world/worker-failure.js";
-import { workerHere } from "../../world/worker-here.js";
+import { inlineWorker } from "../../world/inline-worker.js";
 import type { JobTable, OffloadMemory, OffloadParameters, OwnWorker, WorkerLimits, World } from "../../world/world.js";
 import { usableCores } from "../process/cpu-quota.js";
-import type { Life } from "../process/life.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 import { memoryLimits } from "../process/memory-limits.js";
 import { setImmediate } from "../real-timers.js";
 import { zstdDecoder } from "../zstd-decoder.js";
@@ -43,7 +43,7 @@ export function spareThreads(cores: number, processBytes: number): number {
 }
 
 export function makeOffload(
-  life: Life,
+  life: HostLifetime,
   jobs: Jobs,
 ): Pick<World, "offload" | "worker" | "spareThreads" | "zstdDecoder"> {
   if (isModule(jobs)) {
@@ -70,7 +70,7 @@ export function makeOffload(
         await new Promise<void>((resolve) => setImmediate(resolve));
         return work(input, parameters, memory);
       });
-  return { offload: (...given) => runWith(new Map())(...given), worker: () => workerHere(runWith) };
+  return { offload: (...given) => runWith(new Map())(...given), worker: () => inlineWorker(runWith) };
 }
 
 function isModule(jobs: Jobs): jobs is { readonly module: string } {

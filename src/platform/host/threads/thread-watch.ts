@@ -1,10 +1,10 @@
 /** Node's measurements of this thread's event loop and garbage collections. */
 import { performance, PerformanceObserver } from "node:perf_hooks";
 import type { Pause, ThreadWatch } from "../../world/world.js";
-import type { Life } from "../process/life.js";
+import type { HostLifetime } from "../process/host-lifetime.js";
 
 /** @param onPause called for each collection, some turns of the event loop later */
-export function watchThread(life: Life, onPause: (pause: Pause) => void): ThreadWatch {
+export function watchThread(life: HostLifetime, onPause: (pause: Pause) => void): ThreadWatch {
   life.check();
   const observer = new PerformanceObserver((list) => {
     for (const { startTime: fromMs, duration } of list.getEntries())

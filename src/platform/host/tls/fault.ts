@@ -1,5 +1,5 @@
 /** Explains failed TLS handshakes, with what to do, in place of OpenSSL's messages. */
-import { errorCode, isError } from "../../base/realm.js";
+import { errorCode, isError } from "../../base/cross-realm.js";
 import { NetworkFault } from "../../world/network.js";
 import { networkFault } from "../network/network-fault.js";
 

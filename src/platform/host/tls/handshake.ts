@@ -6,7 +6,7 @@
  */
 import * as net from "node:net";
 import * as tls from "node:tls";
-import { errorCode } from "../../base/realm.js";
+import { errorCode } from "../../base/cross-realm.js";
 import { NetworkFault } from "../../world/network.js";
 import type { TlsClientOptions, TlsPeer, TlsServerOptions } from "../../world/tls.js";
 import { clearTimeout, setImmediate, setTimeout } from "../real-timers.js";
@@ -14,7 +14,7 @@ import { LastAlert } from "./alert.js";
 import { contextOf } from "./context.js";
 import { NotTls, tlsFault } from "./fault.js";
 import { altNamesOf, subjectOf } from "./subject.js";
-import { PendingPeers, HandshakeQueue } from "./queue.js";
+import { PendingPeers, HandshakeQueue } from "./handshake-queue.js";
 
 export interface Secured {
   readonly socket: tls.TLSSocket;

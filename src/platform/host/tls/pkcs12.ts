@@ -1,7 +1,7 @@
 /** Reads PKCS#12 files, including those that Node cannot read: Java trust stores without a key. */
 import { createHash } from "node:crypto";
 import type forge from "node-forge";
-import { errorMessage } from "../../base/realm.js";
+import { errorMessage } from "../../base/cross-realm.js";
 import type { Job, World } from "../../world/world.js";
 
 export interface Pkcs12 {

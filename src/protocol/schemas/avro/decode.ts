@@ -4,7 +4,7 @@
 
 import { asBuffer } from "../../../platform/base/bytes.js";
 import { ProtocolError, Reader } from "../../wire/reader.js";
-import { hasReplacedBytes, NOT_UTF8 } from "../exact-values.js";
+import { hasReplacedBytes, NOT_UTF8 } from "../lossless-conversions.js";
 import { type DecodeOptions, SCHEMA_LIMITS } from "../format.js";
 import { printLogicalBytes } from "./logical-bytes.js";
 import { isTemporal, logicalTypeOf } from "./logical-types.js";

@@ -1,7 +1,7 @@
 /** Checks that a field's default matches its type. As in Java, any string is accepted for an enum or a fixed. */
 
 import { SCHEMA_LIMITS, SchemaError } from "../format.js";
-import { isJsonArray, isJsonObject, type Json, JsonNumber } from "../json-text.js";
+import { isJsonArray, isJsonObject, type Json, JsonNumber } from "../lossless-json.js";
 import { integerOf } from "./numbers.js";
 import type { AvroType, RecordType } from "./types.js";
 

@@ -5,9 +5,9 @@
 
 import { concatBytes } from "../../../platform/base/bytes.js";
 import { Writer } from "../../wire/writer.js";
-import { bigDecimalOf, hasLoneSurrogate, LONE_SURROGATE, RAW_ADVICE } from "../exact-values.js";
+import { bigDecimalOf, hasLoneSurrogate, LONE_SURROGATE, RAW_ADVICE } from "../lossless-conversions.js";
 import { type EncodeOptions, type RecordCodec, SCHEMA_LIMITS } from "../format.js";
-import { describeJson, isJsonArray, isJsonObject, type Json, JsonNumber, parseJson } from "../json-text.js";
+import { describeJson, isJsonArray, isJsonObject, type Json, JsonNumber, parseJson } from "../lossless-json.js";
 import { parseLogicalBytes, printLogicalBytes } from "./logical-bytes.js";
 import { isTemporal, type LogicalType, logicalTypeOf } from "./logical-types.js";
 import { parseUuid, temporalFlaw } from "./logical-values.js";

@@ -1,7 +1,7 @@
 /** Decides which Avro types a JSON value fits, and converts it. A conversion returns undefined if it does not fit. */
 
-import { bigDecimalOf, roundingOf } from "../exact-values.js";
-import { isJsonArray, isJsonObject, type Json, JsonNumber } from "../json-text.js";
+import { bigDecimalOf, roundingOf } from "../lossless-conversions.js";
+import { isJsonArray, isJsonObject, type Json, JsonNumber } from "../lossless-json.js";
 import { parseLogicalBytes } from "./logical-bytes.js";
 import { isTemporal, logicalTypeOf } from "./logical-types.js";
 import { parseTemporal, printTemporal } from "./logical-values.js";

@@ -11,8 +11,8 @@ import {
   fromTwosComplement,
   rescale,
   toTwosComplement,
-} from "../exact-values.js";
-import type { Json } from "../json-text.js";
+} from "../lossless-conversions.js";
+import type { Json } from "../lossless-json.js";
 import type { LogicalType } from "./logical-types.js";
 import { parseUuid, printUuid } from "./logical-values.js";
 

@@ -4,7 +4,7 @@
  */
 
 import { toHex } from "../../../platform/base/bytes.js";
-import { wrongUnit } from "../exact-values.js";
+import { wrongUnit } from "../lossless-conversions.js";
 import type { Temporal } from "./logical-types.js";
 
 const DAY_SECONDS = 86_400n;

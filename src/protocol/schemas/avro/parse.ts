@@ -4,7 +4,7 @@
  */
 
 import { SchemaError, type SchemaSource } from "../format.js";
-import { describeJson, isJsonArray, isJsonObject, type Json, type JsonObject, parseJson } from "../json-text.js";
+import { describeJson, isJsonArray, isJsonObject, type Json, type JsonObject, parseJson } from "../lossless-json.js";
 import { DefaultChecker } from "./defaults.js";
 import { integerOf, javaDouble, withJavaNumbers } from "./numbers.js";
 import { printAvro, structureOf } from "./print.js";

@@ -5,9 +5,9 @@
  */
 import { LinearRegex } from "../../security/linear-regex.js";
 import { SCHEMA_LIMITS, type Incompatibility } from "../format.js";
-import type { Finding, Judge } from "./finding.js";
-import { findingsOf } from "./rules.js";
-import type { Shape } from "./shape.js";
+import type { Finding, Judge } from "./compatibility-finding.js";
+import { findingsOf } from "./compatibility-rules.js";
+import type { Shape } from "./normalized-shape.js";
 
 /** About a second of work. */
 const STEPS_MAX = 10_000_000;

@@ -1,16 +1,16 @@
 /**
  * JSON Schema, drafts 4 to 2020-12.
  *
- *   text ─▶ meta-schema.ts ─▶ references.ts ─▶ shape.ts ─▶ comparison.ts, by the rules of rules.ts
+ *   text ─▶ meta-schema.ts ─▶ references.ts ─▶ normalized-shape.ts ─▶ comparison.ts, by the rules of compatibility-rules.ts
  *
  * Records are JSON already, and are not validated against their schema.
  */
 import { SCHEMA_LIMITS, SchemaError, type RecordCodec, type SchemaFormat } from "../format.js";
-import { describeJson, isJsonObject, parseJson, printJson, sortJsonKeys, type Json } from "../json-text.js";
+import { describeJson, isJsonObject, parseJson, printJson, sortJsonKeys, type Json } from "../lossless-json.js";
 import { compareShapes } from "./comparison.js";
 import { checkMetaSchema } from "./meta-schema.js";
 import { References } from "./references.js";
-import { Shapes } from "./shape.js";
+import { Shapes } from "./normalized-shape.js";
 
 export interface JsonSchema {
   readonly root: Json;

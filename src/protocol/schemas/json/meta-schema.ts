@@ -3,7 +3,7 @@ import type { Ajv, AnySchemaObject, Options, ValidateFunction } from "ajv";
 import { assert } from "../../../platform/base/assert.js";
 import { lazy } from "../../../platform/base/lazy.js";
 import { SchemaError } from "../format.js";
-import { isJsonArray, isJsonObject, JsonNumber, type Json, type JsonObject } from "../json-text.js";
+import { isJsonArray, isJsonObject, JsonNumber, type Json, type JsonObject } from "../lossless-json.js";
 import { draftOf, type Draft } from "./draft.js";
 import { subschemas } from "./references.js";
 

@@ -1,6 +1,6 @@
 /** Resolves `$ref` within a schema and its imports. URIs serve only as identifiers and are never fetched. */
 import { SchemaError } from "../format.js";
-import { describeJson, isJsonArray, isJsonObject, type Json, type JsonObject } from "../json-text.js";
+import { describeJson, isJsonArray, isJsonObject, type Json, type JsonObject } from "../lossless-json.js";
 import { draftAt, draftOf, type Draft } from "./draft.js";
 
 interface Scope {

@@ -13,7 +13,7 @@ import {
   JsonNumber,
   type JsonObject,
   printJson,
-} from "../json-text.js";
+} from "../lossless-json.js";
 import { canonicalNumber, compareNumbers, isMultiple } from "./decimal.js";
 import type { JsonSchema } from "./json-schema.js";
 

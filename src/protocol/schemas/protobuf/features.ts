@@ -6,7 +6,7 @@
  * @see https://protobuf.dev/editions/features/
  */
 
-import type { Reject } from "./check.js";
+import type { Reject } from "./semantic-checks.js";
 import { allMessages, isEdition, type Field, type Option, type Options, type ProtoFile } from "./model.js";
 
 /** Returns options in canonical form. @param type an options message, such as FieldOptions */

@@ -1,7 +1,7 @@
 /** Links a file after its imports: assigns full names, resolves types, and interprets defaults and options. */
 
 import { SchemaError } from "../format.js";
-import { checkFile, type Reject } from "./check.js";
+import { checkFile, type Reject } from "./semantic-checks.js";
 import { applyFeatures } from "./features.js";
 import { allMessages, qualify } from "./model.js";
 import type { Container, Declaration, Field, Message, Option, Options, ProtoFile } from "./model.js";

@@ -16,7 +16,7 @@ import {
   type Entry,
   type Scalar,
   type Value,
-} from "./values.js";
+} from "./message-values.js";
 
 export interface OptionScope {
   readonly symbols: Symbols;

@@ -1,12 +1,12 @@
 /** Converts a message to proto3's JSON mapping. @see https://protobuf.dev/programming-guides/json/ */
 
-import { hasReplacedBytes, NOT_UTF8 } from "../exact-values.js";
+import { hasReplacedBytes, NOT_UTF8 } from "../lossless-conversions.js";
 import { type DecodeOptions, SchemaError } from "../format.js";
-import { isJsonObject, JsonNumber, type Json } from "../json-text.js";
+import { isJsonObject, JsonNumber, type Json } from "../lossless-json.js";
 import { messageOfUrl } from "./load.js";
 import { mapOf, type Field, type Message } from "./model.js";
 import type { Symbols } from "./symbols.js";
-import { floatText, MessageValue, readMessage, type Scalar, type Value } from "./values.js";
+import { floatText, MessageValue, readMessage, type Scalar, type Value } from "./message-values.js";
 import { isAny, specialFormOf } from "./well-known-json.js";
 import { flawOf, isConfluentDecimal, misleadingDecimal } from "./well-known-values.js";
 import { bufferOf, utf8 } from "./wire.js";

@@ -8,10 +8,10 @@ import {
   rescale,
   toTwosComplement,
   wrongUnit,
-} from "../exact-values.js";
-import { type Json, JsonNumber, type JsonObject } from "../json-text.js";
+} from "../lossless-conversions.js";
+import { type Json, JsonNumber, type JsonObject } from "../lossless-json.js";
 import type { Field, Literal, Message } from "./model.js";
-import type { MessageValue } from "./values.js";
+import type { MessageValue } from "./message-values.js";
 import { SECONDS, shapeOf } from "./well-known-json.js";
 import { utf8 } from "./wire.js";
 

@@ -1,5 +1,5 @@
 /** Filters of DescribeClientQuotas, validated as in Apache Kafka 4.3. */
-import { ENTITY_TYPES, type NamedEntity } from "./alteration.js";
+import { ENTITY_TYPES, type NamedEntity } from "./alter-validation.js";
 
 export interface FilterComponent {
   readonly entityType: string;

@@ -1,4 +1,4 @@
-/** The schema of `<offset>.snapshot` in a partition directory, after the int16 version (see prefix.ts). */
+/** The schema of `<offset>.snapshot` in a partition directory, after the int16 version (see version-prefix.ts). */
 import { array, data, int16, int32, int64, struct, uint32 } from "../schema.js";
 
 export const ProducerSnapshot = data({ versions: [1, 1], flexibleSince: null }, {

@@ -4,7 +4,7 @@
  */
 import { array, data, defaults, int32, int64, string, tagged, uuid, type Infer } from "../schema.js";
 import { stateBatch } from "../messages/84-read-share-group-state.js";
-import { givenUpField } from "./given-up.js";
+import { givenUpField } from "./given-up-share-records.js";
 
 const ofSharePartition = { groupId: string(), topicId: uuid(), partition: int32() };
 

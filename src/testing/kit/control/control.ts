@@ -5,7 +5,7 @@
  *     kontiki/testcontainers ─▶ remote ──exec──▶ kontiki control ──HTTP──┘
  */
 import { InvariantError } from "../../../platform/base/assert.js";
-import { errorMessage, isError } from "../../../platform/base/realm.js";
+import { errorMessage, isError } from "../../../platform/base/cross-realm.js";
 import { decodeText } from "../../../platform/base/text-file.js";
 import {
   jsonText,
@@ -17,7 +17,7 @@ import {
 import type { HttpServer } from "../../../platform/host/http/http.js";
 import { checkNames } from "../options.js";
 import { type Route, ROUTES } from "./routes.js";
-import { UnknownTopic } from "../content.js";
+import { UnknownTopic } from "../read-partitions.js";
 import { NotFound, type Session } from "./session.js";
 
 /**

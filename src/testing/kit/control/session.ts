@@ -1,5 +1,5 @@
 /** The control API's state between requests: the cluster, and its faults and snapshots by id. */
-import { errorMessage } from "../../../platform/base/realm.js";
+import { errorMessage } from "../../../platform/base/cross-realm.js";
 import { durationMs } from "../duration.js";
 import { checkOptions } from "../options.js";
 import { startTestCluster } from "../test-cluster.js";

@@ -4,7 +4,7 @@ import { ERROR_CODES } from "../../../protocol/wire/errors.js";
 import type { AdminOp, AdminWork } from "../../simulator/oracle/history.js";
 import type { Allowances } from "../../simulator/oracle/rule.js";
 import { brokersResponse, type Call, callsOf, resultOf } from "./calls.js";
-import { EARLIER } from "./sent.js";
+import { EARLIER } from "./sent-batches.js";
 import type { Source } from "./source.js";
 import { OPEN, shownUnless, type Step } from "./timeline.js";
 import { itemKey } from "./topics.js";

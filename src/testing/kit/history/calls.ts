@@ -4,8 +4,8 @@ import { errorName } from "../../../protocol/wire/errors.js";
 import { decodeRequestHeader, decodeResponse } from "../../../protocol/wire/frame.js";
 import type { Infer } from "../../../protocol/wire/schema.js";
 import type { Completion } from "../../simulator/oracle/operation.js";
-import { outcomeOf, type Subject } from "../../simulator/oracle/outcomes.js";
-import type { Evidence } from "../exchange.js";
+import { outcomeOf, type Subject } from "../../simulator/oracle/error-outcomes.js";
+import type { Evidence } from "../recording-types.js";
 import { apiKeyOf } from "../wire/request.js";
 
 export interface Call {

@@ -6,7 +6,7 @@
 import type { Partition } from "../../simulator/oracle/operation.js";
 import type { Call } from "./calls.js";
 import type { Fetched } from "./fetches.js";
-import { acknowledgement, type Sent } from "./sent.js";
+import { acknowledgement, type Sent } from "./sent-batches.js";
 import type { Source } from "./source.js";
 
 /** The epoch in which a call was handled; -1 if that is not known. */

@@ -1,8 +1,8 @@
 /**
  * Converts the requests and responses of real clients into a history for the simulator's invariant checker (`Oracle`).
  *
- * 1. sent.ts and fetches.ts extract batches from Produce and Fetch calls.
- * 2. places.ts matches the fetched batches and those in the final logs to the produced batches.
+ * 1. sent-batches.ts and fetches.ts extract batches from Produce and Fetch calls.
+ * 2. batch-matching.ts matches the fetched batches and those in the final logs to the produced batches.
  * 3. The other files add writes, transactions, polls, assignments and offsets to the timeline.
  * 4. The timeline replays these entries to the checker in time order.
  *
@@ -10,25 +10,25 @@
  * therefore matched by content, and entries that could cause false violations appear in the history but are not
  * checked.
  */
-import { History } from "../../simulator/oracle/history-lines.js";
+import { History } from "../../simulator/oracle/history-export.js";
 import { ObservedLogs } from "../../simulator/oracle/observed-logs.js";
 import { Oracle, RULES } from "../../simulator/oracle/oracle.js";
 import type { Allowances } from "../../simulator/oracle/rule.js";
-import type { Evidence } from "../exchange.js";
+import type { Evidence } from "../recording-types.js";
 import type { HistoryEntry, Verified } from "../types.js";
 import { addAdminWork } from "./admin.js";
-import { allowancesOf } from "./allowances.js";
+import { allowedLossOf } from "./allowed-loss.js";
 import type { Batch } from "./batches.js";
-import { gapEnds } from "./copies.js";
+import { gapEnds } from "./copied-batches.js";
 import { epochsOf } from "./epochs.js";
 import { fetchesOf } from "./fetches.js";
 import { groupsOf } from "./groups.js";
-import { addLookups } from "./lookups.js";
+import { addListOffsets } from "./list-offsets.js";
 import { addAssignments, addHoldings } from "./members.js";
 import { addOffsets } from "./offsets.js";
-import { identify } from "./places.js";
+import { identify } from "./batch-matching.js";
 import { addFinalLogs, addPolls } from "./polls.js";
-import { sentBatches } from "./sent.js";
+import { sentBatches } from "./sent-batches.js";
 import { logsOf, type Source } from "./source.js";
 import { Timeline } from "./timeline.js";
 import { Topics } from "./topics.js";
@@ -112,13 +112,13 @@ function translate(evidence: Evidence, observed: ObservedLogs): { timeline: Time
     return one && writes.get(one);
   };
   const groups = groupsOf(source);
-  const allowances = { ...allowancesOf(evidence, topics, sent), gapEnd: gapEnds(source) };
+  const allowances = { ...allowedLossOf(evidence, topics, sent), gapEnd: gapEnds(source) };
 
   addAdminWork(source, allowances);
   addAssignments(source, groups);
   addHoldings(source, groups);
   addOffsets(source, groups, courses);
-  addLookups(source, epochOf);
+  addListOffsets(source, epochOf);
   addPolls(source, fetched, writeOf, epochOf);
   addFinalLogs(source, writeOf);
   source.timeline.add({ f: "over", atMs: source.endMs });

@@ -2,8 +2,8 @@
  * Adds partition assignments to the history, from SyncGroup for classic groups and from heartbeats for KIP-848 groups.
  */
 import { ConsumerProtocolAssignment } from "../../../protocol/wire/internal/consumer-protocol.js";
-import { decodeVersioned } from "../../../protocol/wire/internal/prefix.js";
-import { getOrInsert } from "../../simulator/maps.js";
+import { decodeVersioned } from "../../../protocol/wire/internal/version-prefix.js";
+import { getOrInsert } from "../../simulator/map-helpers.js";
 import type { Member } from "../../simulator/oracle/history.js";
 import type { Partition } from "../../simulator/oracle/operation.js";
 import { brokersResponse, type CallOf, callsOf, decoded } from "./calls.js";

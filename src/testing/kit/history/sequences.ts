@@ -3,8 +3,8 @@
  * batch's sequence numbers for different records. Brokers detect retries only by sequence number, so they acknowledge
  * those records without writing them.
  */
-import { getOrInsert } from "../../simulator/maps.js";
-import { acknowledgement, isRejected, type Sent } from "./sent.js";
+import { getOrInsert } from "../../simulator/map-helpers.js";
+import { acknowledgement, isRejected, type Sent } from "./sent-batches.js";
 
 export interface Sequence {
   /** Maps each batch to the batch that must precede it in the log. */

@@ -1,6 +1,6 @@
 /** The context shared by the modules that build a history. */
 import type { Partition } from "../../simulator/oracle/operation.js";
-import type { Evidence, PartitionContent, PartitionLog } from "../exchange.js";
+import type { Evidence, PartitionContent, PartitionLog } from "../recording-types.js";
 import { type Batches, readBatches } from "./batches.js";
 import type { Timeline } from "./timeline.js";
 import type { Topics } from "./topics.js";

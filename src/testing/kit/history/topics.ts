@@ -1,9 +1,9 @@
 /** Resolves the partition that a request refers to. Most API versions use topic names, which recreated topics reuse. */
 import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
-import { getOrInsert } from "../../simulator/maps.js";
+import { getOrInsert } from "../../simulator/map-helpers.js";
 import type { Partition } from "../../simulator/oracle/operation.js";
 import type { ObservedLogs } from "../../simulator/oracle/observed-logs.js";
-import type { TopicFacts } from "../exchange.js";
+import type { TopicFacts } from "../recording-types.js";
 import type { Call } from "./calls.js";
 
 /** A topic reference in a message. The id is `NO_UUID` in versions that use names. */

@@ -5,10 +5,10 @@
  * Older clients keep the same epoch across transactions, so a request without a response may take effect in a later
  * transaction (docs/concepts/guarantees.md). Only transactions and batches without this ambiguity are checked.
  */
-import { getOrInsert } from "../../simulator/maps.js";
+import { getOrInsert } from "../../simulator/map-helpers.js";
 import type { Identity, Transaction } from "../../simulator/oracle/history.js";
 import { brokersResponse, type Call, type CallOf, callsOf, type Result, resultOf } from "./calls.js";
-import { acknowledgement, type Sent } from "./sent.js";
+import { acknowledgement, type Sent } from "./sent-batches.js";
 import type { Source } from "./source.js";
 import { OPEN, shownUnless } from "./timeline.js";
 

@@ -2,11 +2,11 @@
  * Converts produced batches into the checker's write operations. A writer is one producer in one partition. Its records
  * are numbered as if they contained a counter, like the records of simulated clients.
  */
-import { getOrInsert } from "../../simulator/maps.js";
+import { getOrInsert } from "../../simulator/map-helpers.js";
 import type { Write, Writer } from "../../simulator/oracle/history.js";
 import type { Partition } from "../../simulator/oracle/operation.js";
 import type { EpochOf } from "./epochs.js";
-import { acknowledgement, isIdempotent, isRejected, type Sent } from "./sent.js";
+import { acknowledgement, isIdempotent, isRejected, type Sent } from "./sent-batches.js";
 import { firstSequence, NO_SEQUENCE, type Sequence, sequenceOf } from "./sequences.js";
 import type { Source } from "./source.js";
 import { type Courses, fateOf } from "./transactions.js";

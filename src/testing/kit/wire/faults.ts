@@ -2,8 +2,8 @@
 import type { Clock, Timer } from "../../../platform/world/clock.js";
 import { durationMs } from "../duration.js";
 import type { ActiveFault, Duration } from "../types.js";
-import { checkWhole, type Rule } from "./rule.js";
-import { type Facts, judge, type Miss, REASONS, type Verdict } from "./verdict.js";
+import { checkWhole, type Rule } from "./fault-rule.js";
+import { type Facts, matchFaults, type Miss, REASONS, type FaultMatch } from "./fault-matching.js";
 
 /** The maximum number of non-matching values listed in a diagnostic hint. */
 const SEEN_MAX = 5;
@@ -162,9 +162,9 @@ export class Faults {
    * Triggers the eligible active faults that match a request, or returns null if none match. The caller must call
    * `land` on each triggered fault.
    */
-  strike(facts: Facts, eligible: (fault: LiveFault) => boolean): Verdict<LiveFault> | null {
+  strike(facts: Facts, eligible: (fault: LiveFault) => boolean): FaultMatch<LiveFault> | null {
     if (this.#all.length === 0) return null;
-    const verdict = judge(this.active.filter(eligible), facts);
+    const verdict = matchFaults(this.active.filter(eligible), facts);
     for (const [fault, miss] of verdict.misses) fault.miss(miss);
     for (const fault of verdict.struck) fault.take();
     return verdict.struck.length === 0 ? null : verdict;

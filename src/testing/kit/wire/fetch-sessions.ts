@@ -5,7 +5,7 @@
 import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
 import { isFlexible } from "../../../protocol/wire/frame.js";
 import type { Request } from "./request.js";
-import type { Naming, Target } from "./targets.js";
+import type { Naming, Target } from "./fault-targets.js";
 
 /** Exceeds the default session cache size of five brokers combined. Beyond it, the oldest session is evicted. */
 const SESSIONS_MAX = 10_000;

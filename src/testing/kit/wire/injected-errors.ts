@@ -3,10 +3,10 @@ import { unsupportedApiVersions } from "../../../broker/server/api/18-api-versio
 import { errorResponse } from "../../../broker/server/error-responses.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import { ApiVersionsResponse } from "../../../protocol/wire/messages/18-api-versions.js";
-import { hasShareSession, levelsOf } from "./layouts.js";
+import { hasShareSession, levelsOf } from "./message-layouts.js";
 import { type Request, withoutLength } from "./request.js";
-import { withError, without } from "./targets.js";
-import type { ErrorStrike, Ruled } from "./verdict.js";
+import { withError, without } from "./fault-targets.js";
+import type { ErrorStrike, Ruled } from "./fault-matching.js";
 
 type Errors = readonly ErrorStrike<Ruled>[];
 

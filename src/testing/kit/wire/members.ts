@@ -1,6 +1,6 @@
 /** Tracks each group member's connection and the time of its last request. */
 import type { Request } from "./request.js";
-import type { Facts } from "./verdict.js";
+import type { Facts } from "./fault-matching.js";
 
 /** One client connection. */
 export interface Peer {

@@ -1,6 +1,6 @@
 /** Records requests and responses for the client history, up to a size limit. */
 import type { ApiName, OwnApiName } from "../../../protocol/wire/apis.js";
-import type { Exchange } from "../exchange.js";
+import type { Exchange } from "../recording-types.js";
 import { Request } from "./request.js";
 
 export interface Limits {

@@ -1,28 +1,28 @@
 /**
  * The entry point of the proxy between clients and brokers, which records exchanges and injects faults. Its layers are:
  *
- * 1. `Link` forwards bytes, preserves their order, and applies back-pressure.
+ * 1. `ProxyConnection` forwards bytes, preserves their order, and applies back-pressure.
  * 2. `Conversation` separates requests from SASL tokens.
- * 3. `RequestPassage` applies `Faults`, which rule.ts validates and verdict.ts matches. It also updates `Recording`,
+ * 3. `InterceptedRequest` applies `Faults`, which fault-rule.ts validates and fault-matching.ts matches. It also updates `Recording`,
  *    `Members`, `FetchSessions` and `Rebalances`.
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import type { Connection } from "../../../platform/world/network.js";
-import type { Exchange } from "../exchange.js";
+import type { Exchange } from "../recording-types.js";
 import type { ActiveFault, Fault } from "../types.js";
 import { AppendCopiedRequest } from "../../../protocol/wire/internal/append-copied.js";
 import { Faults } from "./faults.js";
 import { FetchSessions } from "./fetch-sessions.js";
-import { Link } from "./link.js";
+import { ProxyConnection } from "./proxy-connection.js";
 import { Members } from "./members.js";
-import { type Inspector, type Passage, type RequestState, untouched } from "./passage.js";
+import { type Inspector, type Interception, type RequestState, untouched } from "./interception.js";
 import { Rebalances } from "./rebalance.js";
 import { Recording } from "./recording.js";
-import { type Shared, type Origin, RequestPassage } from "./request-passage.js";
+import { type Shared, type Origin, InterceptedRequest } from "./intercepted-request.js";
 import { apiKeyOf, Request, withoutLength } from "./request.js";
-import { ruleOf } from "./rule.js";
-import { judge } from "./verdict.js";
+import { ruleOf } from "./fault-rule.js";
+import { matchFaults } from "./fault-matching.js";
 
 export interface WireParts {
   /** The real clock. */
@@ -34,7 +34,7 @@ export interface WireParts {
 
 export class Wire {
   readonly #shared: Shared;
-  readonly #links = new Set<Link>();
+  readonly #links = new Set<ProxyConnection>();
   #connections = 0;
 
   constructor(private readonly parts: WireParts) {
@@ -53,7 +53,7 @@ export class Wire {
   between(client: Connection, broker: Exchange["broker"]): Connection {
     const origin = { connection: this.#connections++, broker, peer: { broker: broker.id, isClosedByClient: false } };
     const conversation = new Conversation(this.#shared, origin, () => this.#links.delete(link));
-    const link: Link = new Link(client, conversation, this.parts.clock);
+    const link: ProxyConnection = new ProxyConnection(client, conversation, this.parts.clock);
     this.#links.add(link);
     return link;
   }
@@ -91,7 +91,7 @@ export class Wire {
     const heartbeat = members.nextHeartbeat(group, memberId, clock.nowMs() - sessionMs);
     if (heartbeat === null) return false;
     const lasting = faults.active.filter(({ rule }) => rule.times === Infinity);
-    const { struck } = judge(lasting, heartbeat);
+    const { struck } = matchFaults(lasting, heartbeat);
     const fault = struck.find(({ rule }) => !rule.isHandled && rule.effect.is !== "rebalance");
     fault?.take();
     fault?.land();
@@ -114,7 +114,7 @@ class Conversation implements Inspector {
     return this.shared.faults.active.length > 0;
   }
 
-  onRequest(frame: Buffer, state: RequestState): Passage {
+  onRequest(frame: Buffer, state: RequestState): Interception {
     if (this.#tokensDue > 0) {
       this.#tokensDue--;
       return untouched(frame);
@@ -125,12 +125,12 @@ class Conversation implements Inspector {
       return untouched(frame);
     }
     const handshake = request.version === 0 ? request.as("SaslHandshake") : null;
-    if (handshake === null) return new RequestPassage(this.shared, this.origin, { request, frame, state });
+    if (handshake === null) return new InterceptedRequest(this.shared, this.origin, { request, frame, state });
     this.#tokensDue = handshake.mechanism.startsWith("SCRAM") ? 2 : 1;
     const onClientResponse = (response: Uint8Array) => {
       if (request.responseAs("SaslHandshake", response)?.errorCode !== 0) this.#tokensDue = 0;
     };
-    return new RequestPassage(this.shared, this.origin, { request, frame, state, onClientResponse });
+    return new InterceptedRequest(this.shared, this.origin, { request, frame, state, onClientResponse });
   }
 
   /** Records AppendCopied requests. Faults do not apply to Kontiki's own APIs, but the history needs these records. */

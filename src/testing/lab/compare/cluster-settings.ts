@@ -4,7 +4,7 @@
  */
 import { nodeSettings } from "../../../node/dev-settings.js";
 import type { Remote } from "../../../platform/world/network.js";
-import { type Contender, leaseSettings, type Profile } from "./contender.js";
+import { type Configuration, leaseSettings, type Profile } from "./configurations.js";
 
 /** Where a node listens, and what it advertises. */
 export interface NodePorts {
@@ -20,7 +20,7 @@ interface Port {
 }
 
 export interface ClusterPlan {
-  readonly contender: Contender;
+  readonly contender: Configuration;
   readonly profile: Profile;
   /** Separate controllers come after the brokers. */
   readonly nodes: readonly NodePorts[];

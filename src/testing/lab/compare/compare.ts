@@ -2,18 +2,18 @@
  * Benchmarks the same brokers under several coordination modes ("arms") on one machine. The results are plain data
  * (results.ts), from which the terminal table and the HTML report are generated.
  *
- * Arms run in rotating order (A B C, B C A, ...). Each turn starts the arm's coordination service (service.ts). Each
+ * Arms run in rotating order (A B C, B C A, ...). Each turn starts the arm's coordination service (coordination-service.ts). Each
  * experiment then starts its own cluster, applies load and a fault, and returns measurements.
  */
 import type { HostWorld } from "../../../platform/host/world.js";
 import { machineConditions, probeDisk, watchOthers } from "./conditions.js";
-import { nameOf, type ProfileName, PROFILES } from "./contender.js";
-import { reasonOf, type Experiment, type Found, type Lab, type Trial } from "./lab.js";
+import { nameOf, type ProfileName, PROFILES } from "./configurations.js";
+import { reasonOf, type Experiment, type Found, type Lab, type Trial } from "./experiment-context.js";
 import { planned, type PlannedTurn, timeLeftMs, unsteady, type Wanted } from "./plan.js";
 import { Processes } from "./processes.js";
 import type { Arm, Conditions, FaultArm, Results } from "./results.js";
-import type { CoordinationService } from "./service.js";
-import { startService, unavailableReason } from "./services.js";
+import type { CoordinationService } from "./coordination-service.js";
+import { startService, unavailableReason } from "./start-coordination-service.js";
 
 const NOTE_MAX_CHARACTERS = 1_000;
 

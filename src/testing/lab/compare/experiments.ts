@@ -8,8 +8,8 @@ import { leaderFailover } from "./experiments/leader-failover.js";
 import { metadataLoad } from "./experiments/metadata-load.js";
 import { splitBrain } from "./experiments/split-brain.js";
 import { footprint, powerLoss, restarts } from "./experiments/whole-cluster.js";
-import type { Experiment } from "./lab.js";
-import type { Profile } from "./contender.js";
+import type { Experiment } from "./experiment-context.js";
+import type { Profile } from "./configurations.js";
 
 /** Small partition counts are quick to test, so each is measured twice per round. */
 const SMALL: readonly number[] = [100, 100, 1_000, 1_000];

@@ -2,7 +2,7 @@
 import type { startNodeProcess } from "../../../platform/host/process/child.js";
 import type { ClusterPlan } from "./cluster-settings.js";
 import type { LoggedEvent } from "./events.js";
-import type { Trial } from "./lab.js";
+import type { Trial } from "./experiment-context.js";
 import type { LabProcess } from "./processes.js";
 
 export const NODES = 3;

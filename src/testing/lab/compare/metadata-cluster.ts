@@ -1,11 +1,11 @@
 /** A cluster of three metadata-only nodes, which experiments can kill, freeze and restart. */
-import { errorMessage } from "../../../platform/base/realm.js";
+import { errorMessage } from "../../../platform/base/cross-realm.js";
 import { freePorts } from "../../../platform/host/network/free-ports.js";
 import { pathBeside } from "../../../platform/host/process/process.js";
 import type { MetadataNode } from "../nodes/metadata-node.js";
 import type { ResponseMessage } from "../nodes/metadata-process.js";
 import { clusterSettings } from "./cluster-settings.js";
-import { until, type Trial } from "./lab.js";
+import { until, type Trial } from "./experiment-context.js";
 import { LabCluster, NODES, READY } from "./lab-cluster.js";
 import type { LabProcess } from "./processes.js";
 

@@ -7,12 +7,12 @@ import { CreateTopicsRequest, CreateTopicsResponse } from "../../../protocol/wir
 import { ElectLeadersRequest, ElectLeadersResponse } from "../../../protocol/wire/messages/43-elect-leaders.js";
 import type { Remote } from "../../../platform/world/network.js";
 import { clusterSettings, rolesOf, type ClusterPlan, type NodePorts } from "./cluster-settings.js";
-import { until, type Trial } from "./lab.js";
+import { until, type Trial } from "./experiment-context.js";
 import { LabCluster, NODES, READY } from "./lab-cluster.js";
 import type { BrokerLink } from "./probe/broker-link.js";
 import { Brokers } from "./probe/leader-search.js";
-import { clientParty, controlParty, nodeParty, SERVICE } from "./cuts.js";
-import { Cuts, Relay, type Party } from "./relay.js";
+import { clientParty, controlParty, nodeParty, SERVICE } from "./network-partitions.js";
+import { Cuts, Relay, type Party } from "./tcp-relay.js";
 
 const HOST = "127.0.0.1";
 /** The timeout of one topic creation attempt, after which an administrator would retry. */

@@ -1,9 +1,9 @@
 /** The experiments of a comparison, the order in which arms run them, and when they have been repeated enough. */
 import { groupBy } from "../../../platform/base/group-by.js";
-import { type Contender, contenders, onceMore, type Profile, withoutOneThing } from "./contender.js";
+import { type Configuration, configurations, onceMore, type Profile, withoutOneThing } from "./configurations.js";
 import { chosenExperiments, experiments } from "./experiments.js";
 import type { Fault } from "./experiments/fault-list.js";
-import type { Experiment } from "./lab.js";
+import type { Experiment } from "./experiment-context.js";
 import type { FaultArm, FaultOutcome, MetricId, Measurement } from "./results.js";
 import { median } from "./summary/statistics.js";
 
@@ -22,7 +22,7 @@ export interface Wanted {
 }
 
 /** The experiments of one turn share a coordination service. */
-export interface PlannedTurn extends Turn<Contender> {
+export interface PlannedTurn extends Turn<Configuration> {
   readonly experiments: readonly Experiment[];
 }
 
@@ -37,8 +37,8 @@ export function planned(wanted: Wanted, profile: Profile): readonly PlannedTurn[
     metrics === null ? chosen.length === 0 : experiment.metrics.some((metric) => metrics.includes(metric));
   const all = [...chosen, ...experiments(isFull, profile, isRepeated).filter(isWanted)];
   const arms = wanted.arms.filter((arm) => arm !== "raft-separate");
-  const shares: readonly (readonly [readonly Contender[], readonly Experiment[]])[] = [
-    [contenders(wanted.arms), all],
+  const shares: readonly (readonly [readonly Configuration[], readonly Experiment[]])[] = [
+    [configurations(wanted.arms), all],
     [isFull ? withoutOneThing(arms) : [], all.flatMap((experiment) => experiment.forCauses ?? [])],
     [isFull ? onceMore(arms) : [], all.flatMap((experiment) => experiment.forNoise ?? [])], // noise runs come last
   ];

@@ -2,7 +2,7 @@
 import { startNodeProcess, type Child } from "../../../platform/host/process/child.js";
 import { machineMs, machineMsOf } from "../../../platform/host/machine-clock.js";
 import type { Clock } from "../../../platform/world/clock.js";
-import { within } from "../../../platform/world/within.js";
+import { within } from "../../../platform/world/promise-timeout.js";
 import { lastWords, readEvent, type LoggedEvent } from "./events.js";
 
 const LAST_LINES = 20;

@@ -3,8 +3,19 @@
  *
  *     measurements, fault outcomes, timelines ──▶ Results ──▶ summary (median, range, ratio) ──▶ table, HTML report
  */
-import { type Accepted, amount, list, named, nullable, object, oneOf, signedAmount, text, yesOrNo } from "./checks.js";
-import { RECORDED_FAILOVER } from "./recorded.js";
+import {
+  type Accepted,
+  amount,
+  list,
+  named,
+  nullable,
+  object,
+  oneOf,
+  signedAmount,
+  text,
+  yesOrNo,
+} from "./json-validators.js";
+import { RECORDED_FAILOVER } from "./recorded-failover.js";
 
 /**
  * A benchmarked coordination mode. `zookeeper` uses Apache ZooKeeper. `zookeeper-design` uses Kontiki's built-in

@@ -17,8 +17,8 @@ import {
   PHASES,
   type Results,
 } from "./results.js";
-import { type Cause, causesOf } from "./summary/causes.js";
-import { type Group, grouped, measured, type Metric, metricScatters, NOTHING } from "./summary/groups.js";
+import { type Cause, causesOf } from "./summary/gap-attribution.js";
+import { type Group, grouped, measured, type Metric, metricScatters, NOTHING } from "./summary/measurement-groups.js";
 import {
   byRound,
   compare,

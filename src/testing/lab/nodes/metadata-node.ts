@@ -3,7 +3,7 @@
  * It registers as a broker and then executes the benchmark's requests.
  *
  *     comparison ──requests──▶ metadata-process.ts ──▶ MetadataNode ──▶ Coordination (any) ──▶ quorum or ZooKeeper
- *                ◀──times, counts──┘                        └── seen.ts: when each change was applied
+ *                ◀──times, counts──┘                        └── metadata-apply-times.ts: when each change was applied
  *
  * Methods take and return plain data, because another process calls them. Times come from `machineMs`, a clock that all
  * processes on the machine share.
@@ -11,10 +11,10 @@
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { AdminCommand, AdminReply } from "../../../controller/coordination/admin.js";
 import type { Coordination } from "../../../controller/coordination/coordination.js";
-import { brokerReport, type ReportScope } from "../../../controller/coordination/report.js";
+import { brokerReport, type ReportScope } from "../../../controller/coordination/status-report.js";
 import type { World } from "../../../platform/world/world.js";
 import { aliveReplicas, isrChange, ledBy, shrinkAndGrow } from "./isr-load.js";
-import { Seen } from "./seen.js";
+import { ApplyTimes } from "./metadata-apply-times.js";
 
 /** The timeout of one request to the controller. */
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -42,7 +42,7 @@ export interface MetadataNodeParts {
 }
 
 export class MetadataNode {
-  readonly #seen: Seen;
+  readonly #seen: ApplyTimes;
   #accepted: readonly string[] | null = null;
 
   /** @param parts the node's dependencies. `parts.coordination` must not have been started yet. */
@@ -50,7 +50,7 @@ export class MetadataNode {
     private readonly world: World,
     private readonly parts: MetadataNodeParts,
   ) {
-    this.#seen = new Seen(world, parts.machineMs);
+    this.#seen = new ApplyTimes(world, parts.machineMs);
     parts.coordination.onImage((image, _, changes) => this.#seen.note(image, changes));
   }
 

@@ -17,7 +17,7 @@ import {
 import { openLog, type LogSink } from "../../../platform/host/logging/logger.js";
 import type { Carrier } from "../../../platform/world/rpc-carrier.js";
 import { RpcHub } from "../../../platform/host/rpc/hub.js";
-import { PortCarrier } from "../../../platform/host/rpc/port.js";
+import { PortCarrier } from "../../../platform/host/rpc/message-port.js";
 import { startThread } from "../../../platform/host/threads/thread.js";
 import { makeWorld, type HostWorld } from "../../../platform/host/world.js";
 import { uuid } from "../../../platform/base/ids.js";
@@ -26,10 +26,10 @@ import { brokerCoordination } from "../../../node/coordination.js";
 import type { BrokerConfig, NodeConfig } from "../../../node/config.js";
 import { processConfig, type ZooKeeperNodeConfig } from "../../../node/process-config.js";
 import { readSettings } from "../../../node/settings.js";
-import { errorMessage } from "../../../platform/base/realm.js";
+import { errorMessage } from "../../../platform/base/cross-realm.js";
 import type { Coordination } from "../../../controller/coordination/coordination.js";
 import type { World } from "../../../platform/world/world.js";
-import { FullFeeds } from "./full-feeds.js";
+import { FullMetadataPush } from "./full-metadata-push.js";
 import { MetadataNode } from "./metadata-node.js";
 
 export interface Question {
@@ -113,7 +113,7 @@ async function startInQuorum(
   thread.onExit((cause) => fail(log, cause));
   await thread.started;
   const world = worldOf(config, new PortCarrier(thread.rpcPort), log);
-  const feeds = switches.has("kontiki.lab.full.push") ? new FullFeeds(world.rpc) : null;
+  const feeds = switches.has("kontiki.lab.full.push") ? new FullMetadataPush(world.rpc) : null;
   const coordination = await brokerCoordination(
     feeds === null ? world : override<World>(world, { rpc: feeds }),
     config,

@@ -3,7 +3,7 @@
  * broker-coordinated group, using in-process servers.
  */
 import { startCluster } from "../../../node/cluster.js";
-import { startOwnZooKeeper } from "../../../node/own-zookeeper.js";
+import { startOwnZooKeeper } from "../../../node/embedded-zookeeper.js";
 import { openLog } from "../../../platform/host/logging/logger.js";
 import { makeTemporaryDirectory, removeDirectory } from "../../../platform/host/disk/temporary.js";
 import type { Remote } from "../../../platform/world/network.js";

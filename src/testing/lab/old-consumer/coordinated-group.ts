@@ -12,7 +12,7 @@ import {
   ConsumerProtocolAssignment,
   ConsumerProtocolSubscription,
 } from "../../../protocol/wire/internal/consumer-protocol.js";
-import { decodeVersioned, encodeVersioned } from "../../../protocol/wire/internal/prefix.js";
+import { decodeVersioned, encodeVersioned } from "../../../protocol/wire/internal/version-prefix.js";
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../../protocol/wire/messages/08-offset-commit.js";
 import { OffsetFetchRequest, OffsetFetchResponse } from "../../../protocol/wire/messages/09-offset-fetch.js";
 import {

@@ -1,9 +1,9 @@
 /** The costs of both groups, as a table and in words. */
 import { measuredDurationText } from "../../../platform/format/durations.js";
 import { assert } from "../../../platform/base/assert.js";
-import { counted, thousands } from "../../../platform/base/counted.js";
+import { counted, thousands } from "../../../platform/base/plurals.js";
 import { type Cell, table } from "../../../platform/base/table.js";
-import { wrapped } from "../../../platform/base/wrapped.js";
+import { wrapped } from "../../../platform/base/word-wrap.js";
 import type { Costs } from "./compare-groups.js";
 import type { Cost, Event } from "./measure.js";
 

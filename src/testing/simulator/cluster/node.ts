@@ -2,14 +2,14 @@
 import { startBroker, type BrokerRole } from "../../../node/broker-role.js";
 import { quorumCoordination } from "../../../node/quorum-coordination.js";
 import { startController, type ControllerRole } from "../../../node/controller-role.js";
-import { jobs } from "../../../node/jobs.js";
+import { jobs } from "../../../node/in-process-jobs.js";
 import { processConfig, type ProcessConfig } from "../../../node/process-config.js";
 import { readSettings } from "../../../node/settings.js";
 import type { Reserve } from "../../../broker/log/directory/disk-space.js";
 import { DISK_BYTES } from "../../sim-host/machine-disk.js";
 import type { Machine, SimProcess } from "../../sim-host/machine.js";
 import type { SimWorld } from "../../sim-host/world.js";
-import type { BrokerSession } from "../../../controller/coordination/session.js";
+import type { BrokerSession } from "../../../controller/coordination/broker-session-client.js";
 import { zookeeperSession, type ZooKeeperMembership } from "../../../controller/zookeeper/coordination/membership.js";
 import type { Host } from "./host.js";
 

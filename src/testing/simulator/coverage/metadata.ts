@@ -1,6 +1,6 @@
 /** Detects metadata coverage points in committed records and in controller responses. */
 import type { Probes } from "../probes/probes.js";
-import type { Run } from "../run.js";
+import type { Run } from "../run-types.js";
 import type { CoveragePoint } from "./points.js";
 
 const REJECTIONS: { readonly [error: string]: CoveragePoint } = {

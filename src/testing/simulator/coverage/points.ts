@@ -1,6 +1,6 @@
 /**
  * Coverage points are rare situations that a set of seeds has to reach. They are detected in disk and network I/O
- * (quorum.ts, metadata.ts, watch.ts) or by clients, and never reported by a node itself.
+ * (quorum.ts, metadata.ts, detect-points.ts) or by clients, and never reported by a node itself.
  */
 export const POINTS = [
   // the quorum

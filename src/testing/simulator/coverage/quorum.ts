@@ -3,7 +3,7 @@ import type { Probes } from "../probes/probes.js";
 import { memberKey, type Membership, NO_MEMBERS } from "../../../controller/raft/types.js";
 import type { EntryFact } from "../probes/raft-node.js";
 import type { RaftMessage } from "../probes/raft-message.js";
-import type { Run } from "../run.js";
+import type { Run } from "../run-types.js";
 
 export function watchQuorum(run: Run, { raft, onTailCut }: Probes): void {
   /** Node → the last term in which it was leader, and its process. */

@@ -2,7 +2,7 @@
  * Combines overlapping faults, which may keep the same node down, cut the same link or slow the same disk. Each fault
  * registers its effect here and removes it when it ends. A machine, link or disk is subject to all registered effects.
  */
-import { count, getOrInsert } from "../maps.js";
+import { count, getOrInsert } from "../map-helpers.js";
 import type { SimCluster } from "../cluster/cluster.js";
 import type { Host } from "../cluster/host.js";
 import { type DiskFaults, NO_DISK_FAULTS } from "../../sim-host/disk-faults.js";

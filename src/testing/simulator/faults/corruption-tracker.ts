@@ -23,10 +23,10 @@ import {
   controllerViews,
   electedControllers,
   partitionsOf,
-} from "../controllers.js";
+} from "../active-controller.js";
 import type { FileContent } from "../../sim-host/file-content.js";
 import type { FileTree } from "../../sim-host/file-tree.js";
-import type { Removals } from "../run.js";
+import type { Removals } from "../run-types.js";
 import type { Simulation } from "../../sim-host/simulation.js";
 
 interface Flip {

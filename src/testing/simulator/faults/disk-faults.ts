@@ -3,8 +3,8 @@
  * `CorruptionTracker`.
  */
 import type { DiskFaults } from "../../sim-host/disk-faults.js";
-import { controllerAmong } from "../controllers.js";
-import { getOrInsert } from "../maps.js";
+import { controllerAmong } from "../active-controller.js";
+import { getOrInsert } from "../map-helpers.js";
 import type { FaultPlan } from "../plan/plan.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode, someNodes } from "./fault-injector.js";

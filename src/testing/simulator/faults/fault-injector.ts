@@ -1,7 +1,7 @@
 /** A fault injector generates random faults of one kind and executes them. fault-injectors.ts lists all injectors. */
 import type { Host } from "../cluster/host.js";
 import type { FaultPlan } from "../plan/plan.js";
-import type { Run } from "../run.js";
+import type { Run } from "../run-types.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import type { CorruptionTracker } from "./corruption-tracker.js";
 import type { ActiveFaults } from "./active-faults.js";

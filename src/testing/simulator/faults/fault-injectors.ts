@@ -1,10 +1,10 @@
 /** All kinds of faults, by their names in plans. */
 import * as degraded from "./degraded-faults.js";
 import * as disks from "./disk-faults.js";
-import * as ensemble from "./ensemble-faults.js";
+import * as ensemble from "./zookeeper-faults.js";
 import type { FaultInjector } from "./fault-injector.js";
 import * as logDirs from "./log-dir-faults.js";
-import * as links from "./link-faults.js";
+import * as links from "./network-faults.js";
 import * as nodes from "./node-faults.js";
 import * as diskSpace from "./disk-space-faults.js";
 import * as stalls from "./stall-faults.js";
@@ -72,7 +72,7 @@ export const DISK_SPACE_KINDS: readonly string[] = ["disk-filled", "disk-small"]
 export const LOG_DIR_KINDS: readonly string[] = ["folder-fails", "folder-lost", "kill-while-moving"];
 /** Stall faults, which are generated in addition to the other faults of a plan. */
 export const STALL_KINDS: readonly string[] = ["directory-stalled", "suspend", "late-heartbeat"];
-/** Long-lasting faults, which only the focused plans of draw-narrow.ts include. */
+/** Long-lasting faults, which only the focused plans of narrow-fault-profiles.ts include. */
 export const DEGRADED_KINDS: readonly string[] = ["disk-degraded", "port-blocked"];
 /** Faults that fill or disable a volume, and do not affect the rest of the node. */
 export const VOLUME_KINDS: ReadonlySet<string> = new Set([

@@ -1,9 +1,9 @@
 /** Executes the faults of a plan. Each ends after its duration or with the phase, and counts only if it took effect. */
 import { assert } from "../../../platform/base/assert.js";
-import { controllerAmong } from "../controllers.js";
-import { count } from "../maps.js";
+import { controllerAmong } from "../active-controller.js";
+import { count } from "../map-helpers.js";
 import type { FaultPlan } from "../plan/plan.js";
-import type { Run } from "../run.js";
+import type { Run } from "../run-types.js";
 import type { CorruptionTracker } from "./corruption-tracker.js";
 import { FaultContext } from "./fault-injector.js";
 import { FAULT_INJECTORS } from "./fault-injectors.js";

@@ -4,10 +4,10 @@
  */
 import { wasLastEligible } from "../../../controller/coordination/decide/elections.js";
 import type { PartitionImage } from "../../../controller/metadata/image.js";
-import { lacksAwaitedDirectory } from "../../../controller/metadata/replica-condition.js";
+import { lacksAwaitedDirectory } from "../../../controller/metadata/replica-disk-condition.js";
 import type { SimCluster } from "../cluster/cluster.js";
 import type { Incarnation, SimNode } from "../cluster/node.js";
-import { partitionsOf } from "../controllers.js";
+import { partitionsOf } from "../active-controller.js";
 import type { CorruptionTracker } from "./corruption-tracker.js";
 
 /** The interval between the operator's attempts. */

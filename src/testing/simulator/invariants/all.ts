@@ -1,5 +1,5 @@
 /** All invariants. */
-import type { Run } from "../run.js";
+import type { Run } from "../run-types.js";
 import {
   ackedDurable,
   committedKept,
@@ -51,9 +51,9 @@ import { markersDecided, stableDecided } from "./transactions.js";
 import { oneControllerFollowed, successorReadsAll } from "./zookeeper.js";
 import { producerIdBlocks, topicIds } from "./ids.js";
 import { producerState, sequencesContiguous } from "./producers.js";
-import { slowDiskYields, unreachableLeaderYields } from "./degraded.js";
+import { slowDiskYields, unreachableLeaderYields } from "./degraded-brokers.js";
 import { lateResponseTolerated, leaderUndisturbed, stalledDiskYields } from "./failover.js";
-import { reportsExplained } from "./self-reports.js";
+import { reportsExplained } from "./reported-disk-problems.js";
 import { shareLock, shareSettled } from "./share-groups.js";
 
 export const INVARIANTS: readonly Invariant[] = [

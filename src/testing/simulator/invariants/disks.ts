@@ -2,14 +2,14 @@
 import { TRANSACTIONS_TOPIC } from "../../../broker/transactions/transactions-topic.js";
 import type { PartitionImage } from "../../../controller/metadata/image.js";
 import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
-import { partitionsOf } from "../controllers.js";
+import { partitionsOf } from "../active-controller.js";
 import { minIsrOf } from "../health.js";
-import { getOrInsert } from "../maps.js";
+import { getOrInsert } from "../map-helpers.js";
 import { SHARE_STATE_TOPIC } from "../oracle/share-history.js";
 import type { TopicPlan } from "../plan/plan.js";
 import type { FailedSync } from "../probes/failed-syncs.js";
 import type { LogReplica } from "../probes/log-replica.js";
-import type { PartitionFacts } from "../probes/partition-facts.js";
+import type { PartitionBatches } from "../probes/partition-batches.js";
 import type { BrokerNumberName } from "../../../controller/metadata/broker-settings.js";
 import type { Invariant } from "./invariant.js";
 
@@ -117,10 +117,10 @@ export const servedElsewhere: Invariant = {
     if (!diskSpace.isActive) return;
     const setting = (name: BrokerNumberName) => run.cluster.nodes[0]?.config.settings.number(name) ?? 0;
     const boundMs = 2 * setting("controller.quorum.election.timeout.ms") + SLACK_MS;
-    let watched = new Map<PartitionFacts, Watch>();
+    let watched = new Map<PartitionBatches, Watch>();
     const askedMs = new WeakMap<object, number>();
 
-    const ableOf = (facts: PartitionFacts, { replicas }: PartitionImage) =>
+    const ableOf = (facts: PartitionBatches, { replicas }: PartitionImage) =>
       replicas.filter((id) => {
         const replica = logs.replicaOf(id, facts);
         if (replica === null || run.isCorrupt(id) || diskSpace.at(id, replica.directory)?.hasSpace !== true)
@@ -128,7 +128,7 @@ export const servedElsewhere: Invariant = {
         return (facts.nonDurable ? replica.end : replica.durableEnd) >= facts.committedEnd;
       });
     /** As in Kafka, a transactional batch gets NOT_ENOUGH_REPLICAS while its coordinator cannot write. */
-    const lacksOnlyCoordinator = ({ topicId, topic, partition }: PartitionFacts) => {
+    const lacksOnlyCoordinator = ({ topicId, topic, partition }: PartitionBatches) => {
       const { image } = metadata;
       const own = image.topicById(topicId)?.partition(partition) ?? null;
       if (own === null || own.isr.length < minIsrOf(run.cluster, image, topic, own)) return false;
@@ -137,7 +137,7 @@ export const servedElsewhere: Invariant = {
         return log !== undefined && ableOf(log, state).length < minIsrOf(run.cluster, image, name, state);
       });
     };
-    const trouble = (facts: PartitionFacts, atMs: number, what: string) => {
+    const trouble = (facts: PartitionBatches, atMs: number, what: string) => {
       const watch = watched.get(facts);
       const state = metadata.image.topicById(facts.topicId)?.partition(facts.partition) ?? null;
       if (watch === undefined || state === null || atMs < watch.sinceMs) return;
@@ -264,7 +264,7 @@ export const emptyDiskFollows: Invariant = {
   says: "After a disk is replaced with an empty disk, a replica on that disk cannot become leader until it has replicated all committed records.",
   watch(_, { logs, brokers }, violate) {
     /** Node → partition → the committed end offset when the node's replica was lost. */
-    const lost = new Map<number, Map<PartitionFacts, number>>();
+    const lost = new Map<number, Map<PartitionBatches, number>>();
     logs.onLost.on(({ node, facts }) => getOrInsert(lost, node, () => new Map()).set(facts, facts.committedEnd));
     brokers.onMark.on(({ node, replica: { facts }, row }) => {
       const end = lost.get(node)?.get(facts);

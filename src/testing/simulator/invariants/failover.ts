@@ -2,11 +2,11 @@
  * Invariants on when leadership must move and when it must not. They apply while an otherwise healthy cluster has a
  * single fault.
  */
-import { partitionsOf } from "../controllers.js";
+import { partitionsOf } from "../active-controller.js";
 import { unhealthyReason } from "../health.js";
 import type { FaultPlan } from "../plan/plan.js";
-import type { PartitionFacts } from "../probes/partition-facts.js";
-import type { Run } from "../run.js";
+import type { PartitionBatches } from "../probes/partition-batches.js";
+import type { Run } from "../run-types.js";
 import type { BrokerNumberName } from "../../../controller/metadata/broker-settings.js";
 import type { Invariant } from "./invariant.js";
 
@@ -58,7 +58,7 @@ export const stalledDiskYields: Invariant = {
     const boundMs =
       Math.max(3_000, setting("broker.session.timeout.ms"), 3 * setting("controller.quorum.election.timeout.ms")) +
       HANDOVER_MS;
-    let waitingSinceMs = new Map<PartitionFacts, number>();
+    let waitingSinceMs = new Map<PartitionBatches, number>();
     return {
       scan() {
         faults.scan();

@@ -1,8 +1,8 @@
 /** Defines invariants, and attaches them to a run. */
 import { type Probes, ProbeObserver } from "../probes/probes.js";
 import type { Plan } from "../plan/plan.js";
-import { type Phase, type Run, textOf } from "../run.js";
-import { watchCoverage } from "../coverage/watch.js";
+import { type Phase, type Run, textOf } from "../run-types.js";
+import { watchCoverage } from "../coverage/detect-points.js";
 import type { Listeners } from "../probes/listeners.js";
 
 export interface Invariant {

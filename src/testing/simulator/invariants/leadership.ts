@@ -1,8 +1,8 @@
 /** Invariants of partition leader elections and epochs. */
 import type { Uuid } from "../../../platform/base/ids.js";
-import { partitionsOf } from "../controllers.js";
+import { partitionsOf } from "../active-controller.js";
 import { isUncleanEnabled } from "../health.js";
-import { getOrInsert } from "../maps.js";
+import { getOrInsert } from "../map-helpers.js";
 import type { Invariant } from "./invariant.js";
 
 export const partitionEpochs: Invariant = {

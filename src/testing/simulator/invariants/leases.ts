@@ -1,9 +1,9 @@
 /**
- * Checks how the right to renew broker leases passes between controllers (raft/core/renewal.ts,
+ * Checks how the right to renew broker leases passes between controllers (raft/core/lease-renewal.ts,
  * test/harness/models/lease.pml).
  */
 import type { Quorum } from "../../../controller/raft/quorum.js";
-import type { Run } from "../run.js";
+import type { Run } from "../run-types.js";
 import type { Invariant } from "./invariant.js";
 
 /** This interval is well below the allowance for clock drift. */

@@ -4,9 +4,9 @@
  */
 import { decodeCheckpoint, LOG_STARTS } from "../../../broker/log/directory/checkpoint-file.js";
 import type { SimNode } from "../cluster/node.js";
-import { partitionsOf } from "../controllers.js";
+import { partitionsOf } from "../active-controller.js";
 import type { LogReplica } from "../probes/log-replica.js";
-import type { BatchFact, PartitionFacts } from "../probes/partition-facts.js";
+import type { BatchFact, PartitionBatches } from "../probes/partition-batches.js";
 import { type Invariant, checkAfterEvent } from "./invariant.js";
 
 /**
@@ -18,7 +18,7 @@ export const ackedDurable: Invariant = {
   source: "Kafka's `acks`, with `kontiki.acks.durable`",
   says: "Records below the high watermark, and records acknowledged with acks=all, are on the disk of every in-sync replica. Records acknowledged with acks=1 are written by the leader.",
   watch(run, { logs, brokers, clients, metadata, uncommitted, invalidations, failedSyncs }, violate) {
-    const lacks = (facts: PartitionFacts, id: number, end: number, batch: BatchFact | null): string | null => {
+    const lacks = (facts: PartitionBatches, id: number, end: number, batch: BatchFact | null): string | null => {
       if (run.isCorrupt(id) || failedSyncs.mayLack(id) || (facts.nonDurable && (invalidations.get(id) ?? 0) > 0))
         return null;
       const replica = logs.replicaOf(id, facts);
@@ -32,7 +32,7 @@ export const ackedDurable: Invariant = {
     };
     const judge = (
       what: string,
-      facts: PartitionFacts,
+      facts: PartitionBatches,
       members: readonly number[],
       end: number,
       batch: BatchFact | null,
@@ -47,7 +47,7 @@ export const ackedDurable: Invariant = {
      * A replica that left the ISR may truncate its log before the leader learns that it has left, and replicas of a
      * deleted topic may be removed before all brokers know.
      */
-    const stillIn = (isr: readonly number[], { topicId, partition }: PartitionFacts) => {
+    const stillIn = (isr: readonly number[], { topicId, partition }: PartitionBatches) => {
       const now: readonly number[] = metadata.image.topicById(topicId)?.partition(partition)?.isr ?? [];
       return isr.filter((id) => now.includes(id));
     };
@@ -228,8 +228,8 @@ export const deletedStaysDeleted: Invariant = {
   says: "Records whose deletion was acknowledged do not reappear after a leader change.",
   watch(run, { clients, logs, metadata, uncommitted }, violate) {
     /** Partition → highest acknowledged log start offset. */
-    const deleted = new Map<PartitionFacts, number>();
-    const keptBy = (id: number, facts: PartitionFacts): number => {
+    const deleted = new Map<PartitionBatches, number>();
+    const keptBy = (id: number, facts: PartitionBatches): number => {
       const replica = logs.replicaOf(id, facts);
       return replica === null ? 0 : Math.max(replica.durableStart, checkpointedStart(run.cluster.node(id), replica));
     };

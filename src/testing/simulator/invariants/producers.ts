@@ -1,11 +1,11 @@
 /** Invariants of idempotent producers. */
 import { crc32c } from "../../../platform/base/crc32c.js";
 import { readBatchHeader } from "../../../protocol/records/batch.js";
-import { decodeVersioned, prefixOf } from "../../../protocol/wire/internal/prefix.js";
+import { decodeVersioned, prefixOf } from "../../../protocol/wire/internal/version-prefix.js";
 import { ProducerSnapshot } from "../../../protocol/wire/internal/producer-snapshot.js";
 import type { FileContent } from "../../sim-host/file-content.js";
 import type { LogReplica } from "../probes/log-replica.js";
-import type { BatchFact } from "../probes/partition-facts.js";
+import type { BatchFact } from "../probes/partition-batches.js";
 import { ProducerExpiry } from "../probes/producer-expiry.js";
 import type { Invariant } from "./invariant.js";
 

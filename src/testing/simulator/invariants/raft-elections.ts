@@ -1,7 +1,7 @@
 /** Invariants of the quorum's elections and of changes to its voters. */
 import { votersChanged } from "../../../controller/raft/members.js";
 import { memberKey } from "../../../controller/raft/types.js";
-import { getOrInsert } from "../maps.js";
+import { getOrInsert } from "../map-helpers.js";
 import type { Vote, EntryFact } from "../probes/raft-node.js";
 import type { SentRaftMessage } from "../probes/raft-probe.js";
 import type { Invariant } from "./invariant.js";

@@ -1,7 +1,7 @@
 /** Invariants of the Raft log's committed entries, applied state and snapshots. */
 import type { Membership } from "../../../controller/raft/types.js";
 import { crc32cParts } from "../../../platform/base/crc32c.js";
-import { getOrInsert } from "../maps.js";
+import { getOrInsert } from "../map-helpers.js";
 import { AppliedMetadata } from "../probes/applied-metadata.js";
 import type { RaftNode, SnapshotPoint, EntryFact, VoterKey } from "../probes/raft-node.js";
 import { isMajority } from "../probes/raft-probe.js";

@@ -1,7 +1,7 @@
 /** Invariants of share groups. */
-import { count, getOrInsert } from "../maps.js";
+import { count, getOrInsert } from "../map-helpers.js";
 import { VERDICTS } from "../oracle/share-history.js";
-import type { PartitionFacts } from "../probes/partition-facts.js";
+import type { PartitionBatches } from "../probes/partition-batches.js";
 import {
   shareKey,
   type ShareRequest,
@@ -189,7 +189,7 @@ function settle(progress: Progress, { start, ranges }: StoredState): readonly nu
 }
 
 /** Whether the offset holds a transaction marker or, with read_committed, a record of an aborted transaction. */
-function isHidden(facts: PartitionFacts, offset: number, readCommitted: boolean): boolean {
+function isHidden(facts: PartitionBatches, offset: number, readCommitted: boolean): boolean {
   const index = facts.committedFrom(offset);
   const batch = facts.committed[index];
   if (batch === undefined || !batch.transactional) return false;

@@ -1,7 +1,7 @@
 /** Invariants of transactions. */
-import { getOrInsert } from "../maps.js";
+import { getOrInsert } from "../map-helpers.js";
 import type { LogReplica } from "../probes/log-replica.js";
-import type { BatchFact, PartitionFacts } from "../probes/partition-facts.js";
+import type { BatchFact, PartitionBatches } from "../probes/partition-batches.js";
 import type { TransactionDecision } from "../probes/transaction-probe.js";
 import { type Invariant, checkAfterEvent } from "./invariant.js";
 
@@ -20,7 +20,7 @@ interface Marker {
 /**
  * Whether a leader of a later epoch has written to the partition, so that this batch can no longer become committed.
  */
-const hasLaterLeader = (facts: PartitionFacts, { epoch }: BatchFact): boolean => {
+const hasLaterLeader = (facts: PartitionBatches, { epoch }: BatchFact): boolean => {
   for (const other of facts.byEpoch.keys()) if (other > epoch) return true;
   return false;
 };
@@ -51,10 +51,10 @@ export const markersDecided: Invariant = {
      * and all markers written for that decision.
      */
     const producers = new WeakMap<
-      PartitionFacts,
+      PartitionBatches,
       Map<number, { wrote: boolean; decision: TransactionDecision | null; markers: BatchFact[] }>
     >();
-    const stateOf = (facts: PartitionFacts, producerId: number) => {
+    const stateOf = (facts: PartitionBatches, producerId: number) => {
       const known = getOrInsert(producers, facts, () => new Map());
       return getOrInsert(known, producerId, () => ({ wrote: false, decision: null, markers: [] }));
     };
@@ -113,7 +113,7 @@ export const stableDecided: Invariant = {
   says: "Every transaction below the last stable offset that a broker returns has a committed marker.",
   watch(run, { clients, logs, metadata }, violate) {
     /** Partition → producer → first offset of its open transaction. */
-    const open = new Map<PartitionFacts, Map<number, number>>();
+    const open = new Map<PartitionBatches, Map<number, number>>();
     logs.onCommitted.on(({ partition, fact }) => {
       if (!fact.transactional) return;
       const producers = getOrInsert(open, partition, () => new Map());

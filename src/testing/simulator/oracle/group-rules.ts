@@ -1,6 +1,6 @@
 /** Rules for consumer groups and their committed offsets. */
-import { getOrInsert } from "../maps.js";
-import { Generations } from "./generations.js";
+import { getOrInsert } from "../map-helpers.js";
+import { Generations } from "./group-generations.js";
 import type { Commit } from "./history.js";
 import type { Partition } from "./operation.js";
 import type { Rule } from "./rule.js";

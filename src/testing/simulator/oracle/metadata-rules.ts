@@ -1,5 +1,5 @@
 /** Rules for the metadata that clients see. */
-import { count, getOrInsert } from "../maps.js";
+import { count, getOrInsert } from "../map-helpers.js";
 import type { Rule } from "./rule.js";
 
 interface Topic {

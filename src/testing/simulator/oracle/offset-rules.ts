@@ -1,8 +1,8 @@
 /** Rules for the offsets that brokers report: the start and end of a log, and the offset of a time. */
-import { getOrInsert } from "../maps.js";
+import { getOrInsert } from "../map-helpers.js";
 import { counterOf, type FinalLog, FOREIGN, type TimeFound } from "./history.js";
 import type { Partition } from "./operation.js";
-import { ReportedEnds } from "./reported-ends.js";
+import { ReportedEnds } from "./reported-end-offsets.js";
 import type { Rule, RuleContext } from "./rule.js";
 
 /**

@@ -26,11 +26,11 @@ import { committedOffset, generationBack, groupOwner, oldGenerationCommit, oneHo
 import { duplicate, lostWrite, rejectedWritePresent, reordered, sequenceForgotten } from "./write-rules.js";
 import { endGoesBack, followerInRange, foundByTime, logStart } from "./offset-rules.js";
 import type { Entry } from "./history.js";
-import { History } from "./history-lines.js";
+import { History } from "./history-export.js";
 import { metadataBack, topicGone, topicIdReused } from "./metadata-rules.js";
 import type { RuleContext, Rule, Allowances } from "./rule.js";
 import { ObservedLogs } from "./observed-logs.js";
-import { ObservedShares } from "./observed-shares.js";
+import { ObservedShares } from "./observed-share-groups.js";
 import { schemaIdOnce, schemaKept } from "./schema-rules.js";
 import { shareAcknowledged, shareDeadLetters, shareDeliveryCount, shareLost, shareRecords } from "./share-rules.js";
 

@@ -1,5 +1,5 @@
 /** Rules for the records that consumers receive. */
-import { getOrInsert } from "../maps.js";
+import { getOrInsert } from "../map-helpers.js";
 import { MARKER, valueText, writeText, type Transaction, type Write, type FinalLog, counterOf } from "./history.js";
 import type { Partition } from "./operation.js";
 import { mayRepeat } from "./producer-expiry.js";

@@ -3,7 +3,7 @@ import type { CoveragePoint } from "../coverage/points.js";
 import { type Entry, type Write, counterOf, type FinalLog } from "./history.js";
 import type { Partition } from "./operation.js";
 import type { ObservedLogs } from "./observed-logs.js";
-import type { ObservedShares } from "./observed-shares.js";
+import type { ObservedShares } from "./observed-share-groups.js";
 
 /** Anomalies that are not violations, because the run's settings and faults permit them. */
 export interface Allowances {

@@ -1,5 +1,5 @@
 /** The entries of a history that are about share groups (KIP-932). */
-import { getOrInsert } from "../maps.js";
+import { getOrInsert } from "../map-helpers.js";
 import type { Operation, Completion, Partition } from "./operation.js";
 
 export const SHARE_STATE_TOPIC = "__share_group_state";

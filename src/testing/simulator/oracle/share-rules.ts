@@ -1,6 +1,6 @@
 /** Rules for share groups. */
 import { type FinalLog, MARKER, transactionText, valueText } from "./history.js";
-import { dueAt, recordText, mayBe } from "./observed-shares.js";
+import { dueAt, recordText, mayBe } from "./observed-share-groups.js";
 import { type Allowances, removableIn, type Rule, mayForget } from "./rule.js";
 import { type Delivery, type SharePartition, shareText, type DeadLetter, type FinalShare } from "./share-history.js";
 

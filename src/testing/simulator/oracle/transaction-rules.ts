@@ -1,5 +1,5 @@
 /** Rules for transactions. */
-import { count, getOrInsert } from "../maps.js";
+import { count, getOrInsert } from "../map-helpers.js";
 import {
   type Transaction,
   transactionText,
@@ -12,7 +12,7 @@ import {
 } from "./history.js";
 import type { ObservedRecord } from "./observed-logs.js";
 import type { Partition } from "./operation.js";
-import { ReportedEnds } from "./reported-ends.js";
+import { ReportedEnds } from "./reported-end-offsets.js";
 import type { Rule } from "./rule.js";
 
 export const abortedRead: Rule = {

@@ -1,5 +1,5 @@
 /** Rules for writes: each is stored once and in order, and none that was acknowledged is lost. */
-import { getOrInsert } from "../maps.js";
+import { getOrInsert } from "../map-helpers.js";
 import { valueText, writeText, type Write, type FinalLog, valueOf } from "./history.js";
 import type { Partition } from "./operation.js";
 import { mayRepeat, mayHaveExpired } from "./producer-expiry.js";
@@ -96,7 +96,7 @@ function lastBelow(write: Write, place: number): Write | null {
 
 export const rejectedWritePresent: Rule = {
   name: "refused-write-present",
-  source: "Kafka's error codes: outcomes.ts lists the definite ones",
+  source: "Kafka's error codes: error-outcomes.ts lists the definite ones",
   says: "A batch that was definitively rejected never appears in the log.",
   watch({ observed }, violate) {
     return (entry) => {

@@ -1,5 +1,5 @@
 /**
- * A plan describes a run as data. It is generated from a seed (plan/draw.ts) or read from JSON (plan/read.ts), and can
+ * A plan describes a run as data. It is generated from a seed (plan/random-plan.ts) or read from JSON (plan/read.ts), and can
  * be replayed and shrunk. All other randomness comes from a separate generator for each link, disk, client and node, so
  * that removing one element does not affect the others.
  */
@@ -23,7 +23,7 @@ import {
   topic,
   whole,
   within,
-} from "./fields.js";
+} from "./field-validators.js";
 
 export const NODES_MAX = 9;
 const share = within(0, 1);

@@ -5,7 +5,7 @@
 import { ENSEMBLE_SIZE } from "../cluster/ensemble-member.js";
 import { FAULT_INJECTORS, ZOOKEEPER_KINDS } from "../faults/fault-injectors.js";
 import { type Plan, PLAN, FAULT, type FaultPlan } from "./plan.js";
-import { isObject, list, object, PlanFault, text, type Field, oneOf, reject } from "./fields.js";
+import { isObject, list, object, PlanFault, text, type Field, oneOf, reject } from "./field-validators.js";
 
 export { PlanFault };
 

@@ -4,7 +4,7 @@
  */
 import type { BrokerRole } from "../../../node/broker-role.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
-import type { ReplicasInspection } from "../../../broker/replication/replicas.js";
+import type { ReplicasInspection } from "../../../broker/replication/request-types.js";
 import type { SimNode } from "../cluster/node.js";
 import type { LogProbe } from "./log-probe.js";
 import type { LogReplica } from "./log-replica.js";

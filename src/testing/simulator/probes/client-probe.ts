@@ -12,8 +12,8 @@ import { ElectLeadersRequest } from "../../../protocol/wire/messages/43-elect-le
 import { decodeRequestHeader, decodeResponse, FrameSplitter } from "../../../protocol/wire/frame.js";
 import { Reader } from "../../../protocol/wire/schema.js";
 import { readBatchHeader, splitBatches } from "../../../protocol/records/batch.js";
-import type { ObservedConnection } from "../../sim-host/observer.js";
-import { getOrInsert } from "../maps.js";
+import type { ObservedConnection } from "../../sim-host/io-observer.js";
+import { getOrInsert } from "../map-helpers.js";
 import { Listeners } from "./listeners.js";
 import { SHARE_APIS, type ShareProbe, type ShareResponse } from "./share-probe.js";
 

@@ -13,7 +13,7 @@ import {
 } from "../../../controller/coordination/wire.js";
 import type { FeedMessage } from "../../../controller/metadata/publisher.js";
 import type { PartitionImage } from "../../../controller/metadata/image.js";
-import { CallParts } from "./call-parts.js";
+import { CallParts } from "./rpc-reassembly.js";
 import { Listeners } from "./listeners.js";
 
 export type IsrRequest = Extract<BrokerRequest, { kind: "alter-isr" }>["changes"][number] & { readonly from: number };

@@ -4,9 +4,9 @@
  */
 import { nearBytesOf, reserveBytesOf } from "../../../broker/log/directory/disk-space.js";
 import type { SimNode } from "../cluster/node.js";
-import { controllerAmong } from "../controllers.js";
+import { controllerAmong } from "../active-controller.js";
 import { VOLUME_KINDS } from "../faults/fault-injectors.js";
-import type { Run } from "../run.js";
+import type { Run } from "../run-types.js";
 import type { RaftProbe } from "./raft-probe.js";
 
 /** A full volume counts as recovered once its free space exceeds this multiple of the reserve. */

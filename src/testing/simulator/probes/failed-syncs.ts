@@ -4,7 +4,7 @@
  * removes the node from the ISR. Until that registration is committed, the ISR may contain a node that lacks records.
  */
 import type { Uuid } from "../../../platform/base/ids.js";
-import type { ObservedLife } from "../../sim-host/observer.js";
+import type { ObservedLife } from "../../sim-host/io-observer.js";
 import type { ControllerProbe } from "./controller-probe.js";
 import type { MetadataProbe } from "./metadata-probe.js";
 import type { Listeners } from "./listeners.js";

@@ -3,11 +3,11 @@
  * or a bad disk is accepted only if a fault recorded here explains it.
  */
 import type { PartitionImage } from "../../../controller/metadata/image.js";
-import type { Excuse } from "../excuses.js";
-import { getOrInsert } from "../maps.js";
-import type { Run } from "../run.js";
+import type { Excuse } from "../invariant-excuses.js";
+import { getOrInsert } from "../map-helpers.js";
+import type { Run } from "../run-types.js";
 import type { LogProbe } from "./log-probe.js";
-import type { PartitionFacts } from "./partition-facts.js";
+import type { PartitionBatches } from "./partition-batches.js";
 
 const DESTRUCTIVE: readonly string[] = [
   "bit-flipped",
@@ -34,9 +34,9 @@ const START_DELAYS: readonly string[] = [
 
 export class InjectedFaults {
   /** The nodes that have ever stored a batch of each partition. */
-  readonly #holders = new Map<PartitionFacts, Set<number>>();
+  readonly #holders = new Map<PartitionBatches, Set<number>>();
   /** The nodes whose recovery has truncated each partition. */
-  readonly #truncated = new Map<PartitionFacts, Set<number>>();
+  readonly #truncated = new Map<PartitionBatches, Set<number>>();
 
   constructor(
     private readonly run: Run,
@@ -46,7 +46,7 @@ export class InjectedFaults {
     logs.onAdded.on(({ replica }) => void getOrInsert(this.#holders, replica.facts, () => new Set()).add(replica.node));
   }
 
-  truncatedInRecovery(node: number, facts: PartitionFacts): void {
+  truncatedInRecovery(node: number, facts: PartitionBatches): void {
     getOrInsert(this.#truncated, facts, () => new Set()).add(node);
   }
 

@@ -7,7 +7,7 @@ import { decodeJournal, type Redo } from "../../../broker/log/journal/journal-fo
 import type { FileContent } from "../../sim-host/file-content.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
 import { parentDirectory } from "../../../platform/world/atomic-file.js";
-import { getOrInsert } from "../maps.js";
+import { getOrInsert } from "../map-helpers.js";
 
 interface Known {
   /** The file position up to which frames have been parsed. */

@@ -5,12 +5,12 @@
 import { JOURNAL_HALVES } from "../../../broker/log/files/file-names.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import { MOVING_IN, MOVING_OUT } from "../../../broker/log/move/move-names.js";
-import { getOrInsert } from "../maps.js";
+import { getOrInsert } from "../map-helpers.js";
 import type { FileContent } from "../../sim-host/file-content.js";
 import type { MachineDisk } from "../../sim-host/machine-disk.js";
 import { isJournal, JournalProbe } from "./journal-probe.js";
 import { LogEvents, LogReplica } from "./log-replica.js";
-import { type BatchFact, PartitionFacts } from "./partition-facts.js";
+import { type BatchFact, PartitionBatches } from "./partition-batches.js";
 import { Listeners } from "./listeners.js";
 
 const PARTITION_METADATA = "/partition.metadata";
@@ -27,11 +27,11 @@ interface NodeLogs {
 
 export class LogProbe extends LogEvents {
   /** By topic id and partition. */
-  readonly partitions = new Map<string, PartitionFacts>();
+  readonly partitions = new Map<string, PartitionBatches>();
   readonly #nodes = new Map<number, NodeLogs>();
   readonly tracked = new Map<FileContent, LogReplica>();
 
-  readonly onCommitted = new Listeners<{ readonly partition: PartitionFacts; readonly fact: BatchFact }>();
+  readonly onCommitted = new Listeners<{ readonly partition: PartitionBatches; readonly fact: BatchFact }>();
   /** A leader's high watermark is beyond the end of its log. */
   readonly onMissing = new Listeners<{ readonly replica: LogReplica; readonly highWatermark: number }>();
   /** After a power loss, a segment lacks bytes that a journal has. */
@@ -85,17 +85,17 @@ export class LogProbe extends LogEvents {
   }
 
   /** Like `replica`, but also returns null if the replica belongs to a different topic with the same name. */
-  replicaOf(node: number, facts: PartitionFacts): LogReplica | null {
+  replicaOf(node: number, facts: PartitionBatches): LogReplica | null {
     const found = this.replica(node, facts.topic, facts.partition);
     return found !== null && found.facts === facts ? found : null;
   }
 
-  partition(topicId: string, topic: string, partition: number): PartitionFacts {
+  partition(topicId: string, topic: string, partition: number): PartitionBatches {
     return getOrInsert(
       this.partitions,
       `${topicId}/${partition}`,
       // The cast is safe, because the id comes from the metadata or from partition.metadata.
-      () => new PartitionFacts(topicId as Uuid, topic, partition, this.isCompacted(topic)),
+      () => new PartitionBatches(topicId as Uuid, topic, partition, this.isCompacted(topic)),
     );
   }
 

@@ -8,7 +8,7 @@ import type { MachineDisk } from "../../sim-host/machine-disk.js";
 import { DirectoryView, numbered, SegmentDirectory, type View } from "./segment-directory.js";
 import type { JournalProbe } from "./journal-probe.js";
 import { Listeners } from "./listeners.js";
-import type { BatchFact, PartitionFacts } from "./partition-facts.js";
+import type { BatchFact, PartitionBatches } from "./partition-batches.js";
 import { type Placed, RecordFile, type RecordFileEvents, recordsOf } from "./record-file.js";
 
 /** Events for changes to any replica's files. */
@@ -72,7 +72,7 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
   constructor(
     readonly node: number,
     readonly directory: string,
-    readonly facts: PartitionFacts,
+    readonly facts: PartitionBatches,
     disk: MachineDisk,
     private readonly tracked: Map<FileContent, LogReplica>,
     private readonly events: LogEvents,

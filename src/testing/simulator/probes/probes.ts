@@ -7,19 +7,19 @@
  *             ├─▶ controllers (ISR changes, feed)
  *             └─▶ clients (acknowledgements, fetched batches)
  *
- * With ZooKeeper, the committed metadata comes from the controllers (decision-probe.ts).
+ * With ZooKeeper, the committed metadata comes from the controllers (zookeeper-metadata-probe.ts).
  */
 import { METHOD as RAFT } from "../../../controller/raft/wire.js";
 import type { FileContent, SyncSnapshot } from "../../sim-host/file-content.js";
-import type { Observer, DiskIdentity, ObservedLife, ObservedConnection } from "../../sim-host/observer.js";
+import type { Observer, DiskIdentity, ObservedLife, ObservedConnection } from "../../sim-host/io-observer.js";
 import { type SimNode, absolute, BROKER_PORT, DATA } from "../cluster/node.js";
 import { isUncleanEnabled } from "../health.js";
-import { count } from "../maps.js";
-import type { Run } from "../run.js";
+import { count } from "../map-helpers.js";
+import type { Run } from "../run-types.js";
 import { BrokerProbe } from "./broker-probe.js";
 import { ClientProbe } from "./client-probe.js";
 import { ControllerProbe } from "./controller-probe.js";
-import { DecisionProbe } from "./decision-probe.js";
+import { ZooKeeperMetadataProbe } from "./zookeeper-metadata-probe.js";
 import { type FailedSync, FailedSyncs } from "./failed-syncs.js";
 import { InjectedFaults } from "./injected-faults.js";
 import { LogProbe } from "./log-probe.js";
@@ -32,7 +32,7 @@ import { isJournal } from "./journal-probe.js";
 import { Listeners } from "./listeners.js";
 import { ShareProbe } from "./share-probe.js";
 import { TransactionProbe } from "./transaction-probe.js";
-import type { Uncommitted } from "./uncommitted.js";
+import type { Uncommitted } from "./uncommitted-metadata.js";
 
 interface Watched {
   readonly node: SimNode;
@@ -55,7 +55,7 @@ export function bareProbes(coordination: "raft" | "zookeeper" = "raft") {
   );
   const raft = new RaftProbe();
   /** Unused with a Raft quorum. */
-  const decisions = new DecisionProbe(metadata);
+  const decisions = new ZooKeeperMetadataProbe(metadata);
   const uncommitted: Uncommitted = coordination === "raft" ? raft : decisions;
   const controllers = new ControllerProbe();
   const shares = new ShareProbe(logs);

@@ -1,10 +1,10 @@
 /** Computes the earliest time at which a node, by its own clock, may have expired an idempotent producer's state. */
 import { ERA_MS } from "../../sim-host/clock.js";
-import type { Run } from "../run.js";
-import { earliestPassedMs } from "../wall-span.js";
-import { producerExpiryMs } from "../workload/allowances.js";
+import type { Run } from "../run-types.js";
+import { earliestPassedMs } from "../wall-clock-expiry.js";
+import { producerExpiryMs } from "../workload/data-loss-allowances.js";
 import type { LogProbe } from "./log-probe.js";
-import type { BatchFact } from "./partition-facts.js";
+import type { BatchFact } from "./partition-batches.js";
 
 export class ProducerExpiry {
   readonly #expiryMs: number;

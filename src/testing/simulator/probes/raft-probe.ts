@@ -6,7 +6,7 @@ import { memberKey, type Membership } from "../../../controller/raft/types.js";
 import { type EntryFact, EntryFacts, type RaftNode, RaftNodeEvents, type VoterKey } from "./raft-node.js";
 import { readRaftMessage, type RaftMessage } from "./raft-message.js";
 import { Listeners } from "./listeners.js";
-import type { Uncommitted } from "./uncommitted.js";
+import type { Uncommitted } from "./uncommitted-metadata.js";
 
 export interface SentRaftMessage {
   readonly node: RaftNode;

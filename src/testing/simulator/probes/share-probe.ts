@@ -1,6 +1,11 @@
 /** Observes share group requests and responses on the brokers, and the state that share coordinators write. */
 import { decodeRequestHeader, decodeResponse } from "../../../protocol/wire/frame.js";
-import { decodeKey, decodeVersioned, prefixOf, SHARE_STATE_KEYS } from "../../../protocol/wire/internal/prefix.js";
+import {
+  decodeKey,
+  decodeVersioned,
+  prefixOf,
+  SHARE_STATE_KEYS,
+} from "../../../protocol/wire/internal/version-prefix.js";
 import { ShareSnapshotKey, ShareSnapshotValue, ShareUpdateValue } from "../../../protocol/wire/internal/share-state.js";
 import { ShareFetchRequest, ShareFetchResponse } from "../../../protocol/wire/messages/78-share-fetch.js";
 import {

@@ -1,10 +1,10 @@
 /** Decisions of transaction coordinators, read from __transaction_state. */
 import { TransactionLogValue } from "../../../protocol/wire/internal/transaction-log.js";
-import { decodeVersioned } from "../../../protocol/wire/internal/prefix.js";
+import { decodeVersioned } from "../../../protocol/wire/internal/version-prefix.js";
 import { eachRecord } from "../../../protocol/records/record.js";
 import type { LogProbe } from "./log-probe.js";
 import type { LogReplica } from "./log-replica.js";
-import type { BatchFact, PartitionFacts } from "./partition-facts.js";
+import type { BatchFact, PartitionBatches } from "./partition-batches.js";
 
 const TOPIC = "__transaction_state";
 const PREPARE_COMMIT = 2;
@@ -14,7 +14,7 @@ export interface TransactionDecision {
   readonly end: "commit" | "abort";
   /** The coordinator's node, and where it wrote the decision. */
   readonly node: number;
-  readonly facts: PartitionFacts;
+  readonly facts: PartitionBatches;
   readonly fact: BatchFact;
 }
 

@@ -3,12 +3,12 @@
  * ZooKeeper state. Recording does not affect the run.
  */
 import type { Moment } from "../../../protocol/reports/quorum.js";
-import type { Frame, RecordedFault, Recording } from "../../../protocol/reports/recording.js";
+import type { Frame, RecordedFault, Recording } from "../../../protocol/reports/simulation-recording.js";
 import type { SimCluster } from "../cluster/cluster.js";
 import type { ActiveFaults } from "../faults/active-faults.js";
-import type { RunResult } from "../run.js";
+import type { RunResult } from "../run-types.js";
 import type { Watcher } from "../run-plan.js";
-import { momentOf } from "./moment.js";
+import { momentOf } from "./capture-quorum-state.js";
 
 /** A frame with nine nodes takes 3 kB as JSON. */
 const FRAMES_MAX = 4_000;

@@ -24,10 +24,10 @@ import type { Partition } from "../oracle/operation.js";
 import type { ClientPlan } from "../plan/plan.js";
 import { ClusterView } from "./cluster-view.js";
 import type { Actor, ClientProcess } from "./context.js";
-import { outcomeIn } from "./link.js";
+import { outcomeIn } from "./broker-link.js";
 import { recordsOf } from "./payload.js";
 import { nextAttempt, produce } from "./produce.js";
-import { readAll } from "./read-all.js";
+import { readAll } from "./decode-fetched-records.js";
 import { NEWEST } from "./requests.js";
 
 interface Own {

@@ -7,7 +7,7 @@ import { ClusterMetadata, type PartitionLeader } from "../../../client/connectio
 import { MetadataRequest, MetadataResponse } from "../../../protocol/wire/messages/03-metadata.js";
 import type { Partition } from "../oracle/operation.js";
 import type { ClientProcess } from "./context.js";
-import { Link } from "./link.js";
+import { Link } from "./broker-link.js";
 
 const DIAL_MS = 3_000;
 const METADATA_MS = 5_000;

@@ -12,7 +12,7 @@ import type { ClientPlan } from "../plan/plan.js";
 import { indexesByTopic } from "./requests.js";
 import { ClusterView } from "./cluster-view.js";
 import type { Actor, ClientProcess } from "./context.js";
-import { Coordinator } from "./coordinator.js";
+import { Coordinator } from "./coordinator-client.js";
 import { Fetcher } from "./fetcher.js";
 
 const BEAT_MS = 1_000;

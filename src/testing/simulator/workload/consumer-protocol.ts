@@ -6,7 +6,7 @@ import {
   ConsumerProtocolAssignment,
   ConsumerProtocolSubscription,
 } from "../../../protocol/wire/internal/consumer-protocol.js";
-import { decodeVersioned, encodeVersioned } from "../../../protocol/wire/internal/prefix.js";
+import { decodeVersioned, encodeVersioned } from "../../../protocol/wire/internal/version-prefix.js";
 
 type Share = readonly { readonly topic: string; readonly index: number }[];
 

@@ -5,7 +5,7 @@ import type { Oracle } from "../oracle/oracle.js";
 import type { Acknowledgement } from "../oracle/share-history.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import type { CoveragePoint } from "../coverage/points.js";
-import type { Counts } from "../run.js";
+import type { Counts } from "../run-types.js";
 import type { World } from "../../../platform/world/world.js";
 import type { Versions } from "./requests.js";
 

@@ -10,10 +10,10 @@ import type { Partition } from "../oracle/operation.js";
 import { byTopic, indexesByTopic } from "./requests.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { ClientProcess } from "./context.js";
-import type { Link } from "./link.js";
+import type { Link } from "./broker-link.js";
 import { listOffset } from "./list-offset.js";
-import { Naps } from "./naps.js";
-import { readAll } from "./read-all.js";
+import { InterruptibleSleeps } from "./interruptible-sleeps.js";
+import { readAll } from "./decode-fetched-records.js";
 
 export interface FetcherOptions {
   readonly maxWaitMs: number;
@@ -71,14 +71,14 @@ export class Fetcher {
   readonly positions = new Map<Partition, Position>();
   #stopped = false;
   /** Interruptible sleeps for loops that have nothing to fetch. */
-  readonly #naps: Naps;
+  readonly #naps: InterruptibleSleeps;
 
   constructor(
     readonly body: ClientProcess,
     readonly view: ClusterView,
     readonly options: FetcherOptions,
   ) {
-    this.#naps = new Naps(body.world.clock);
+    this.#naps = new InterruptibleSleeps(body.world.clock);
     view.onChange = () => this.wake();
   }
 

@@ -7,11 +7,11 @@ import type { FinalPosition } from "../oracle/history.js";
 import type { Partition } from "../oracle/operation.js";
 import { ClusterView } from "./cluster-view.js";
 import type { Actor, ClientProcess } from "./context.js";
-import { Coordinator } from "./coordinator.js";
+import { Coordinator } from "./coordinator-client.js";
 import { Fetcher } from "./fetcher.js";
 import { listOffset } from "./list-offset.js";
-import { readDeadLetters, shareLags } from "./share-outcome.js";
-import { shareGroupOf, type ShareGroupPlan } from "./share-terms.js";
+import { readDeadLetters, shareLags } from "./share-lag-and-dead-letters.js";
+import { shareGroupOf, type ShareGroupPlan } from "./share-group-settings.js";
 
 export interface FinalTask {
   /** The topics that are never deleted. */

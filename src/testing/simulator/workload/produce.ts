@@ -6,7 +6,7 @@ import type { Input } from "../../../protocol/wire/schema.js";
 import type { Write } from "../oracle/history.js";
 import type { Completion } from "../oracle/operation.js";
 import type { ClientProcess } from "./context.js";
-import { type Link, outcomeIn } from "./link.js";
+import { type Link, outcomeIn } from "./broker-link.js";
 
 export interface Produced {
   readonly outcome: Completion;

@@ -10,11 +10,11 @@ import { InitProducerIdRequest, InitProducerIdResponse } from "../../../protocol
 import { buildBatch } from "../../../protocol/records/builder.js";
 import type { Write, Writer } from "../oracle/history.js";
 import type { Completion, Partition } from "../oracle/operation.js";
-import { outcomeOfAll } from "../oracle/outcomes.js";
+import { outcomeOfAll } from "../oracle/error-outcomes.js";
 import type { ClientPlan } from "../plan/plan.js";
 import { ClusterView } from "./cluster-view.js";
 import type { Actor, ClientProcess } from "./context.js";
-import type { Link } from "./link.js";
+import type { Link } from "./broker-link.js";
 import { drawKeys, recordsOf } from "./payload.js";
 import { nextAttempt, produce, type Produced } from "./produce.js";
 

@@ -5,11 +5,11 @@ import {
   AlterPartitionReassignmentsResponse,
 } from "../../../protocol/wire/messages/45-alter-partition-reassignments.js";
 import type { AdminOp } from "../oracle/history.js";
-import { outcomeOf } from "../oracle/outcomes.js";
+import { outcomeOf } from "../oracle/error-outcomes.js";
 import type { ClientPlan } from "../plan/plan.js";
 import { ClusterView } from "./cluster-view.js";
 import type { Actor, ClientProcess } from "./context.js";
-import { outcomeIn } from "./link.js";
+import { outcomeIn } from "./broker-link.js";
 
 const ASK_MS = 8_000;
 

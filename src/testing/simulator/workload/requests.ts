@@ -1,7 +1,7 @@
 /** Helpers for building requests: each client's API versions, and grouping partitions by topic. */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
-import { getOrInsert } from "../maps.js";
+import { getOrInsert } from "../map-helpers.js";
 import type { Partition } from "../oracle/operation.js";
 
 // Each client uses API versions from a single era, so that a run mixes old and new clients.

@@ -10,9 +10,9 @@ import {
 } from "../../../protocol/wire/messages/76-share-group-heartbeat.js";
 import { ClusterView } from "./cluster-view.js";
 import type { Actor, ClientProcess } from "./context.js";
-import { Coordinator } from "./coordinator.js";
-import { Naps } from "./naps.js";
-import type { ShareGroupPlan } from "./share-terms.js";
+import { Coordinator } from "./coordinator-client.js";
+import { InterruptibleSleeps } from "./interruptible-sleeps.js";
+import type { ShareGroupPlan } from "./share-group-settings.js";
 import { type Membership, ShareWorker } from "./share-worker.js";
 
 const BEAT_MS = 1_000;
@@ -22,7 +22,7 @@ const LEAVES = -1;
 export class ShareMember implements Actor {
   readonly #view: ClusterView;
   readonly #coordinator: Coordinator;
-  readonly #naps: Naps;
+  readonly #naps: InterruptibleSleeps;
   #workers: readonly ShareWorker[] = [];
   #epoch = 0;
   /** Whether the last heartbeat succeeded. After a failure, the next heartbeat includes all fields. */
@@ -34,7 +34,7 @@ export class ShareMember implements Actor {
   ) {
     this.#view = new ClusterView(body, plan.topics);
     this.#coordinator = new Coordinator(body, this.#view, plan.group);
-    this.#naps = new Naps(body.world.clock);
+    this.#naps = new InterruptibleSleeps(body.world.clock);
     this.#view.onChange = () => this.#naps.wake();
   }
 

@@ -18,8 +18,8 @@ import {
 } from "../oracle/share-history.js";
 import { byTopic, indexesByTopic } from "./requests.js";
 import type { ClientProcess } from "./context.js";
-import { type RequestResult, type Link, outcomeIn } from "./link.js";
-import { readAll } from "./read-all.js";
+import { type RequestResult, type Link, outcomeIn } from "./broker-link.js";
+import { readAll } from "./decode-fetched-records.js";
 
 /** The acknowledgements for each partition, in ascending offset order. */
 export type Verdicts = ReadonlyMap<Partition, Acknowledgement["records"]>;

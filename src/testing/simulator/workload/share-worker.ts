@@ -3,15 +3,15 @@
  * leads, processes them, and acknowledges each record. It randomly exceeds the lock duration, with or without a
  * renewal, or closes its session. At the end of the run, it accepts every record.
  */
-import { getOrInsert } from "../maps.js";
+import { getOrInsert } from "../map-helpers.js";
 import { MARKER } from "../oracle/history.js";
 import type { Partition } from "../oracle/operation.js";
 import type { AcquiredRecord, Delivery, Verdict } from "../oracle/share-history.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { ClientProcess } from "./context.js";
-import type { Naps } from "./naps.js";
+import type { InterruptibleSleeps } from "./interruptible-sleeps.js";
 import { type FetchLimits, ShareSession, type Verdicts } from "./share-session.js";
-import { shareGroupOf, type ShareGroupPlan } from "./share-terms.js";
+import { shareGroupOf, type ShareGroupPlan } from "./share-group-settings.js";
 
 /** A client's state from joining the group until leaving it. */
 export interface Membership {
@@ -36,7 +36,7 @@ export class ShareWorker {
   constructor(
     readonly body: ClientProcess,
     readonly plan: ShareGroupPlan,
-    readonly on: { readonly node: number; readonly view: ClusterView; readonly naps: Naps },
+    readonly on: { readonly node: number; readonly view: ClusterView; readonly naps: InterruptibleSleeps },
     readonly membership: Membership,
   ) {}
 

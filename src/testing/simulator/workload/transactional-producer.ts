@@ -22,13 +22,13 @@ import {
 import type { Message } from "../../../protocol/wire/schema.js";
 import type { Commit, Identity, Transaction, Writer } from "../oracle/history.js";
 import type { Completion, Partition } from "../oracle/operation.js";
-import { getOrInsert } from "../maps.js";
-import { isRejection } from "../oracle/outcomes.js";
+import { getOrInsert } from "../map-helpers.js";
+import { isRejection } from "../oracle/error-outcomes.js";
 import { indexesByTopic, offsetsByTopic } from "./requests.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { ClientProcess } from "./context.js";
-import { Coordinator } from "./coordinator.js";
-import { type Draft, TransactionalLane } from "./transactional-lane.js";
+import { Coordinator } from "./coordinator-client.js";
+import { type Draft, TransactionalPartitionWriter } from "./transactional-partition-writer.js";
 
 /** The steps of one transaction, in order. */
 export interface Work {
@@ -59,7 +59,7 @@ const CLASSIC_MAX_VERSION = 4; // the highest version of EndTxn and TxnOffsetCom
 
 export class TransactionalProducer {
   readonly coordinator: Coordinator;
-  readonly #lanes = new Map<Partition, TransactionalLane>();
+  readonly #lanes = new Map<Partition, TransactionalPartitionWriter>();
   #identity: Identity | null = null;
   /** Whether the producer needs a new epoch, because an outcome is unknown or its epoch has ended. */
   #stale = true;
@@ -179,12 +179,12 @@ export class TransactionalProducer {
     return this.#commitOffsets(identity, offsets, second);
   }
 
-  #lane(partition: Partition): TransactionalLane {
+  #lane(partition: Partition): TransactionalPartitionWriter {
     const { requestTimeoutMs, timeoutMs: giveUpMs } = this.options;
     return getOrInsert(
       this.#lanes,
       partition,
-      () => new TransactionalLane(this.body, this.view, partition, { requestTimeoutMs, giveUpMs }),
+      () => new TransactionalPartitionWriter(this.body, this.view, partition, { requestTimeoutMs, giveUpMs }),
     );
   }
 

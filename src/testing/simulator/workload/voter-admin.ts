@@ -10,10 +10,10 @@ import {
   RemoveRaftVoterResponse,
 } from "../../../protocol/wire/messages/81-remove-raft-voter.js";
 import type { ClientPlan } from "../plan/plan.js";
-import type { Removals } from "../run.js";
+import type { Removals } from "../run-types.js";
 import { ClusterView } from "./cluster-view.js";
 import type { Actor, ClientProcess } from "./context.js";
-import { outcomeIn } from "./link.js";
+import { outcomeIn } from "./broker-link.js";
 
 const LOOK_MS = 5_000;
 const ADD_MS = 4_000;

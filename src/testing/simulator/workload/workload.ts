@@ -10,24 +10,24 @@
 import { Oracle } from "../oracle/oracle.js";
 import type { SimProcess } from "../../sim-host/machine.js";
 import type { ClientPlan } from "../plan/plan.js";
-import { type Counts, type Removals, type Run, textOf } from "../run.js";
+import { type Counts, type Removals, type Run, textOf } from "../run-types.js";
 import type { SeededRandom } from "../../sim-host/seeded-random.js";
 import { Admin, adminTopics } from "./admin.js";
-import { Bank } from "./bank.js";
+import { Bank } from "./bank-transfers.js";
 import { type Actor, type ClientProcess, Context, type Site } from "./context.js";
 import { ConsumerMember } from "./consumer-member.js";
-import { Copier } from "./copier.js";
+import { Copier } from "./transactional-copier.js";
 import { DiskMover } from "./disk-mover.js";
 import { FinalReader } from "./final-reader.js";
-import { GroupMember } from "./group-member.js";
-import { Onlooker } from "./onlooker.js";
+import { GroupMember } from "./classic-group-member.js";
+import { OffsetMonitor } from "./offset-monitor.js";
 import { Producer } from "./producer.js";
 import { Reader } from "./reader.js";
-import { fillerTopics, Setup } from "./setup.js";
+import { fillerTopics, Setup } from "./topic-setup.js";
 import { Reassigner } from "./reassigner.js";
-import { Registrar } from "./registrar.js";
+import { Registrar } from "./schema-registrar.js";
 import { ShareMember } from "./share-member.js";
-import { RunAllowances } from "./allowances.js";
+import { RunAllowances } from "./data-loss-allowances.js";
 import { VoterAdmin } from "./voter-admin.js";
 import { drawVersions, NEWEST, type Versions } from "./requests.js";
 
@@ -250,7 +250,7 @@ export function actorOf(plan: ClientPlan, body: ClientProcess, removals: Removal
     case "copy":
       return new Copier(body, plan);
     case "onlooker":
-      return new Onlooker(body, plan);
+      return new OffsetMonitor(body, plan);
     case "reassigner":
       return new Reassigner(body, plan);
     case "disk-mover":

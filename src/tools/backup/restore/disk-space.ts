@@ -4,16 +4,16 @@
  * records, so it stays disabled for the restored topics.
  */
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
-import { checkTargetDiskSpace, surveyDisks } from "../../copy/disk-survey.js";
+import { checkTargetDiskSpace, readDiskUsage } from "../../copy/disk-usage.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { type Incoming, nearBytesOf } from "../../disks/disk-space.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { sum } from "../manifest.js";
-import { alterTopic, aimAt } from "./advice.js";
+import { alterTopic, aimAt } from "./suggested-commands.js";
 import type { Placed, PlannedCut } from "./types.js";
-import { replacedIn } from "./in-the-way.js";
-import type { Shaped } from "./shape.js";
+import { replacedIn } from "./conflicting-topics.js";
+import type { TopicSpec } from "./topic-specs.js";
 
 /** A partially needed file counts in proportion to its needed offsets. */
 function bytesToRestore({ log, from, end }: Pick<PlannedCut, "log" | "from" | "end">): number {
@@ -26,12 +26,12 @@ function bytesToRestore({ log, from, end }: Pick<PlannedCut, "log" | "from" | "e
 /** @returns notes. @throws UserError */
 export async function requireDiskSpace(
   side: ClusterClient,
-  topics: readonly Shaped[],
+  topics: readonly TopicSpec[],
   options: Placed,
 ): Promise<readonly string[]> {
   if (options.sizeCheck === false) return [];
   const replaced = replacedIn(topics).map(({ name }) => name);
-  const check = (isAtRisk: (topic: Shaped) => boolean) => {
+  const check = (isAtRisk: (topic: TopicSpec) => boolean) => {
     const incoming = topics.flatMap((topic) =>
       topic.cuts.map((cut): Incoming => {
         const where = { topic: topic.name, partition: cut.log.partition };
@@ -53,16 +53,16 @@ export async function requireDiskSpace(
 }
 
 /** The topics that would lose records to disk pressure as soon as their original settings are restored. */
-export async function pressedTopics(side: ClusterClient, topics: readonly Shaped[]): Promise<readonly Shaped[]> {
+export async function pressedTopics(side: ClusterClient, topics: readonly TopicSpec[]): Promise<readonly TopicSpec[]> {
   const atRisk = topics.filter(({ settings }) => settings.isDeletedEarly);
   if (atRisk.length === 0) return [];
-  const { survey } = await surveyDisks(side, 0);
+  const { survey } = await readDiskUsage(side, 0);
   const near = ("disks" in survey ? survey.disks : []).filter((one) => one.freeBytes < nearBytesOf(one.reserveBytes));
   const names = new Set(near.flatMap(({ replicas }) => Array.from(replicas.values(), ({ topic }) => topic)));
   return atRisk.filter(({ name }) => names.has(name));
 }
 
-export function pressureNote(topics: readonly Shaped[], { sameRetention, places }: Placed): string {
+export function pressureNote(topics: readonly TopicSpec[], { sameRetention, places }: Placed): string {
   const names = topics.map(({ name }) => name);
   const near = `${someNames(names)}: after the restore, free disk space is close to the disk reserve`;
   if (sameRetention === true) return `${near}, and ${UNDER_PRESSURE}=delete will delete records`;

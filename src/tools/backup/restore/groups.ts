@@ -8,14 +8,14 @@ import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { addSettings, changeSettings } from "../../groups/settings.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
-import { eachAtOnce } from "../at-once.js";
+import { forEachConcurrently } from "../concurrency.js";
 import { type Manifest, OFFSETS_TOPIC, type StoredGroup, type StoredGroupSettings } from "../manifest.js";
 import type { Store } from "../store/store.js";
 import { describeGroup } from "../../../client/admin/groups.js";
 import { type CommittedOffset, decodeOffsetRecord } from "../../../client/admin/committed-offsets.js";
-import { restoreAgain } from "./advice.js";
+import { restoreAgain } from "./suggested-commands.js";
 import type { Placed } from "./types.js";
-import { committedBatches, cutOf, mayLackKeys } from "./committed.js";
+import { committedBatches, cutOf, mayLackKeys } from "./committed-batches.js";
 
 /**
  * Replays the offset commits up to `untilMs`. A transaction's offsets are included if its records are. `isExact` is
@@ -33,7 +33,7 @@ export async function groupsAt(store: Store, manifest: Manifest, untilMs: number
     else offsets.set(name, { group, topic, partition, offset: commit.offset, metadata: commit.metadata });
   };
   let isExact = true;
-  await eachAtOnce(
+  await forEachConcurrently(
     manifest.logs.filter(({ topic }) => topic === OFFSETS_TOPIC),
     async (log) => {
       const cut = await cutOf(store, log, untilMs);
@@ -79,7 +79,7 @@ export async function requireCoordinator(
 /** Returns the groups that have members in the target. @throws UserError if a group has a different type there */
 export async function activeGroups(side: ClusterClient, groups: readonly StoredGroup[]): Promise<readonly string[]> {
   const active: string[] = [];
-  await eachAtOnce(groups, async (stored) => {
+  await forEachConcurrently(groups, async (stored) => {
     const { group } = stored;
     const there = await side.atCoordinator(group, (at) => describeGroup(at, group));
     if (isOtherType(stored, there))
@@ -100,7 +100,7 @@ export type GroupState = "restored" | "kept" | "active";
 /** @param resumed topics that an earlier run had started to restore; their offsets are never rewound */
 export async function restoreGroups(side: ClusterClient, groups: readonly StoredGroup[], resumed: ReadonlySet<string>) {
   const states = new Map<string, GroupState>();
-  await eachAtOnce(groups, async (stored) => {
+  await forEachConcurrently(groups, async (stored) => {
     const { group, offsets } = stored;
     const { read, write } = offsetsOf(stored);
     const state = await side.atCoordinator(group, async (at): Promise<GroupState> => {
@@ -124,7 +124,7 @@ export async function restoreGroupSettings(
   { standby }: Placed,
 ) {
   const rejections: string[] = [];
-  await eachAtOnce(all, async ({ group, settings }) => {
+  await forEachConcurrently(all, async ({ group, settings }) => {
     const rejection = await side.anyBroker(async (client) =>
       standby === true
         ? ((await changeSettings(client, group, Object.entries(settings)))?.message ?? null)

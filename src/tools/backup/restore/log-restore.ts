@@ -1,17 +1,17 @@
 /**
  * Restores one partition. The target log is the only progress state: a restore resumes at its end offset, which
- * continuation.ts has verified.
+ * resume-check.ts has verified.
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { pieceOf } from "../../copy/batches.js";
 import { TargetLog } from "../../copy/target-log.js";
 import { UserError, Retriable } from "../../../client/cluster/errors.js";
-import type { Pace } from "../at-once.js";
-import type { Batch } from "../chunk.js";
+import type { Pace } from "../concurrency.js";
+import type { Batch } from "../data-file.js";
 import type { Store } from "../store/store.js";
-import { committedBatches } from "./committed.js";
-import { markOfEpoch } from "./marks.js";
-import { type Tail, tailOf } from "./target.js";
+import { committedBatches } from "./committed-batches.js";
+import { markOfEpoch } from "./origin-marks.js";
+import { type Tail, tailOf } from "./read-target-log.js";
 import type { PlannedCut } from "./types.js";
 
 const APPEND_BYTES = 4 * 1024 * 1024;

@@ -8,7 +8,7 @@ import { timeText } from "../../../platform/format/times.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { SCHEMAS_TOPIC } from "../../../protocol/schemas/topic.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
-import { eachAtOnce } from "../at-once.js";
+import { forEachConcurrently } from "../concurrency.js";
 import {
   isInternal,
   type Manifest,
@@ -18,23 +18,23 @@ import {
   type StoredTopic,
 } from "../manifest.js";
 import { CLUSTER_PARTS, isWanted } from "../parts.js";
-import { within } from "../point.js";
+import { within } from "../consistent-point.js";
 import type { Store } from "../store/store.js";
-import { alterBrokers } from "./advice.js";
-import { type ClusterPlan, planCluster } from "./cluster.js";
-import { type Cut, cutOf } from "./committed.js";
-import { compareWithEarlier } from "./earlier.js";
+import { alterBrokers } from "./suggested-commands.js";
+import { type ClusterPlan, planCluster } from "./cluster-metadata.js";
+import { type Cut, cutOf } from "./committed-batches.js";
+import { compareWithEarlier } from "./losses-between-backups.js";
 import { activeGroups, groupsAt, requireCoordinator } from "./groups.js";
 import { requireSchemaConsent } from "../../common/schema-loss.js";
-import { rejectConflictingTopics, replacedSchemas } from "./in-the-way.js";
-import { type Continuation, Continuations } from "./continuation.js";
-import { markOfBackup } from "./marks.js";
-import { checkOtherTopics } from "./other-topics.js";
+import { rejectConflictingTopics, replacedSchemas } from "./conflicting-topics.js";
+import { type Continuation, Continuations } from "./resume-check.js";
+import { markOfBackup } from "./origin-marks.js";
+import { checkOtherTopics } from "./default-retention-check.js";
 import { checkSchemas } from "./schema-check.js";
-import { schemaNotes } from "./schemas.js";
+import { schemaNotes } from "./schema-notes.js";
 import { planStandby } from "./standby.js";
-import { topUpNotes } from "./top-up-notes.js";
-import { isEmptiedBy, leftOutBy, rejectOmissions, shortfallNotes } from "./shortfall.js";
+import { incrementalNotes } from "./incremental-notes.js";
+import { isEmptiedBy, leftOutBy, rejectOmissions, omissionNotes } from "./point-in-time-omissions.js";
 import type { Placed, PlannedCut, RestoreOptions, TopicPlan } from "./types.js";
 
 export interface Plan {
@@ -82,12 +82,12 @@ export async function planRestore(
   if (untilMs < Infinity) {
     notes.push(...(await compareWithEarlier(store, manifest, topics, { ...options, untilMs })));
     rejectOmissions(topics, untilMs, context);
-    notes.push(...shortfallNotes(topics, context));
+    notes.push(...omissionNotes(topics, context));
   }
   await rejectConflictingTopics(side, store, topics, { ...context, header });
   notes.push(...requireSchemaConsent(await replacedSchemas(side, topics), options));
   notes.push(...(await checkSchemas(side, store, topics, { ...context, manifest, warn })));
-  notes.push(...topUpNotes(topics, context));
+  notes.push(...incrementalNotes(topics, context));
   notes.push(...schemaNotes(manifest, topics, names.has(SCHEMAS_TOPIC) ? side.topicId(SCHEMAS_TOPIC) : null));
 
   const history =
@@ -179,7 +179,7 @@ async function planTopics(
     const count = existing === null ? 0 : side.partitionCount(name);
     const all: (Cut & Pick<PlannedCut, "leftOut">)[] = [];
     const found: Continuation[] = [];
-    await eachAtOnce(logs.get(stored.name) ?? [], async (log, lane) => {
+    await forEachConcurrently(logs.get(stored.name) ?? [], async (log, lane) => {
       const cut = await cutOf(store, log, untilMs);
       all[log.partition] = { ...cut, leftOut: await leftOutBy(store, cut) };
       if (existing === null || log.partition >= count) return;

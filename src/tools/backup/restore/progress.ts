@@ -2,7 +2,7 @@
 import type { Clock, Timer } from "../../../platform/world/clock.js";
 import { Stopped } from "../../copy/disk-space-gate.js";
 import { someNames } from "../../../platform/format/lists.js";
-import { restoreAgain } from "./advice.js";
+import { restoreAgain } from "./suggested-commands.js";
 import type { Placed } from "./types.js";
 import type { Plan } from "./plan.js";
 

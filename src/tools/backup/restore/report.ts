@@ -1,18 +1,18 @@
 /** Formats the summary that a restore prints when it finishes. */
-import { counted, thousands } from "../../../platform/base/counted.js";
+import { counted, thousands } from "../../../platform/base/plurals.js";
 import { table } from "../../../platform/base/table.js";
 import { timeText } from "../../../platform/format/times.js";
-import { lossTable, type TopicLoss } from "../../common/loss.js";
+import { lossTable, type TopicLoss } from "../../common/record-loss.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { type Chunk, sum } from "../manifest.js";
 import { seconds } from "../report.js";
-import { restoreAgain } from "./advice.js";
+import { restoreAgain } from "./suggested-commands.js";
 import type { Placed } from "./types.js";
-import { chunksOf, chunksToRead } from "./committed.js";
+import { chunksOf, chunksToRead } from "./committed-batches.js";
 import type { GroupState } from "./groups.js";
-import { deletedText } from "./in-the-way.js";
+import { deletedText } from "./conflicting-topics.js";
 import type { Plan } from "./plan.js";
 
 export interface Restored {

@@ -2,10 +2,10 @@
  * `kontiki restore`: writes a backup into a running cluster, preserving offsets. The target's logs are the only
  * progress state, so the same command resumes after an interruption or continues with a newer backup.
  *
- *   checks    choose.ts ──▶ plan.ts, continuation.ts ──▶ files.ts
- *             ──▶ shape.ts ──▶ disk-space.ts ──▶ confirmation (in-the-way.ts)
+ *   checks    choose-backup.ts ──▶ plan.ts, resume-check.ts ──▶ check-data-files.ts
+ *             ──▶ topic-specs.ts ──▶ disk-space.ts ──▶ confirmation (conflicting-topics.ts)
  *   changes   create topics without retention ──▶ log-restore.ts ──▶ enable retention ──▶ groups.ts
- *             ──▶ compare.ts ──▶ cluster.ts ──▶ remove the last `RESTORE_MARKER`
+ *             ──▶ verify-offsets.ts ──▶ cluster-metadata.ts ──▶ remove the last `RESTORE_MARKER`
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { initCodecs } from "../../../protocol/records/codecs.js";
@@ -18,17 +18,17 @@ import { ClusterClient, LEADER_REQUEST_MS } from "../../../client/cluster/cluste
 import { TargetLog } from "../../copy/target-log.js";
 import { checkTarget } from "../../copy/topics.js";
 import { timeText } from "../../../platform/format/times.js";
-import { eachAtOnce, type Line, Pace } from "../at-once.js";
+import { forEachConcurrently, type Line, Pace } from "../concurrency.js";
 import { readManifest } from "../catalog.js";
 import { sum } from "../manifest.js";
-import { within } from "../point.js";
+import { within } from "../consistent-point.js";
 import type { Store } from "../store/store.js";
-import { aimAt, alterTopic, storeWords } from "./advice.js";
+import { aimAt, alterTopic, storeWords } from "./suggested-commands.js";
 import type { Placed, PlannedCut, RestoreOptions } from "./types.js";
-import { chooseFrom, deniedPartNotes, requireCluster } from "./choose.js";
-import { chunksToRead } from "./committed.js";
-import { type Compared, differences, extentOf } from "./compare.js";
-import { checkFiles, verifyFiles } from "./files.js";
+import { chooseFrom, deniedPartNotes, requireCluster } from "./choose-backup.js";
+import { chunksToRead } from "./committed-batches.js";
+import { type Compared, differences, extentOf } from "./verify-offsets.js";
+import { checkFiles, verifyFiles } from "./check-data-files.js";
 import { restoreGroups, restoreGroupSettings } from "./groups.js";
 import {
   checkNotRecreated,
@@ -37,13 +37,13 @@ import {
   deletedText,
   replacedIn,
   replaceQuestion,
-} from "./in-the-way.js";
+} from "./conflicting-topics.js";
 import { restoreLog } from "./log-restore.js";
 import { type Plan, planRestore } from "./plan.js";
 import { Progress, throwIfStopped, untilStopped } from "./progress.js";
 import { restoreResult, stateText } from "./report.js";
 import { pressedTopics, pressureNote, requireDiskSpace } from "./disk-space.js";
-import { isGrowing, newTopic, shape, type Shaped } from "./shape.js";
+import { isGrowing, newTopic, planTopicSpecs, type TopicSpec } from "./topic-specs.js";
 import { addPartitions, configure, createTopic, deleteTopic } from "./topics.js";
 
 interface Job {
@@ -111,7 +111,7 @@ async function checkAll(job: Job) {
 }
 
 async function checkTopics({ side, pace, options }: Job, plan: Plan) {
-  const { topics, notes } = await pace.during(shape(side, plan, options), "checking topics");
+  const { topics, notes } = await pace.during(planTopicSpecs(side, plan, options), "checking topics");
   const diskSpaceNotes = await pace.during(requireDiskSpace(side, topics, options), "checking disk space");
   return { topics, notes: [...plan.notes, ...notes, ...diskSpaceNotes] };
 }
@@ -134,9 +134,9 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
   const work = topics.flatMap((topic) => topic.cuts.map((cut) => ({ topic, cut, topicId: side.topicId(topic.name) })));
   const { records, ends } = await appendRecords(job, work);
   const pressed = await pressedTopics(side, topics);
-  const isKept = (topic: Shaped) => pressed.includes(topic) && options.sameRetention !== true;
+  const isKept = (topic: TopicSpec) => pressed.includes(topic) && options.sameRetention !== true;
   const [marked] = topics; // keeps its marker until the groups, ACLs and users are restored too
-  await eachAtOnce(topics, async (topic) => {
+  await forEachConcurrently(topics, async (topic) => {
     const kept = isKept(topic) ? [[UNDER_PRESSURE, "keep"] as const] : [];
     const after = new Map([...topic.settings.after, ...kept]);
     if (topic === marked) after.delete(RESTORE_MARKER.name);
@@ -167,7 +167,7 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
 }
 
 /** @returns a note if the restored ACLs have revoked this user's permission to remove the marker */
-async function removeMarker({ side, options }: Job, topic: Shaped): Promise<readonly string[]> {
+async function removeMarker({ side, options }: Job, topic: TopicSpec): Promise<readonly string[]> {
   const { name } = RESTORE_MARKER;
   const value = topic.settings.after.get(name) ?? null;
   try {
@@ -183,17 +183,17 @@ async function removeMarker({ side, options }: Job, topic: Shaped): Promise<read
 }
 
 /** Replaced topics are deleted last, so that no records are lost if a request for another topic is rejected. */
-async function prepareTopics(side: ClusterClient, topics: readonly Shaped[], progress: Progress): Promise<void> {
+async function prepareTopics(side: ClusterClient, topics: readonly TopicSpec[], progress: Progress): Promise<void> {
   const replaced = replacedIn(topics);
   const others = topics.filter(({ action }) => action !== "replace");
-  await eachAtOnce(others, async (topic) => {
+  await forEachConcurrently(others, async (topic) => {
     progress.enter(topic.name, "incomplete");
     if (topic.action === "create") await createTopic(side, newTopic(topic));
     else await configure(side, topic.name, topic.settings.during);
     if (isGrowing(topic)) await addPartitions(side, newTopic(topic), { validateOnly: false });
   });
   if (replaced.length > 0) await checkRights(side, others); // brokers report permissions only for existing topics
-  await eachAtOnce(replaced, async (topic) => {
+  await forEachConcurrently(replaced, async (topic) => {
     progress.enter(topic.name, "deleting");
     if (topic.existing !== null) await deleteTopic(side, topic.name, topic.existing);
     await createTopic(side, newTopic(topic));
@@ -215,7 +215,7 @@ async function prepareTopics(side: ClusterClient, topics: readonly Shaped[], pro
 }
 
 interface Work {
-  readonly topic: Shaped;
+  readonly topic: TopicSpec;
   readonly cut: PlannedCut;
   readonly topicId: Uuid;
 }
@@ -236,7 +236,7 @@ async function appendRecords({ side, store, pace, options }: Job, work: readonly
   const total = sum(work, ({ cut }) => sum(chunksToRead(cut), (one) => one.bytes));
   const records = new Map<string, number>();
   const ends = new Map<string, { readonly offset: number }>();
-  const appending = eachAtOnce(work, async (one, lane) => {
+  const appending = forEachConcurrently(work, async (one, lane) => {
     const target = targetOf(side, one, lane, gate);
     const logJob = { store, pace, topicId: one.topic.stored.id, isStandby: options.standby === true };
     const appended = await restoreLog(logJob, target, one.cut);
@@ -250,10 +250,10 @@ async function appendRecords({ side, store, pace, options }: Job, work: readonly
 async function compare(
   { side, options }: Job,
   work: readonly Work[],
-  { pressed, ends }: { readonly pressed: readonly Shaped[]; readonly ends: Ends },
+  { pressed, ends }: { readonly pressed: readonly TopicSpec[]; readonly ends: Ends },
 ) {
   const compared: Compared[] = [];
-  await eachAtOnce([...work.entries()], async ([i, one], lane) => {
+  await forEachConcurrently([...work.entries()], async ([i, one], lane) => {
     const { topic, cut } = one;
     const target = targetOf(side, one, lane);
     const isOverLimit = topic.settings.tooShort.length > 0 || pressed.includes(topic);

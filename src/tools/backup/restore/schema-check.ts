@@ -1,17 +1,17 @@
 /** Checks, before anything is written, that the restored records' schema ids match the cluster's registry. */
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { UserError } from "../../../client/cluster/errors.js";
-import { counted } from "../../../platform/base/counted.js";
+import { counted } from "../../../platform/base/plurals.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { eachRecord } from "../../../protocol/records/record.js";
 import { SCHEMAS_TOPIC } from "../../../protocol/schemas/topic.js";
-import { SchemaSurvey } from "../../copy/schema-survey.js";
-import { surveyOf } from "../../copy/schemas.js";
-import { encodeAgain } from "../../schemas/other-ids.js";
+import { SchemaSummary } from "../../copy/schema-summary.js";
+import { summarizeSchemas } from "../../copy/schemas.js";
+import { encodeAgain } from "../../schemas/schema-id-warnings.js";
 import { CorruptBackupError, type Manifest } from "../manifest.js";
 import type { Store } from "../store/store.js";
-import { restoreAgain } from "./advice.js";
-import { committedBatches, type Cut } from "./committed.js";
+import { restoreAgain } from "./suggested-commands.js";
+import { committedBatches, type Cut } from "./committed-batches.js";
 import type { Placed, TopicPlan } from "./types.js";
 
 interface Context {
@@ -40,7 +40,7 @@ export async function checkSchemas(
 
   const logs = manifest.logs.filter(({ topic }) => topic === SCHEMAS_TOPIC);
   const cuts = logs.map((log) => ({ log, untilMs: Infinity, end: log.end }));
-  const [theirs, own] = [await surveyOfBackup(store, cuts, warn), await surveyOf(side, warn)];
+  const [theirs, own] = [await surveyOfBackup(store, cuts, warn), await summarizeSchemas(side, warn)];
   const conflicts = theirs.conflicts(own, new Set(topics.map((topic) => topic.stored.name)));
   if (conflicts.length === 0) return [];
   const lines = [
@@ -52,8 +52,8 @@ export async function checkSchemas(
   throw new UserError(lines.join("\n  "));
 }
 
-async function surveyOfBackup(store: Store, cuts: readonly Cut[], warn: Context["warn"]): Promise<SchemaSurvey> {
-  const survey = new SchemaSurvey();
+async function surveyOfBackup(store: Store, cuts: readonly Cut[], warn: Context["warn"]): Promise<SchemaSummary> {
+  const survey = new SchemaSummary();
   try {
     for (const cut of cuts)
       for await (const { batches } of committedBatches(store, cut, cut.log.start))

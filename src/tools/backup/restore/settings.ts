@@ -6,7 +6,7 @@ import { isDeletedEarly } from "../../disks/disk-space.js";
 import { durationText } from "../../../platform/format/durations.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import { type StoredTopic, sum } from "../manifest.js";
-import { chunksOf } from "./committed.js";
+import { chunksOf } from "./committed-batches.js";
 import type { PlannedCut } from "./types.js";
 
 const HOUR_MS = 3_600_000;

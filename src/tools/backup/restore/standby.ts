@@ -19,7 +19,7 @@ import { readCluster } from "../cluster-state.js";
 import type { Manifest, StoredCluster } from "../manifest.js";
 import { CLUSTER_PARTS, type ClusterPart } from "../parts.js";
 import type { Store } from "../store/store.js";
-import { aclText, type ClusterPlan, ownUserOf } from "./cluster.js";
+import { aclText, type ClusterPlan, ownUserOf } from "./cluster-metadata.js";
 import { configure } from "./topics.js";
 
 /** A setting, quota, ACL or credential that can be set or removed individually. */

@@ -1,8 +1,8 @@
 /** The options of a restore, and its plan for each topic. */
-import type { Cut } from "./committed.js";
-import type { Older, Tail } from "./target.js";
+import type { Cut } from "./committed-batches.js";
+import type { Older, Tail } from "./read-target-log.js";
 import type { Uuid } from "../../../platform/base/ids.js";
-import type { Ask } from "../../common/operator.js";
+import type { Ask } from "../../common/prompts-and-progress.js";
 import type { SchemaConsent } from "../../common/schema-loss.js";
 import type { StoredTopic } from "../manifest.js";
 import type { WantedParts } from "../parts.js";
@@ -63,7 +63,7 @@ export interface TopicPlan {
   readonly cuts: readonly PlannedCut[];
   /** Whether --until excludes all of the topic's backed-up records. */
   readonly isEmptied: boolean;
-  /** The origin mark that identifies this backup and time. See marks.ts. */
+  /** The origin mark that identifies this backup and time. See origin-marks.ts. */
   readonly origin: number;
   /**
    * - fill: the topic exists and is empty

@@ -1,5 +1,5 @@
 /** A backup store in a local directory. Each object is a file that only its owner can read. */
-import { errorCode, errorMessage } from "../../../platform/base/realm.js";
+import { errorCode, errorMessage } from "../../../platform/base/cross-realm.js";
 import { isUnfinished, PrivateDirectory } from "../../../platform/host/disk/private-directory.js";
 import { byKey, checkKey, getWhole, type Range, type Store, type StoredObject, StoreError } from "./store.js";
 

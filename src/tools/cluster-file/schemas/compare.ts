@@ -1,8 +1,8 @@
 /** Checks a schema against earlier versions under a compatibility level, and describes each incompatibility. */
-import type { Level } from "../../../protocol/schemas/levels.js";
+import type { Level } from "../../../protocol/schemas/compatibility-levels.js";
 import type { Incompatibility, SchemaSource, SchemaType } from "../../../protocol/schemas/format.js";
 import { formatOf } from "../../../protocol/schemas/formats.js";
-import { TYPE_NAMES } from "./wanted.js";
+import { TYPE_NAMES } from "./desired-schemas.js";
 
 export interface TypedSource extends SchemaSource {
   readonly type: SchemaType;

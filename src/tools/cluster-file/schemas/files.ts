@@ -10,7 +10,7 @@ import { SCHEMA_LIMITS, type SchemaType } from "../../../protocol/schemas/format
 import type { Problem } from "../cluster-file.js";
 import { attempt, Mistake } from "../yaml.js";
 import { avroNames, importsOf, jsonIds, listedAvroNames, typeOfFile } from "./imports.js";
-import type { SchemaEntry, WantedReference, WantedSchema, WantedSubject } from "./wanted.js";
+import type { SchemaEntry, WantedReference, WantedSchema, WantedSubject } from "./desired-schemas.js";
 
 /** Doubled because a UTF-16 file is twice as large as the text sent to the registry. */
 export const SCHEMA_FILE_MAX_BYTES = 2 * SCHEMA_LIMITS.textBytes;

@@ -11,14 +11,14 @@ import {
   unlessMissing,
 } from "../../../client/schemas/errors.js";
 import type { RegistryClient } from "../../../client/schemas/registry-client.js";
-import type { Level } from "../../../protocol/schemas/levels.js";
+import type { Level } from "../../../protocol/schemas/compatibility-levels.js";
 import type { RegisteredSchema, Schema, SchemaReference } from "../../../client/schemas/responses.js";
 import { listed } from "../../../platform/format/lists.js";
 import { SchemaError, type SchemaImport, type SchemaSource } from "../../../protocol/schemas/format.js";
 import { formatOf } from "../../../protocol/schemas/formats.js";
 import type { Problem } from "../cluster-file.js";
 import { type Break, breaksOf, breakText, comparedVersions, type TypedSource } from "./compare.js";
-import { TYPE_NAMES, type WantedReference, type WantedSchema, type WantedSubject } from "./wanted.js";
+import { TYPE_NAMES, type WantedReference, type WantedSchema, type WantedSubject } from "./desired-schemas.js";
 
 export interface SubjectPlan {
   readonly wanted: WantedSubject;

@@ -1,10 +1,10 @@
 /** Parses an entry of the `schemas` section. All functions throw a `Mistake` on invalid input. */
-import { LEVELS } from "../../../protocol/schemas/levels.js";
+import { LEVELS } from "../../../protocol/schemas/compatibility-levels.js";
 import { wholeNumber } from "../../../platform/format/amounts.js";
 import { SCHEMA_TYPES } from "../../../protocol/schemas/format.js";
 import { bare, entriesOf, fieldsOf, itemsOf, required, textOf } from "../fields.js";
 import { type Entry, Mistake, type Tree } from "../yaml.js";
-import type { SchemaEntry, WantedReference } from "./wanted.js";
+import type { SchemaEntry, WantedReference } from "./desired-schemas.js";
 
 export const SCHEMA_EXAMPLE = "{file: order.avsc, compatibility: FULL}";
 const FIELDS = ["file", "schema", "type", "compatibility", "references"] as const;

@@ -1,15 +1,15 @@
 /** Converts the replayed KRaft metadata to the takeover's types, and finds features that cannot be migrated. */
-import { readRule } from "../../../broker/server/api/access-rules.js";
+import { readRule } from "../../../broker/server/api/acl-conversion.js";
 import type { ConfigType } from "../../../controller/metadata/image.js";
-import { counted } from "../../../platform/base/counted.js";
+import { counted } from "../../../platform/base/plurals.js";
 import { nodeId, type Uuid } from "../../../platform/base/ids.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { SCRAM_MECHANISMS } from "../../../protocol/security/scram.js";
-import { KeptBuilder } from "../kept.js";
-import type { Findings, KafkaCluster, KafkaPartition, KafkaTopic, Kept, Rejection } from "../types.js";
+import { ConfigEntriesBuilder } from "../config-entries.js";
+import type { Findings, KafkaCluster, KafkaPartition, KafkaTopic, ConfigEntry, Rejection } from "../types.js";
 import { WARNING } from "../warnings.js";
 import { type KraftPartition, type KraftState, type KraftTopic, TOPIC_RESOURCE } from "./kraft-state.js";
-import { corruptMetadata, USE_COPY } from "./unreadable.js";
+import { corruptMetadata, USE_COPY } from "./errors.js";
 
 /** Each release with its first level of `metadata.version`. */
 const RELEASES = [
@@ -43,7 +43,7 @@ const CONFIG_TYPES: ReadonlyMap<number, ConfigType> = new Map([
 
 export type Described = Omit<KafkaCluster, "origin" | "clusterId" | "rank" | "voters">;
 
-/** @throws Unreadable */
+/** @throws UnreadableMetadata */
 export function describeState(state: KraftState): Described {
   const level = state.features.get("metadata.version") ?? 0;
   const { kept, refusals: rejections, notes } = keptOf(state, level);
@@ -108,8 +108,8 @@ function partitionOf(partition: KraftPartition): KafkaPartition {
   };
 }
 
-function keptOf(state: KraftState, level: number): Findings & { readonly kept: readonly Kept[] } {
-  const builder = new KeptBuilder();
+function keptOf(state: KraftState, level: number): Findings & { readonly kept: readonly ConfigEntry[] } {
+  const builder = new ConfigEntriesBuilder();
   const notes: string[] = [];
   const topics = new Set(Array.from(state.topics.values(), ({ name }) => name));
   for (const { resourceType, resourceName, values } of state.configs.values()) {

@@ -2,7 +2,7 @@
 import { unreachable } from "../../../platform/base/assert.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Change, Fields, KraftRecord } from "./metadata-record.js";
-import { corruptMetadata } from "./unreadable.js";
+import { corruptMetadata } from "./errors.js";
 
 export const TOPIC_RESOURCE = 2;
 const LEADER_UNCHANGED = -2;
@@ -46,7 +46,7 @@ export class KraftState {
   /** The records of an open metadata transaction, which are applied only when it ends (KIP-868). */
   #pending: Change[] | null = null;
 
-  /** @throws Unreadable if the record is inconsistent with earlier records */
+  /** @throws UnreadableMetadata if the record is inconsistent with earlier records */
   replay(record: KraftRecord): void {
     if (record.kind === "skipped") return;
     const pending = this.#pending;

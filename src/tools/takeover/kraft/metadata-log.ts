@@ -8,21 +8,21 @@
 import { findIntactBatch } from "../../../broker/log/recover/batch-scan.js";
 import { READ_MAX_BYTES } from "../../../broker/log/read/log-reads.js";
 import { BufferPool } from "../../../platform/base/buffer-pool.js";
-import { counted } from "../../../platform/base/counted.js";
+import { counted } from "../../../platform/base/plurals.js";
 import type { Disk } from "../../../platform/world/disk.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import { readRecords } from "../../../protocol/records/record.js";
 import type { KraftState } from "./kraft-state.js";
 import { decodeControl, decodeRecord, type KraftVoters } from "./metadata-record.js";
 import type { LogEnd, Snapshot } from "./snapshot.js";
-import { corruptMetadata, gap } from "./unreadable.js";
-import { visitBatches } from "./whole-batches.js";
+import { corruptMetadata, gap } from "./errors.js";
+import { visitBatches } from "./read-batches.js";
 
 export interface Replayed extends Snapshot, LogEnd {
   readonly notes: readonly string[];
 }
 
-/** @param names the files in `directory` @param snapshot its state is modified in place @throws Unreadable */
+/** @param names the files in `directory` @param snapshot its state is modified in place @throws UnreadableMetadata */
 export async function replayLog(
   disk: Disk,
   directory: string,

@@ -5,7 +5,7 @@ import { CONTROL_TYPES } from "../../../protocol/records/control.js";
 import type { RecordView } from "../../../protocol/records/record.js";
 import * as kraft from "../../../protocol/wire/internal/kraft-metadata.js";
 import { type Infer, Reader } from "../../../protocol/wire/schema.js";
-import { corruptMetadata, unknownRecord, Unreadable, USE_COPY } from "./unreadable.js";
+import { corruptMetadata, unknownRecord, UnreadableMetadata, USE_COPY } from "./errors.js";
 
 const FRAME = 1;
 
@@ -53,13 +53,13 @@ export type Fields<K extends Kind> = Infer<(typeof READ)[K][1]>;
 export type Change = { [K in Kind]: { readonly kind: K } & Fields<K> }[Kind];
 export type KraftRecord = Change | { [K in Plain]: { readonly kind: K } }[Plain];
 
-/** Byte fields are views of `value`. @throws Unreadable, ProtocolError */
+/** Byte fields are views of `value`. @throws UnreadableMetadata, ProtocolError */
 export function decodeRecord(value: Uint8Array | null): KraftRecord {
   if (value === null) throw corruptMetadata("a record has no value");
   const reader = new Reader(value);
   const frame = reader.uvarint();
   if (frame === 0)
-    throw new Unreadable(
+    throw new UnreadableMetadata(
       "old-kraft",
       `was written by the KRaft preview in Kafka 2.8, whose format no later Kafka reads; ${USE_COPY}`,
     );
@@ -81,7 +81,7 @@ export type KraftControl =
   | { readonly kind: "kraft-voters"; readonly voters: KraftVoters }
   | { readonly kind: "leader-change" | "snapshot-header" | "snapshot-footer" | "kraft-version" };
 
-/** @throws Unreadable, ProtocolError */
+/** @throws UnreadableMetadata, ProtocolError */
 export function decodeControl({ key, value }: Pick<RecordView, "key" | "value">): KraftControl {
   if (key === null || value === null) throw corruptMetadata("a control record is incomplete");
   const reader = new Reader(key);

@@ -10,7 +10,7 @@ import { META_PROPERTIES, metaValues } from "../../../broker/log/directory/meta-
 import { nodeId } from "../../../platform/base/ids.js";
 import { type Disk, DiskFault } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
-import { CodecError } from "../../../protocol/records/codec-support.js";
+import { CodecError } from "../../../protocol/records/codec-error.js";
 import { RecordFault } from "../../../protocol/records/record.js";
 import { ProtocolError } from "../../../protocol/wire/schema.js";
 import { METADATA_DIRECTORY } from "../logs/kafka-directory.js";
@@ -20,7 +20,7 @@ import { KraftState } from "./kraft-state.js";
 import { type Replayed, replayLog } from "./metadata-log.js";
 import type { KraftVoters } from "./metadata-record.js";
 import { type LogEnd, readSnapshot, type Snapshot, snapshotsAmong } from "./snapshot.js";
-import { corruptMetadata, Unreadable } from "./unreadable.js";
+import { corruptMetadata, UnreadableMetadata } from "./errors.js";
 
 const BOOTSTRAP = "bootstrap.checkpoint";
 /** A running Kafka may delete a file between the listing and the reading. */
@@ -61,7 +61,7 @@ export async function readKraft(
 }
 
 function rejectionOf(error: unknown): Rejection {
-  if (error instanceof Unreadable) return error;
+  if (error instanceof UnreadableMetadata) return error;
   if (error instanceof ProtocolError || error instanceof RecordFault || error instanceof CodecError)
     return corruptMetadata(`a record cannot be decoded (${error.message})`);
   if (!(error instanceof DiskFault)) throw error;
@@ -71,8 +71,8 @@ function rejectionOf(error: unknown): Rejection {
   };
 }
 
-function missing(what: string): Unreadable {
-  return new Unreadable(
+function missing(what: string): UnreadableMetadata {
+  return new UnreadableMetadata(
     "no-metadata",
     `is missing: ${what}; Kafka in KRaft mode stores its metadata in metadata.log.dir, or by default in the first directory of log.dirs`,
   );

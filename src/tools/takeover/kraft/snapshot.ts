@@ -3,7 +3,7 @@ import type { Disk } from "../../../platform/world/disk.js";
 import { eachRecord } from "../../../protocol/records/record.js";
 import { KraftState } from "./kraft-state.js";
 import { decodeControl, decodeRecord, type KraftVoters } from "./metadata-record.js";
-import { visitBatches } from "./whole-batches.js";
+import { visitBatches } from "./read-batches.js";
 
 /** Where a log ends: the offset after its last record, and that record's epoch. */
 export interface LogEnd {
@@ -24,7 +24,7 @@ export function snapshotsAmong(names: readonly string[]): readonly (LogEnd & { r
     .sort((a, b) => b.end - a.end || b.epoch - a.epoch);
 }
 
-/** @returns null if the snapshot is incomplete @throws Unreadable */
+/** @returns null if the snapshot is incomplete @throws UnreadableMetadata */
 export async function readSnapshot(disk: Disk, path: string): Promise<Snapshot | null> {
   const state = new KraftState();
   const read = { voters: [] as KraftVoters, next: 0, hasGap: false, last: "" };

@@ -27,9 +27,9 @@ import { readingOf } from "./read-batches.js";
 import { changedDirectory } from "./rejections.js";
 import { diskNeeds, diskSpaceRejections } from "./disk-space.js";
 import { unopenedFile } from "./segment-indexes.js";
-import { sideBySide } from "./side-by-side.js";
+import { mapConcurrently } from "./map-concurrently.js";
 import type { ScannedDirectory } from "./scan-directory.js";
-import type { FoundLog } from "./survey-log.js";
+import type { FoundLog } from "./scan-log.js";
 
 const LOGS_AT_ONCE = 8;
 const SYNCS_AT_ONCE = 32;
@@ -76,7 +76,7 @@ export async function buildDirectory(
     },
   };
   await writeMetaProperties(disk, into, { clusterId: plan.clusterId, nodeId, directoryId });
-  const files = (await sideBySide(logs, LOGS_AT_ONCE, (log) => buildLog(building, log))).flat();
+  const files = (await mapConcurrently(logs, LOGS_AT_ONCE, (log) => buildLog(building, log))).flat();
   const syncs = [
     ...files.map((path) => () => syncFile(disk, path)),
     ...logs.map(
@@ -86,7 +86,7 @@ export async function buildDirectory(
     ),
   ];
   let done = 0;
-  await sideBySide(syncs, SYNCS_AT_ONCE, async (sync) => {
+  await mapConcurrently(syncs, SYNCS_AT_ONCE, async (sync) => {
     await sync();
     onProgress?.({ step: `syncing ${into}`, done: ++done, all: syncs.length });
   });
@@ -123,7 +123,7 @@ async function clear(disk: Disk, found: ScannedDirectory, into: string): Promise
   }
   await makeDirectoryDurably(disk, into);
   await unlinkDurably(disk, `${into}/${CLEAN_SHUTDOWN}`);
-  await sideBySide(directories, LOGS_AT_ONCE, (name) => disk.removeTree(`${into}/${name}`));
+  await mapConcurrently(directories, LOGS_AT_ONCE, (name) => disk.removeTree(`${into}/${name}`));
 }
 
 function plannedLogs(

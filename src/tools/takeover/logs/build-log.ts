@@ -21,7 +21,7 @@ import { withMarkerSegment } from "./marker-segment.js";
 import { readBatches, type Reading } from "./read-batches.js";
 import { mayLink } from "./disk-space.js";
 import { indexFiles, SegmentIndexer, type IndexBytes } from "./segment-indexes.js";
-import type { FoundLog } from "./survey-log.js";
+import type { FoundLog } from "./scan-log.js";
 
 export interface Building extends Reading {
   readonly unopened: PooledFile;

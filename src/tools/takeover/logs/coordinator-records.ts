@@ -13,7 +13,7 @@ import { TRANSACTIONS_TOPIC } from "../../../broker/transactions/transactions-to
 import { SHARE_STATE_TOPIC } from "../../../controller/metadata/topic-name.js";
 import { someNames } from "../../../platform/format/lists.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
-import { CodecError } from "../../../protocol/records/codec-support.js";
+import { CodecError } from "../../../protocol/records/codec-error.js";
 import { RecordFault } from "../../../protocol/records/record.js";
 import { ProtocolError } from "../../../protocol/wire/schema.js";
 import type { Findings, LogSurvey } from "../types.js";

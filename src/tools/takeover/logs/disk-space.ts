@@ -8,9 +8,9 @@ import type { Findings, Rejection } from "../types.js";
 import { WARNING } from "../warnings.js";
 import type { FoundSegment } from "./log-walk.js";
 import { INDEX_INTERVAL_BYTES } from "./segment-indexes.js";
-import { sideBySide } from "./side-by-side.js";
+import { mapConcurrently } from "./map-concurrently.js";
 import type { ScannedDirectory } from "./scan-directory.js";
-import type { FoundLog } from "./survey-log.js";
+import type { FoundLog } from "./scan-log.js";
 
 const BLOCK_BYTES = 4096;
 /** The partition's directory, its topic id file and its compaction mark. */
@@ -49,7 +49,7 @@ export async function diskNeeds(
 ): Promise<DiskNeeds> {
   const existing = await nearestExisting(disk, into);
   const needs = { bytes: 0, files: 0, links: 0, linkedBytes: 0, copiedBytes: 0, unlinkableBytes: 0 };
-  await sideBySide(logs, LOGS_AT_ONCE, async ({ log, committed }) => {
+  await mapConcurrently(logs, LOGS_AT_ONCE, async ({ log, committed }) => {
     needs.bytes += log.files.reduce(
       (sum, { bytes }) => sum + bytes.length + BLOCK_BYTES,
       BLOCKS_OF_A_LOG * BLOCK_BYTES,

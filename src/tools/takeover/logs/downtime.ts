@@ -1,9 +1,9 @@
 /** Estimates how long a node serves no client, from the end of Kafka's shutdown to the end of its own first start. */
-import { counted } from "../../../platform/base/counted.js";
+import { counted } from "../../../platform/base/plurals.js";
 import { durationText } from "../../../platform/format/durations.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import type { DiskNeeds } from "./disk-space.js";
-import type { FoundLog } from "./survey-log.js";
+import type { FoundLog } from "./scan-log.js";
 
 /** These are rounded up from test/harness/foreign/takeover/measure.mjs. */
 const START_MS = 3_000;

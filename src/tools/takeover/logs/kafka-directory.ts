@@ -12,7 +12,7 @@ import { META_PROPERTIES, metaValues } from "../../../broker/log/directory/meta-
 import { CLEAN_SHUTDOWN, parsePartitionDirName } from "../../../broker/log/files/file-names.js";
 import { nodeId, type NodeId } from "../../../platform/base/ids.js";
 import type { Disk, DiskEntry } from "../../../platform/world/disk.js";
-import { sideBySide } from "./side-by-side.js";
+import { mapConcurrently } from "./map-concurrently.js";
 
 export const METADATA_DIRECTORY = "__cluster_metadata-0";
 const KAFKAS_CLEANED = "cleaner-offset-checkpoint";
@@ -85,7 +85,11 @@ export async function listDirectory(disk: Disk, path: string): Promise<Directory
     .filter(({ kind, name }) => kind === "directory" && parsePartitionDirName(name) !== null)
     .map(({ name }) => name);
   const logs = new Map(
-    await sideBySide(names, LISTS_AT_ONCE, async (name) => [name, await listLog(disk, `${path}/${name}`)] as const),
+    await mapConcurrently(
+      names,
+      LISTS_AT_ONCE,
+      async (name) => [name, await listLog(disk, `${path}/${name}`)] as const,
+    ),
   );
   const hash = createHash("sha256");
   const add = ({ name, bytes, modifiedMs }: DiskEntry) => hash.update(`${name} ${bytes} ${modifiedMs}\n`);

@@ -18,7 +18,7 @@ import type { BatchHeader } from "../../../protocol/records/batch.js";
 import type { Rejection } from "../types.js";
 import { WARNING } from "../warnings.js";
 import type { CoordinatorRecords } from "./coordinator-records.js";
-import { EpochRuns } from "./epoch-runs.js";
+import { LeaderEpochRanges } from "./leader-epoch-ranges.js";
 import { IndexAudit } from "./index-audit.js";
 import type { ProducerReplay } from "./producer-replay.js";
 import { isCorruptAt, markerOf, readBatches, type BatchesEnd, type Reading } from "./read-batches.js";
@@ -81,7 +81,7 @@ export interface WalkedLog {
 
 export class LogWalk {
   readonly segments: FoundSegment[] = [];
-  readonly epochs = new EpochRuns();
+  readonly epochs = new LeaderEpochRanges();
   readonly notes: string[] = [];
   /** Producer snapshots at the base offset of each segment that a follower may have to truncate. */
   snapshots: readonly DerivedFile[] = [];

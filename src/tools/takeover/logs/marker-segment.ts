@@ -12,7 +12,7 @@ import { buildMarker } from "../../../protocol/records/control.js";
 import type { PlannedMarker } from "../types.js";
 import { UNKNOWN_MS } from "./producer-replay.js";
 import { indexFiles, SegmentIndexer } from "./segment-indexes.js";
-import type { FoundLog } from "./survey-log.js";
+import type { FoundLog } from "./scan-log.js";
 
 /** The log's derived files, and the files of the markers' segment. Every replica builds the same batches. */
 export function withMarkerSegment(

@@ -1,7 +1,7 @@
 /**
  * Scans one of Kafka's log directories. Read-only.
  *
- *   kafka-directory.ts ─▶ per partition: segment-files.ts ─▶ log-walk.ts ─▶ survey-log.ts ─▶ build-directory.ts
+ *   kafka-directory.ts ─▶ per partition: segment-files.ts ─▶ log-walk.ts ─▶ scan-log.ts ─▶ build-directory.ts
  */
 import { HIGH_WATERMARKS } from "../../../broker/log/directory/checkpoint-file.js";
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
@@ -24,8 +24,8 @@ import { readingOf } from "./read-batches.js";
 import { changedDirectory, unreadableCheckpoint, unrecovered } from "./rejections.js";
 import { filesOf } from "./segment-files.js";
 import { unopenedFile } from "./segment-indexes.js";
-import { sideBySide } from "./side-by-side.js";
-import { surveyLog, type FoundLog, type LogPlace } from "./survey-log.js";
+import { mapConcurrently } from "./map-concurrently.js";
+import { scanLog, type FoundLog, type LogPlace } from "./scan-log.js";
 
 const LOGS_AT_ONCE = 8;
 /** Enough memory for the indexes of at least 50 GB of segments. The build rereads any further segments. */
@@ -69,7 +69,7 @@ export async function scanDirectory(
     indexBytes: INDEXES_MAX_BYTES,
     onRead: (bytes) => onProgress({ step, done: Math.min(all, (done += bytes)), all }),
   };
-  const found = await sideBySide([...listed], LOGS_AT_ONCE, async ([name, files]) => {
+  const found = await mapConcurrently([...listed], LOGS_AT_ONCE, async ([name, files]) => {
     const which = parsePartitionDirName(name);
     if (which === null || partitionDirName(which.topic, which.partition) !== name) return [];
     return scanWithRetries(walking, { path, ...which, stoppedCleanly, checkpoints }, files);
@@ -121,7 +121,7 @@ async function scanWithRetries(
   let entries = walking.isRunning === true ? await listLog(disk, directory) : listed;
   for (let attempt = 0; attempt < ATTEMPTS.all; attempt++) {
     const isHurried = attempt >= ATTEMPTS.full && walking.depth === "full";
-    const log = await surveyLog(isHurried ? { ...walking, depth: "quick" } : walking, place, entries).catch(
+    const log = await scanLog(isHurried ? { ...walking, depth: "quick" } : walking, place, entries).catch(
       nullIfMissing,
     );
     const note = `${directory} kept changing while it was read, so only the ends of its closed segments were checked`;

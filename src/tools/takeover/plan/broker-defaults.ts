@@ -11,8 +11,8 @@ import type { Origin } from "../types.js";
 import { WARNING } from "../warnings.js";
 import { raisedToMin } from "./dynamic-settings.js";
 import type { FindingsBuilder } from "./findings.js";
-import type { Compared, Stored } from "./in-force.js";
-import { STORABLE } from "./survey-settings.js";
+import type { Compared, Stored } from "./effective-settings.js";
+import { STORABLE } from "./compared-settings.js";
 
 export const UNCLEAN = "unclean.leader.election.enable";
 

@@ -4,7 +4,7 @@ import type { NodeId } from "../../../platform/base/ids.js";
 import { named } from "../../../platform/format/lists.js";
 import type { KafkaCluster, NodeSurvey } from "../types.js";
 import type { FindingsBuilder } from "./findings.js";
-import { ascending, brokersWithReplicas, hasCopy } from "./metadata-copy.js";
+import { ascending, brokersWithReplicas, hasCopy } from "./choose-metadata.js";
 import { missingNodes } from "./missing-nodes.js";
 
 /** The checks that need only one node's scan results. */

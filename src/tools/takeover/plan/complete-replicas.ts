@@ -8,7 +8,7 @@ import { lostRecords } from "../losses.js";
 import type { KafkaPartition, PlannedPartition } from "../types.js";
 import { WARNING } from "../warnings.js";
 import type { FindingsBuilder } from "./findings.js";
-import type { FoundLog } from "./found-logs.js";
+import type { FoundLog } from "./match-logs.js";
 
 export interface Cleanup {
   readonly isCompacted: boolean;

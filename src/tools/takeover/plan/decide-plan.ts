@@ -3,7 +3,7 @@
  *
  *   choose metadata copy ─▶ check nodes ─▶ settings ─▶ match logs to topics ─▶ initial ISRs ─▶ retention ─▶ losses
  */
-import { counted } from "../../../platform/base/counted.js";
+import { counted } from "../../../platform/base/plurals.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import { named } from "../../../platform/format/lists.js";
 import { decideLosses, lossName } from "../losses.js";
@@ -11,9 +11,9 @@ import type { KafkaCluster, NodeSurvey, Rejection, TakeoverPlan, TakeoverReport 
 import { WARNING } from "../warnings.js";
 import { checkAttendance, checkNode } from "./check-nodes.js";
 import { FindingsBuilder } from "./findings.js";
-import { firstRetention } from "./first-retention.js";
-import { type FoundLog, logsOf, matchLogs } from "./found-logs.js";
-import { ascending, brokersWithReplicas, checkCopy, countingCopy } from "./metadata-copy.js";
+import { firstRetention } from "./predict-retention.js";
+import { type FoundLog, logsOf, matchLogs } from "./match-logs.js";
+import { ascending, brokersWithReplicas, checkCopy, countingCopy } from "./choose-metadata.js";
 import { warnBeforeRestart, withMissingMarkers } from "./missing-markers.js";
 import { PlannedSettings } from "./plan-settings.js";
 import { planTopic } from "./plan-topic.js";

@@ -3,17 +3,17 @@ import { wrongTopicSetting } from "../../../controller/coordination/decide/confi
 import { brokerSetting } from "../../../controller/metadata/broker-settings.js";
 import { clientMetricsSetting } from "../../../controller/metadata/client-metrics-settings.js";
 import { CORDONED } from "../../../controller/metadata/cordon.js";
-import { droppedText } from "../../../controller/metadata/dropped-settings.js";
+import { droppedText } from "../../../controller/metadata/removed-kafka-settings.js";
 import { groupSetting, wrongGroupSetting } from "../../../controller/metadata/group-settings.js";
 import { invalidReason } from "../../../controller/metadata/setting-value.js";
 import { TOPIC_SETTINGS, topicSetting } from "../../../controller/metadata/topic-settings.js";
-import { counted } from "../../../platform/base/counted.js";
+import { counted } from "../../../platform/base/plurals.js";
 import { groupBy } from "../../../platform/base/group-by.js";
 import { MIN_VALUES, settingsFor } from "../../copy/settings.js";
-import type { KafkaCluster, Kept, NodeSurvey, Values } from "../types.js";
+import type { KafkaCluster, ConfigEntry, NodeSurvey, Values } from "../types.js";
 import { WARNING } from "../warnings.js";
 import type { FindingsBuilder } from "./findings.js";
-import { OF_LISTENERS, SECRET_LOGINS } from "./survey-settings.js";
+import { OF_LISTENERS, SECRET_LOGINS } from "./compared-settings.js";
 
 const TOPIC_DEFAULTS: ReadonlyMap<string, string | null> = new Map(
   TOPIC_SETTINGS.map((setting) => [setting.name, setting.default]),
@@ -23,7 +23,7 @@ const TIMESTAMP_DIFFERENCE = "message.timestamp.difference.max.ms";
 
 interface LeftOut {
   readonly key: string;
-  readonly of: Kept["type"];
+  readonly of: ConfigEntry["type"];
   readonly why: string;
 }
 
@@ -40,7 +40,7 @@ export function checkedKept(
   cluster: KafkaCluster,
   surveys: readonly NodeSurvey[],
   findings: FindingsBuilder,
-): readonly Kept[] {
+): readonly ConfigEntry[] {
   const topics = new Set(cluster.topics.map(({ name }) => name));
   const current = cluster.kept.filter(({ type, name }) => type !== "topic" || topics.has(name));
   for (const { type, name, values } of current)
@@ -65,7 +65,7 @@ export function checkedKept(
   return kept;
 }
 
-function checkedValues(entry: Kept, check: Check): Values {
+function checkedValues(entry: ConfigEntry, check: Check): Values {
   if (entry.type === "topic") return ofTopic(entry, check);
   const entries = Object.entries(entry.values).flatMap(([key, given]) => {
     const value = entry.type === "broker" ? ofBroker(entry, key, given, check) : ofOther(entry, key, given, check);
@@ -74,7 +74,7 @@ function checkedValues(entry: Kept, check: Check): Values {
   return Object.fromEntries(entries);
 }
 
-function ofTopic(entry: Kept, check: Check): Values {
+function ofTopic(entry: ConfigEntry, check: Check): Values {
   const { [TIMESTAMP_DIFFERENCE]: difference, ...others } = entry.values;
   const limits =
     difference === undefined || !check.hasOneTimestampLimit
@@ -95,7 +95,7 @@ function ofTopic(entry: Kept, check: Check): Values {
   return Object.fromEntries(values);
 }
 
-function ofBroker(entry: Kept, key: string, given: string, check: Check): string | null {
+function ofBroker(entry: ConfigEntry, key: string, given: string, check: Check): string | null {
   const leaveOut = (why: string) => {
     check.leftOut.push({ key, of: "broker", why });
     return null;
@@ -124,7 +124,7 @@ export function raisedToMin(key: string, value: string): string {
   return Number(value) < min ? String(min) : value;
 }
 
-function demandInFile({ name }: Kept, key: string, value: string, { surveys, findings }: Check): null {
+function demandInFile({ name }: ConfigEntry, key: string, value: string, { surveys, findings }: Check): null {
   // Operators reload a key store by setting the listener-prefixed location to the file's unprefixed value.
   const general = key.endsWith("ssl.client.auth") ? key : key.replace(/^listener\.name\.[^.]+\./, "");
   const isIn = (file: Values) => (file[key] ?? file[general]) === value;
@@ -142,7 +142,7 @@ function demandInFile({ name }: Kept, key: string, value: string, { surveys, fin
 }
 
 /** Falling back to the configuration file's value would make a revoked password valid again. */
-function rejectDynamicCredentials({ name }: Kept, key: string, { findings }: Check): null {
+function rejectDynamicCredentials({ name }: ConfigEntry, key: string, { findings }: Check): null {
   findings.rejectFor(
     name === "" ? "all brokers" : `broker ${name}`,
     "stored-logins",
@@ -152,7 +152,7 @@ function rejectDynamicCredentials({ name }: Kept, key: string, { findings }: Che
   return null;
 }
 
-function ofOther(entry: Kept, key: string, value: string, check: Check): string | null {
+function ofOther(entry: ConfigEntry, key: string, value: string, check: Check): string | null {
   if (entry.type !== "group" && entry.type !== "client-metrics") return value;
   const setting = entry.type === "group" ? groupSetting(key) : clientMetricsSetting(key);
   if (setting === null) {
@@ -165,7 +165,7 @@ function ofOther(entry: Kept, key: string, value: string, check: Check): string 
   return value;
 }
 
-function rejectInvalid({ type, name }: Kept, key: string, wrong: string | null, { findings }: Check): void {
+function rejectInvalid({ type, name }: ConfigEntry, key: string, wrong: string | null, { findings }: Check): void {
   if (wrong === null) return;
   findings.rejectFor(
     name === "" ? "all brokers" : `${type} ${name}`,

@@ -16,7 +16,7 @@ import type {
   PlannedTopic,
 } from "../types.js";
 import type { FindingsBuilder } from "./findings.js";
-import type { FoundLog, FoundTopic } from "./found-logs.js";
+import type { FoundLog, FoundTopic } from "./match-logs.js";
 
 /** Both maps are keyed by `recordsKey`. */
 interface Coordinators {

@@ -1,6 +1,6 @@
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { NodeSurvey } from "../types.js";
-import { ascending, brokersWithReplicas, countingCopy, kafkaVoters } from "./metadata-copy.js";
+import { ascending, brokersWithReplicas, countingCopy, kafkaVoters } from "./choose-metadata.js";
 
 /**
  * Returns the voters and brokers with replicas that have not sent their scan results and are not excluded, in ascending

@@ -3,11 +3,11 @@ import { MIN_ISR } from "../../../controller/coordination/decide/configs.js";
 import { listOf } from "../../../controller/metadata/setting-value.js";
 import { internalTopicSettings } from "../../../controller/metadata/topic-name.js";
 import { topicSetting, type TopicSettingName } from "../../../controller/metadata/topic-settings.js";
-import type { KafkaCluster, Kept, NodeSurvey } from "../types.js";
+import type { KafkaCluster, ConfigEntry, NodeSurvey } from "../types.js";
 import { keepKafkasDefaults, keepUnderPressure, UNCLEAN } from "./broker-defaults.js";
 import { checkedKept } from "./dynamic-settings.js";
 import type { FindingsBuilder } from "./findings.js";
-import { type Compared, InForce, Stored } from "./in-force.js";
+import { type Compared, EffectiveSettings, Stored } from "./effective-settings.js";
 import type { TopicPolicy } from "./plan-topic.js";
 import { checkExposure, checkStaticSettings } from "./static-settings.js";
 
@@ -20,8 +20,8 @@ export class PlannedSettings {
     this.#stored = stored;
     this.nodes = surveys.map((survey) => ({
       survey,
-      kafka: InForce.ofKafka(stored.kafka, survey, cluster),
-      node: InForce.ofNode(stored.node, survey),
+      kafka: EffectiveSettings.ofKafka(stored.kafka, survey, cluster),
+      node: EffectiveSettings.ofNode(stored.node, survey),
     }));
     keepKafkasDefaults(cluster.origin, this.nodes, stored.node, findings);
     keepUnderPressure(this.nodes, stored.node, findings);
@@ -32,7 +32,7 @@ export class PlannedSettings {
     }
   }
 
-  get kept(): readonly Kept[] {
+  get kept(): readonly ConfigEntry[] {
     return this.#stored.node.all();
   }
 

@@ -6,8 +6,8 @@ import type { PlannedPartition, PlannedTopic } from "../types.js";
 import { WARNING } from "../warnings.js";
 import { type Cleanup, completeReplicas } from "./complete-replicas.js";
 import { type FindingsBuilder, RUN_KAFKA_AGAIN } from "./findings.js";
-import type { FoundTopic } from "./found-logs.js";
-import { type Attendance, type Doubt, settlePartition } from "./settle-partition.js";
+import type { FoundTopic } from "./match-logs.js";
+import { type Attendance, type Doubt, chooseInitialIsr } from "./initial-isr.js";
 
 /** Derived from the topic's effective settings. */
 export interface TopicPolicy extends Cleanup {
@@ -40,7 +40,7 @@ export function planTopic(
     const logs = topic.logs.get(index) ?? [];
     const { replicas, leaderEpoch, partitionEpoch } = partition;
     // A replica that is being added may have no log yet, and `checkShape` has already rejected the reassignment.
-    const settled = partition.isMoving ? null : settlePartition(partition, logs, attendance);
+    const settled = partition.isMoving ? null : chooseInitialIsr(partition, logs, attendance);
     if (settled?.ok === false)
       findings.rejectFor(name, settled.doubt, (names) =>
         DOUBTS[settled.doubt](names, named("broker", settled.brokers)),

@@ -1,12 +1,12 @@
 /** Builds the takeover report, as data and as the lines that `kontiki takeover` prints. */
-import { counted } from "../../../platform/base/counted.js";
+import { counted } from "../../../platform/base/plurals.js";
 import { named, someNames } from "../../../platform/format/lists.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import { SALT_SECRET } from "../../../protocol/security/sasl/users.js";
 import { isScram } from "../../../protocol/security/scram.js";
 import type { ClusterReport, KafkaCluster, NodeSurvey, RetentionReport, TakeoverReport } from "../types.js";
-import type { FoundLog, FoundTopic } from "./found-logs.js";
-import { ascending, brokersWithReplicas } from "./metadata-copy.js";
+import type { FoundLog, FoundTopic } from "./match-logs.js";
+import { ascending, brokersWithReplicas } from "./choose-metadata.js";
 
 export type { TakeoverReport } from "../types.js";
 

@@ -5,8 +5,8 @@
 import { readSuperUsers } from "../../../protocol/security/principal.js";
 import type { BrokerSettingName } from "../../../controller/metadata/broker-settings.js";
 import type { FindingsBuilder } from "./findings.js";
-import type { Compared } from "./in-force.js";
-import { READ_AT_START, type Tolerance } from "./survey-settings.js";
+import type { Compared } from "./effective-settings.js";
+import { READ_AT_START, type Tolerance } from "./compared-settings.js";
 
 const AUTHORIZER = "authorizer.class.name";
 const STANDARD_AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";

@@ -5,7 +5,7 @@
 import { brokerSetting } from "../../../controller/metadata/broker-settings.js";
 import type { GivenSettings } from "../../../node/load-settings.js";
 import { FindingsBuilder } from "../plan/findings.js";
-import { READ_AT_START, STORABLE } from "../plan/survey-settings.js";
+import { READ_AT_START, STORABLE } from "../plan/compared-settings.js";
 import type { Findings, Origin } from "../types.js";
 import { WARNING } from "../warnings.js";
 

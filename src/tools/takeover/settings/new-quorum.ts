@@ -2,10 +2,10 @@
 import { listOf } from "../../../controller/metadata/setting-value.js";
 import { isLoopback, readListeners, type NamedAddress } from "../../../node/addresses.js";
 import { Settings } from "../../../node/settings.js";
-import type { Overlay } from "../../../node/taken-over.js";
+import type { Overlay } from "../../../node/takeover-record.js";
 import { addressText } from "../../../platform/world/address.js";
 import { TakeoverRejected, type Voter } from "../types.js";
-import type { Given } from "./places.js";
+import type { Given } from "./directories.js";
 
 export const VOTERS = "controller.quorum.voters";
 const MAP = "listener.security.protocol.map";

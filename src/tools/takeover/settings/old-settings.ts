@@ -1,9 +1,9 @@
 /** Handles settings of Kafka 2.8 to 4.x that Kontiki's Raft mode does not have, and maps them to replacements. */
 import { hostText } from "../../../platform/world/address.js";
-import type { Overlay } from "../../../node/taken-over.js";
+import type { Overlay } from "../../../node/takeover-record.js";
 import type { Findings, Origin } from "../types.js";
 import { WARNING } from "../warnings.js";
-import type { Given } from "./places.js";
+import type { Given } from "./directories.js";
 
 const DIFFERENCE = "log.message.timestamp.difference.max.ms";
 

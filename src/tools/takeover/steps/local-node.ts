@@ -10,22 +10,22 @@
  */
 import { listOf } from "../../../controller/metadata/setting-value.js";
 import { readIdentity } from "../../../controller/raft/store/identity.js";
-import { ourDirectoryIn, TAKEOVER_FILE, type TakenOver } from "../../../node/taken-over.js";
+import { ourDirectoryIn, TAKEOVER_FILE, type TakenOver } from "../../../node/takeover-record.js";
 import { assert } from "../../../platform/base/assert.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import { makeDirectoryDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { DiskLock } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { buildDirectory } from "../logs/build-directory.js";
-import { allDirectories, newRecord, writeRecord } from "../record.js";
-import { filesStamp, stillRunning } from "../still-running.js";
-import { PLAN_FILE, readPlan, removePlan, writeEnds, writePlan, type StoredPlan } from "../stored.js";
+import { allDirectories, newRecord, writeRecord } from "../state-file.js";
+import { filesStamp, stillRunning } from "../detect-running-kafka.js";
+import { PLAN_FILE, readPlan, removePlan, writeEnds, writePlan, type StoredPlan } from "../plan-files.js";
 import type { NodeBuilt, Rejection, TakeoverSetup } from "../types.js";
-import { directoryIdOf, type Agreement } from "./agreement.js";
-import { joinQuorum } from "./found-quorum.js";
+import { directoryIdOf, type Agreement } from "./agreed-plan.js";
+import { joinQuorum } from "./bootstrap-quorum.js";
 import type { TakeoverOptions } from "./options.js";
 import { rejectTakeover, rejectIfAny } from "./rejections.js";
-import { surveyNode, type LocalSurvey, type Source } from "./survey-node.js";
+import { scanNode, type LocalScan, type Source } from "./scan-node.js";
 
 /** Warns anyone who starts Kafka by mistake and sees its error about the unexpected `kontiki` directory. */
 const WARNING_FILE = "DO-NOT-DELETE.txt";
@@ -37,7 +37,7 @@ export class LocalNode {
   stored: StoredPlan | null = null;
   readonly notes: string[] = [];
   readonly #locks = new Map<string, DiskLock>();
-  #survey: Promise<LocalSurvey> | null = null;
+  #survey: Promise<LocalScan> | null = null;
   #waiting = "";
 
   /** @param record the record of an unfinished takeover, or null if none has started */
@@ -72,9 +72,9 @@ export class LocalNode {
   }
 
   /** Scans the node on first use, and caches the result. @throws TakeoverRejected for problems on this node */
-  async survey(): Promise<LocalSurvey> {
+  async survey(): Promise<LocalScan> {
     const { world, setup, options, source } = this;
-    const local = await (this.#survey ??= surveyNode(world, setup, { ...options, source }));
+    const local = await (this.#survey ??= scanNode(world, setup, { ...options, source }));
     rejectIfAny([...local.survey.refusals, ...(await occupiedDirectories(world, setup, this.record))]);
     return local;
   }

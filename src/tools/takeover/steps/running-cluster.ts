@@ -1,12 +1,12 @@
 /** Detects whether the voters are already running Kontiki. The probes do not change their state. */
 import type { ClusterImage } from "../../../controller/metadata/cluster-image.js";
-import { FeedClient } from "../../../controller/quorum/feed-client.js";
+import { FeedClient } from "../../../controller/quorum/metadata-feed-client.js";
 import { decodeEnvelope, METHOD, WireError, type Hello } from "../../../controller/raft/wire.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import { named } from "../../../platform/format/lists.js";
 import { dialOnce } from "../../../platform/world/dial-once.js";
-import { whileProgressing } from "../../../platform/world/while-progressing.js";
-import { within } from "../../../platform/world/within.js";
+import { whileProgressing } from "../../../platform/world/progress-timeout.js";
+import { within } from "../../../platform/world/promise-timeout.js";
 import type { World } from "../../../platform/world/world.js";
 import type { Voter } from "../types.js";
 

@@ -1,12 +1,12 @@
 /** Parses a znode tree into the metadata of Apache Kafka 2.8 to 3.9, or of Kontiki in ZooKeeper mode. */
 import * as paths from "../../../controller/zookeeper/coordination/paths.js";
-import { counted } from "../../../platform/base/counted.js";
+import { counted } from "../../../platform/base/plurals.js";
 import { nodeId } from "../../../platform/base/ids.js";
 import type { KafkaCluster, Origin, Rejection } from "../types.js";
 import { WARNING } from "../warnings.js";
 import { JsonNode, unreadable } from "./json.js";
-import { ACL_TREES, CONFIG_PATHS, readKafkaKept } from "./kafka-kept.js";
-import { readFeatureLevel, readKontikiKept } from "./kontiki-kept.js";
+import { ACL_TREES, CONFIG_PATHS, readKafkaConfigs } from "./kafka-configs.js";
+import { readFeatureLevel, readKontikiConfigs } from "./kontiki-configs.js";
 import { readTopics } from "./topics.js";
 import { childrenOf, find, rejectTakeover, type Znode, type ZnodeTree } from "./tree.js";
 
@@ -58,7 +58,9 @@ export function clusterOf(tree: ZnodeTree, { origin, deletesTopics, where }: Exp
   const deletes = isKontiki || deletesTopics;
   const topics = readTopics(root, new Set(deletes ? asked : []));
   const names = new Set(topics.map(({ name }) => name));
-  const { kept, notes } = isKontiki ? { kept: readKontikiKept(root, names), notes: [] } : readKafkaKept(root, names);
+  const { kept, notes } = isKontiki
+    ? { kept: readKontikiConfigs(root, names), notes: [] }
+    : readKafkaConfigs(root, names);
   return {
     origin,
     clusterId: JsonNode.of(paths.CLUSTER_ID, id).text("id"),

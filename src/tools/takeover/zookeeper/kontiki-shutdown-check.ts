@@ -3,7 +3,7 @@
  * acknowledged records that reach the segments only at the next startup.
  */
 import { CLEAN_SHUTDOWN, JOURNAL_HALVES, SYNC_FAILED, UNSYNCED } from "../../../broker/log/files/file-names.js";
-import { listPartitionDirectories } from "../../../broker/log/directory/unrecovered.js";
+import { listPartitionDirectories } from "../../../broker/log/directory/unrecovered-logs.js";
 import type { World } from "../../../platform/world/world.js";
 import type { Rejection } from "../types.js";
 

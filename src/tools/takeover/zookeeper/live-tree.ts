@@ -2,7 +2,7 @@
 import { type ZkResult, connectZooKeeper, type ZooKeeper } from "../../../controller/zookeeper/client/client.js";
 import type { ZooKeeperConfig } from "../../../controller/zookeeper/client/session.js";
 import { BROKERS } from "../../../controller/zookeeper/coordination/paths.js";
-import { whileProgressing } from "../../../platform/world/while-progressing.js";
+import { whileProgressing } from "../../../platform/world/progress-timeout.js";
 import type { World } from "../../../platform/world/world.js";
 import { insert, rejectTakeover, znode, type Znode, type ZnodeTree } from "./tree.js";
 

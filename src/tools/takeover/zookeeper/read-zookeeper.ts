@@ -2,7 +2,7 @@
  * Reads the metadata of a stopped ZooKeeper-mode cluster, without writing to ZooKeeper.
  *
  *   a running server   live-tree.ts   ─┐
- *                                      ├─▶ tree.ts ─▶ cluster.ts: topics.ts, kafka-kept.ts or kontiki-kept.ts
+ *                                      ├─▶ tree.ts ─▶ cluster.ts: topics.ts, kafka-configs.ts or kontiki-configs.ts
  *   a server's files   stored-tree.ts ─┘
  */
 import { readConnectString } from "../../../controller/zookeeper/client/connect-string.js";

@@ -11,7 +11,12 @@ import {
 import { beginSessions, onWake } from "../../../../src/broker/groups/consumer/membership.js";
 import type { Partitions } from "../../../../src/broker/groups/consumer/partitions.js";
 import { changeOf, recordOf } from "../../../../src/broker/groups/consumer/records.js";
-import { decide, replayTurn, type ConsumerGroupRules, type Turn } from "../../../../src/broker/groups/consumer/turn.js";
+import {
+  decide,
+  replayTurn,
+  type ConsumerGroupRules,
+  type Turn,
+} from "../../../../src/broker/groups/consumer/event-context.js";
 import type { TopicImage } from "../../../../src/controller/metadata/image.js";
 import type { CoordinatorRecord } from "../../../../src/broker/shards/shard.js";
 import { checkConsumerGroup } from "./check.js";

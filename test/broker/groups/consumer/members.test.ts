@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import type { Uuid } from "../../../../src/platform/base/ids.js";
 import { ConsumerProtocolAssignment } from "../../../../src/protocol/wire/internal/consumer-protocol.js";
-import { encodeVersioned } from "../../../../src/protocol/wire/internal/prefix.js";
+import { encodeVersioned } from "../../../../src/protocol/wire/internal/version-prefix.js";
 import type { ErrorName } from "../../../../src/protocol/wire/errors.js";
 import { Consumer } from "../consumer.js";
 import { context, GroupSim, named, TOPIC_IDS } from "../sim.js";

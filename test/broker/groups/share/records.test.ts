@@ -2,8 +2,8 @@
 import { expect, test } from "vitest";
 import { Changes } from "../../../../src/broker/groups/modern/changes.js";
 import { isBlank, newShareGroup } from "../../../../src/broker/groups/share/group.js";
-import { SHARE_KIND } from "../../../../src/broker/groups/share/kind.js";
-import { prefixOf } from "../../../../src/protocol/wire/internal/prefix.js";
+import { SHARE_KIND } from "../../../../src/broker/groups/share/group-type.js";
+import { prefixOf } from "../../../../src/protocol/wire/internal/version-prefix.js";
 import { splitBatches } from "../../../../src/protocol/records/batch.js";
 import { readRecords } from "../../../../src/protocol/records/record.js";
 import { goldenFile } from "../../../golden.js";

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { replay } from "../../../../src/broker/groups/streams/change.js";
 import { isBlank, newStreamsGroup, stateOf } from "../../../../src/broker/groups/streams/group.js";
 import { changeOf, recordOf } from "../../../../src/broker/groups/streams/records.js";
-import { prefixOf } from "../../../../src/protocol/wire/internal/prefix.js";
+import { prefixOf } from "../../../../src/protocol/wire/internal/version-prefix.js";
 
 const lines = readFileSync(join(__dirname, "kafka-records.txt"), "utf8").trimEnd().split("\n");
 const hex = (bytes: Uint8Array | null) => (bytes === null ? "-" : Buffer.from(bytes).toString("hex"));

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from "vitest";
-import { AbortedData, type FateRules, type LastRecord } from "../../../../src/broker/log/compact/batch-fate.js";
+import { AbortedData, type FilterRules, type LastRecord } from "../../../../src/broker/log/compact/batch-filter.js";
 import { Compactor } from "../../../../src/broker/log/compact/compactor.js";
 import { MD5_START } from "../../../../src/broker/log/compact/key-hash.js";
 import { Producers } from "../../../../src/broker/log/producers/producer-state.js";
@@ -32,7 +32,7 @@ function stateOf(batches: readonly Uint8Array[]) {
   return { producers, aborted, lastRecords };
 }
 
-interface PassOptions extends Partial<FateRules> {
+interface PassOptions extends Partial<FilterRules> {
   readonly dirtyFrom?: number;
   readonly keysMaxBytes?: number;
   readonly known?: ReturnType<typeof stateOf>;
@@ -49,7 +49,7 @@ function pass(batches: readonly Uint8Array[], options: PassOptions = {}) {
   const indexed = compactor.index(log, { from: 0, end }, options.dirtyFrom ?? 0);
   expect(indexed.corruption).toBeNull();
   const { indexedTo } = indexed;
-  const rules: FateRules = {
+  const rules: FilterRules = {
     ...{ nowMs: NOW, deleteRetentionMs: DAY, forgetBelow: end, indexedTo },
     logEnd: Infinity, // something follows
     isEverywhere: false,

@@ -1,6 +1,6 @@
 /** A pass that is cut short at any call to the World: by a kill, or by a loss of power after which names of files have come back in any order. */
 import { beforeAll, expect, test } from "vitest";
-import { jobs } from "../../../../src/node/jobs.js";
+import { jobs } from "../../../../src/node/in-process-jobs.js";
 import { epoch, nodeId } from "../../../../src/platform/base/ids.js";
 import { openLogDirectory } from "../../../../src/broker/log/directory/log-directory.js";
 import type { PartitionLog } from "../../../../src/broker/log/partition-log.js";

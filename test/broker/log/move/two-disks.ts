@@ -1,9 +1,9 @@
 /** A process with one log and the disks /a, /b and /c, on a simulated machine. */
-import { jobs } from "../../../../src/node/jobs.js";
+import { jobs } from "../../../../src/node/in-process-jobs.js";
 import { epoch, nodeId } from "../../../../src/platform/base/ids.js";
 import type { LogSettings, PartitionLog } from "../../../../src/broker/log/partition-log.js";
 import type { MetadataImage } from "../../../../src/controller/metadata/image.js";
-import { Lanes } from "../../../../src/broker/replication/lanes.js";
+import { PartitionTaskQueues } from "../../../../src/broker/replication/partition-task-queues.js";
 import { openLogDirectories } from "../../../../src/broker/replication/log-directories.js";
 import { LogMoves } from "../../../../src/broker/replication/log-moves.js";
 import { keyOf, type Replica } from "../../../../src/broker/replication/replica.js";
@@ -32,7 +32,7 @@ export async function start(world: SimWorld, settings: Partial<LogSettings> = {}
   };
   const moves = new LogMoves(world, {
     directories,
-    replicas: { get: (key) => held.get(key), lanes: new Lanes(world), onLeftBehind: () => undefined },
+    replicas: { get: (key) => held.get(key), lanes: new PartitionTaskQueues(world), onLeftBehind: () => undefined },
     nodeId: options.nodeId,
     settings: { number: () => given.rate },
     image: () => image as unknown as MetadataImage,

@@ -4,7 +4,7 @@ import { createTopic } from "../../../../src/tools/cluster/topics.js";
 import { consume } from "../../../../src/tools/records/consume.js";
 import { produce } from "../../../../src/tools/records/produce.js";
 import type { PartitionImage } from "../../../../src/controller/metadata/image.js";
-import { conditionOf } from "../../../../src/controller/metadata/replica-condition.js";
+import { conditionOf } from "../../../../src/controller/metadata/replica-disk-condition.js";
 import type { ReplicaManager } from "../../../../src/broker/replication/replica-manager.js";
 import { LiveCluster } from "../../../node/live-cluster.js";
 

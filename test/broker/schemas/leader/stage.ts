@@ -1,6 +1,6 @@
 /** A registry's leader on a log in memory, with a clock that the test moves and a schema language of a few lines. */
 import { MemoryBudget } from "../../../../src/platform/world/memory.js";
-import { Slices } from "../../../../src/platform/world/slices.js";
+import { Slices } from "../../../../src/platform/world/time-slices.js";
 import { createRegistryLeader } from "../../../../src/broker/schemas/leader.js";
 import { schemaJobOf } from "../../../../src/broker/schemas/parsing/job.js";
 import type { RegistryLeader, RegistryLog, Rights } from "../../../../src/broker/schemas/registry.js";

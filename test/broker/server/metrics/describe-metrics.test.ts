@@ -1,6 +1,6 @@
 /** What DescribeMetrics lets a client see of a node's metrics. */
 import { expect, test } from "vitest";
-import { Slices } from "../../../../src/platform/world/slices.js";
+import { Slices } from "../../../../src/platform/world/time-slices.js";
 import { nodeId } from "../../../../src/platform/base/ids.js";
 import { metricsFor } from "../../../../src/broker/server/metrics/describe-metrics.js";
 import type { Metric } from "../../../../src/broker/server/metrics/node-report.js";

@@ -1,10 +1,10 @@
 /** Clients of a broker with quotas, on a clock of the test's own. */
 import { ClientQuotas } from "../../../../src/broker/server/quotas/client-quotas.js";
 import type { RequestContext } from "../../../../src/broker/server/request-context.js";
-import { keptEntry } from "../../../../src/broker/server/quotas/kept-quotas.js";
+import { storedEntry } from "../../../../src/broker/server/quotas/stored-quotas.js";
 import { ClusterImage } from "../../../../src/controller/metadata/cluster-image.js";
 import { replay } from "../../../../src/controller/metadata/replay.js";
-import type { QuotaOwner } from "../../../../src/protocol/security/quotas/alteration.js";
+import type { QuotaOwner } from "../../../../src/protocol/security/quotas/alter-validation.js";
 import type { Principal } from "../../../../src/protocol/security/principal.js";
 import { requestContext } from "../request-context.js";
 
@@ -17,7 +17,7 @@ export interface SetQuota extends QuotaOwner {
 export function imageWith(quotas: readonly SetQuota[]): ClusterImage {
   const records = quotas.map(({ user, client, ip, ...values }) => ({
     kind: "security-changed" as const,
-    ...keptEntry({
+    ...storedEntry({
       ...(user === undefined ? {} : { user }),
       ...(client === undefined ? {} : { client }),
       ...(ip === undefined ? {} : { ip }),

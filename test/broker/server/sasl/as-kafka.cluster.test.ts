@@ -23,7 +23,7 @@ interface Scene {
 
 /** Kafka takes one ApiVersions and ends the connection at the second. A client that asks again harms nobody. */
 const ONLY_KAFKA_ENDS = "ApiVersions twice";
-/** On a busy machine it may come later than that: gate.test.ts has it, by a clock of its own. */
+/** On a busy machine it may come later than that: authentication-gate.test.ts has it, by a clock of its own. */
 const BY_THE_CLOCK = "renewal twice within a second";
 const SCENES = gunzipSync(readFileSync(join(__dirname, "../../../fixtures/login-states.ndjson.gz")))
   .toString()

@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { TokenKeys } from "../../../../src/broker/server/sasl/token-keys.js";
 import { openLog } from "../../../../src/platform/host/logging/logger.js";
-import { NO_RPC } from "../../../../src/platform/host/rpc/none.js";
+import { NO_RPC } from "../../../../src/platform/host/rpc/no-rpc.js";
 import { makeWorld, type HostWorld } from "../../../../src/platform/host/world.js";
 import { Authority } from "../../../protocol/security/certificates.js";
 import { publicJwk, signedToken, type Signer } from "../../../protocol/security/sasl/tokens.js";

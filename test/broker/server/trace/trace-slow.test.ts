@@ -1,10 +1,10 @@
 /** The API behind `kontiki trace slow`: who may ask, and for how much. */
 import { expect, test } from "vitest";
 import type { BrokerServices } from "../../../../src/broker/server/services.js";
-import { HANDLERS } from "../../../../src/broker/server/table.js";
+import { HANDLERS } from "../../../../src/broker/server/handler-table.js";
 import { ADVERTISED } from "../../../../src/protocol/wire/apis.js";
 import { errorName } from "../../../../src/protocol/wire/errors.js";
-import { TraceSlowRequest } from "../../../../src/protocol/wire/internal/trace-slow.js";
+import { TraceSlowRequest } from "../../../../src/protocol/wire/internal/trace-slow-requests.js";
 import { requestContext } from "../request-context.js";
 
 async function ask(asked: { readonly forMs: number; readonly overMs: number }, right = "alter cluster") {

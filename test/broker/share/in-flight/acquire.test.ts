@@ -4,7 +4,7 @@ import { acknowledge } from "../../../../src/broker/share/in-flight/acknowledge.
 import { acquire, heldBy, nextOffset, readEnd, type Demand } from "../../../../src/broker/share/in-flight/acquire.js";
 import type { InFlight, Limits } from "../../../../src/broker/share/in-flight/ranges.js";
 import { endDelay, releaseMember, startLocks } from "../../../../src/broker/share/in-flight/release.js";
-import { changedBatches, fromStored, toStored } from "../../../../src/broker/share/in-flight/stored.js";
+import { changedBatches, fromStored, toStored } from "../../../../src/broker/share/in-flight/stored-state.js";
 import type { StateBatch } from "../../../../src/broker/share/persister.js";
 import { mergeBatches } from "../../../../src/broker/share/state/state-batches.js";
 

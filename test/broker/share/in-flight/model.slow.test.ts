@@ -17,7 +17,12 @@ import {
   releaseMember,
 } from "../../../../src/broker/share/in-flight/release.js";
 import { startLocks, takeLetters, undoAcquisition } from "../../../../src/broker/share/in-flight/release.js";
-import { changedBatches, fromStored, toStored, type Stored } from "../../../../src/broker/share/in-flight/stored.js";
+import {
+  changedBatches,
+  fromStored,
+  toStored,
+  type Stored,
+} from "../../../../src/broker/share/in-flight/stored-state.js";
 import type { RecordState } from "../../../../src/broker/share/inspection.js";
 import type { StateBatch } from "../../../../src/broker/share/persister.js";
 import { drawsFrom, type Draw } from "../../../draws.js";

@@ -3,12 +3,12 @@ import * as fs from "node:fs";
 import * as path from "node:path";
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { prefixOf, SHARE_STATE_KEYS } from "../../../../src/protocol/wire/internal/prefix.js";
+import { prefixOf, SHARE_STATE_KEYS } from "../../../../src/protocol/wire/internal/version-prefix.js";
 import { splitBatches } from "../../../../src/protocol/records/batch.js";
 import { readRecords } from "../../../../src/protocol/records/record.js";
 import { replayBatch } from "../../../../src/broker/shards/replay.js";
 import type { CoordinatorShard } from "../../../../src/broker/shards/shard.js";
-import type { Change } from "../../../../src/broker/share/state/decide.js";
+import type { Change } from "../../../../src/broker/share/state/state-transitions.js";
 import { StateLoader } from "../../../../src/broker/share/state/state-loader.js";
 import {
   decodeSnapshot,

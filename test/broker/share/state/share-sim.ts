@@ -3,7 +3,7 @@ import type { Uuid } from "../../../../src/platform/base/ids.js";
 import type { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
 import { Retriable } from "../../../../src/client/cluster/errors.js";
 import { ClusterClient, withCoordinator } from "../../../../src/client/cluster/cluster-client.js";
-import { Logs } from "../../../../src/tools/dead-letters/logs.js";
+import { PartitionClient } from "../../../../src/tools/dead-letters/partition-client.js";
 import { messagesOf, type ApiName, type Messages } from "../../../../src/protocol/wire/apis.js";
 import { SHARE_STATE_TOPIC } from "../../../../src/controller/metadata/topic-name.js";
 import { errorName } from "../../../../src/protocol/wire/errors.js";
@@ -29,7 +29,7 @@ export function ask<Name extends ApiName>(
 }
 
 export class ShareSim extends LiveCluster {
-  #logs: Logs | null = null;
+  #logs: PartitionClient | null = null;
 
   static async with(settings: Settings = {}): Promise<ShareSim> {
     const cluster = new ShareSim(3, {
@@ -38,11 +38,11 @@ export class ShareSim extends LiveCluster {
       ...settings,
     });
     await cluster.start();
-    cluster.#logs = new Logs(new ClusterClient(await cluster.connect(1)));
+    cluster.#logs = new PartitionClient(new ClusterClient(await cluster.connect(1)));
     return cluster;
   }
 
-  get logs(): Logs {
+  get logs(): PartitionClient {
     if (this.#logs === null) throw new Error("not started");
     return this.#logs;
   }

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { nodeId, type NodeId } from "../../../../src/platform/base/ids.js";
 import { FailureDetector } from "../../../../src/controller/coordination/failure-detector/failure-detector.js";
-import { judge } from "../../../../src/controller/coordination/failure-detector/verdict.js";
+import { checkLiveness } from "../../../../src/controller/coordination/failure-detector/broker-liveness.js";
 import { Model } from "../model.js";
 import { TestNet } from "../../quorum/world.js";
 
@@ -94,7 +94,7 @@ test("a broker whose heartbeat was late may be silent for 2 s, until it has been
 test("with a short lease, a broker that was late is still a suspect before it is fenced", () => {
   const signs = { heardMs: 0, isUnheard: false, renewedUntilMs: Infinity, slowUntilMs: 0, crowdedUntilMs: 60_000 };
   const verdictAt = (nowMs: number) =>
-    judge({ patienceMs: PATIENCE_MS, stopping: false }, signs, {
+    checkLiveness({ patienceMs: PATIENCE_MS, stopping: false }, signs, {
       nowMs,
       awakeMs: 0,
       leaseMs: 2_000,
@@ -107,7 +107,7 @@ test("with a short lease, a broker that was late is still a suspect before it is
 test("for a new controller, the time before its election counts only as far as the broker's voter was silent", () => {
   const signs = { heardMs: 0, isUnheard: true, renewedUntilMs: 0, slowUntilMs: 0, crowdedUntilMs: 0 };
   const verdictOf = (nowMs: number, voteSilentMs: number | null) =>
-    judge({ patienceMs: PATIENCE_MS, stopping: false }, signs, {
+    checkLiveness({ patienceMs: PATIENCE_MS, stopping: false }, signs, {
       nowMs,
       awakeMs: 0,
       leaseMs: 2_000,

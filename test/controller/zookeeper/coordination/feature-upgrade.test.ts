@@ -1,6 +1,6 @@
 /** A cluster on ZooKeeper that an older build has founded goes to the newest feature level. */
 import { afterEach, expect, test } from "vitest";
-import { needFeatureLevel } from "../../../../src/controller/coordination/needed-features.js";
+import { needFeatureLevel } from "../../../../src/controller/coordination/on-demand-feature-upgrade.js";
 import { FEATURE_LEVEL } from "../../../../src/controller/metadata/records.js";
 import { OWN } from "../../../../src/controller/zookeeper/coordination/paths.js";
 import { TestEnsemble } from "./world.js";

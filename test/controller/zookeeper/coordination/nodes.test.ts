@@ -10,7 +10,7 @@ import { replicationFactor } from "../../../../src/controller/metadata/image.js"
 import { decodeBatch, encodeBatch, type MetadataRecord } from "../../../../src/controller/metadata/records.js";
 import { replay } from "../../../../src/controller/metadata/replay.js";
 import { schemaIdFloor } from "../../../../src/controller/metadata/schema-ids.js";
-import { loadMetadata } from "../../../../src/controller/zookeeper/coordination/load.js";
+import { loadMetadata } from "../../../../src/controller/zookeeper/coordination/load-metadata.js";
 import {
   brokerPath,
   CONTROLLER_EPOCH,

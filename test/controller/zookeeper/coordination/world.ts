@@ -4,7 +4,7 @@ import { BROKER_SETTINGS } from "../../../../src/controller/metadata/broker-sett
 import { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
 import type { SimWorld } from "../../../../src/testing/sim-host/world.js";
 import { connectZooKeeper, type ZooKeeper } from "../../../../src/controller/zookeeper/client/client.js";
-import type { BrokerSession } from "../../../../src/controller/coordination/session.js";
+import type { BrokerSession } from "../../../../src/controller/coordination/broker-session-client.js";
 import {
   zookeeperSession,
   type ZooKeeperMembership,

@@ -5,7 +5,11 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { readOperations, readOwner, type NamedEntity } from "../../../../src/protocol/security/quotas/alteration.js";
+import {
+  readOperations,
+  readOwner,
+  type NamedEntity,
+} from "../../../../src/protocol/security/quotas/alter-validation.js";
 import { readFilter } from "../../../../src/protocol/security/quotas/filter.js";
 import { Rate, TokenBucket } from "../../../../src/protocol/security/quotas/rate.js";
 

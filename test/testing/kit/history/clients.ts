@@ -2,8 +2,8 @@
 import { type Consumer, type ConsumerConfig, Kafka, logLevel, Partitioners, type ProducerConfig } from "kafkajs";
 import { vi } from "vitest";
 import type { TestCluster } from "../../../../src/testing.js";
-import { Recording } from "../../../../src/testing/kit/evidence.js";
-import type { Evidence } from "../../../../src/testing/kit/exchange.js";
+import { Recording } from "../../../../src/testing/kit/history-recording.js";
+import type { Evidence } from "../../../../src/testing/kit/recording-types.js";
 import { until as pollUntil } from "../../../wait.mjs";
 
 export function kafkaJs({ bootstrap }: TestCluster, clientId: string, retries = 8): Kafka {

@@ -5,7 +5,7 @@ import { type ApiName, type Messages, messagesOf } from "../../../../src/protoco
 import { encodeRequestFrame, encodeResponseFrame } from "../../../../src/protocol/wire/frame.js";
 import type { Input } from "../../../../src/protocol/wire/schema.js";
 import { buildBatch } from "../../../../src/protocol/records/builder.js";
-import type { Evidence, Exchange } from "../../../../src/testing/kit/exchange.js";
+import type { Evidence, Exchange } from "../../../../src/testing/kit/recording-types.js";
 import { historyOf } from "../../../../src/testing/kit/history/history.js";
 import { violationsOf } from "./tamper.js";
 

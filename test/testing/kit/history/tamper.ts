@@ -2,7 +2,7 @@
 import { messagesOf, type ApiName } from "../../../../src/protocol/wire/apis.js";
 import { decodeRequestHeader, decodeResponse, encodeResponseFrame } from "../../../../src/protocol/wire/frame.js";
 import { readBatchHeader, stampBase } from "../../../../src/protocol/records/batch.js";
-import type { Evidence, PartitionLog } from "../../../../src/testing/kit/exchange.js";
+import type { Evidence, PartitionLog } from "../../../../src/testing/kit/recording-types.js";
 import type { CallOf } from "../../../../src/testing/kit/history/calls.js";
 import { verifyHistory } from "../../../../src/testing/kit/history/history.js";
 import type { Violation } from "../../../../src/testing/kit/history/violation.js";

@@ -5,7 +5,7 @@ import { ERROR_CODES } from "../../../../src/protocol/wire/errors.js";
 import { splitBatches } from "../../../../src/protocol/records/batch.js";
 import { RULES } from "../../../../src/testing/simulator/oracle/oracle.js";
 import { startTestCluster, type TestCluster } from "../../../../src/testing.js";
-import type { Evidence } from "../../../../src/testing/kit/exchange.js";
+import type { Evidence } from "../../../../src/testing/kit/recording-types.js";
 import { LEFT_OUT, verifyHistory } from "../../../../src/testing/kit/history/history.js";
 import { consumerOf, evidenceOf, kafkaJs, producerOf, until } from "./clients.js";
 import { logOf, violationsOf, withLog, withResponses } from "./tamper.js";

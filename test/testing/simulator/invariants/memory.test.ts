@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { MemoryBudget } from "../../../../src/platform/world/memory.js";
 import { memoryNotNegative } from "../../../../src/testing/simulator/invariants/memory.js";
 import type { Probes } from "../../../../src/testing/simulator/probes/probes.js";
-import type { Run } from "../../../../src/testing/simulator/run.js";
+import type { Run } from "../../../../src/testing/simulator/run-types.js";
 
 test("memory-not-negative: memory is released twice", () => {
   const memoryBudget = new MemoryBudget({ processBytes: 2 ** 30, heapBytes: 2 ** 29 });

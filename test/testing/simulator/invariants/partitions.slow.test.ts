@@ -39,12 +39,12 @@ import {
 import { isrByCompareAndSet, laggardsLeave, minIsr } from "../../../../src/testing/simulator/invariants/isr.js";
 import { producerIdBlocks, topicIds } from "../../../../src/testing/simulator/invariants/ids.js";
 import { producerState, sequencesContiguous } from "../../../../src/testing/simulator/invariants/producers.js";
-import { reportsExplained } from "../../../../src/testing/simulator/invariants/self-reports.js";
+import { reportsExplained } from "../../../../src/testing/simulator/invariants/reported-disk-problems.js";
 import type { Invariant } from "../../../../src/testing/simulator/invariants/invariant.js";
 import type { TopicPlan } from "../../../../src/testing/simulator/plan/plan.js";
 import type { Hello } from "../../../../src/controller/raft/wire.js";
-import { Life } from "../../../../src/testing/sim-host/life.js";
-import { RunAllowances } from "../../../../src/testing/simulator/workload/allowances.js";
+import { SimLifetime } from "../../../../src/testing/sim-host/world-lifetime.js";
+import { RunAllowances } from "../../../../src/testing/simulator/workload/data-loss-allowances.js";
 import { batchBytes, data, id, Stage, TOPIC, VOTERS } from "./staging.js";
 
 const one = [expect.anything()];
@@ -767,7 +767,7 @@ describe("partitions", () => {
     for (const node of [1, 2]) stage.append(node, first);
     stage.append(3, [{ offset: 0 }]);
     stage.mark(1, { epoch: 0, highWatermark: 2, isr: all });
-    const life = new Life(stage.sim.scheduler.thread("n3/node-1/broker"), () => undefined);
+    const life = new SimLifetime(stage.sim.scheduler.thread("n3/node-1/broker"), () => undefined);
     stage.probes.onSyncFailed.emit({ node: 3, life, path: "/data/x" });
     life.halt("a sync failed");
     const anew = { ...registered(3), incarnation: uuid(id(203)) } as MetadataRecord;
@@ -959,7 +959,7 @@ describe("partitions", () => {
 
   test("fsync-failure-is-final: the process goes on after it", () => {
     const stage = new Stage(fsyncFailureIsFinal);
-    const life = (name: string) => new Life(stage.sim.scheduler.thread(name), () => undefined);
+    const life = (name: string) => new SimLifetime(stage.sim.scheduler.thread(name), () => undefined);
     const [dead, alive] = [life("n1/node-1/broker"), life("n2/node-1/broker")];
     stage.probes.onSyncFailed.emit({ node: 1, life: dead, path: "/data/x" });
     dead.halt("a sync failed");
@@ -1105,7 +1105,7 @@ describe("volumes", () => {
       [1, "/disk2/x"],
       [2, "/data/x"],
     ] as const) {
-      const life = new Life(stage.sim.scheduler.thread(`n${node}/node-1/broker`), () => undefined);
+      const life = new SimLifetime(stage.sim.scheduler.thread(`n${node}/node-1/broker`), () => undefined);
       stage.probes.onSyncFailed.emit({ node, life, path });
     }
     stage.sim.scheduler.count++;

@@ -13,15 +13,15 @@ import type { Probes } from "../../../../src/testing/simulator/probes/probes.js"
 import { ProbeObserver } from "../../../../src/testing/simulator/probes/probes.js";
 import type { Checker, Invariant } from "../../../../src/testing/simulator/invariants/invariant.js";
 import type { Plan } from "../../../../src/testing/simulator/plan/plan.js";
-import type { Run } from "../../../../src/testing/simulator/run.js";
+import type { Run } from "../../../../src/testing/simulator/run-types.js";
 import type { CoveragePoint } from "../../../../src/testing/simulator/coverage/points.js";
 import { Simulation } from "../../../../src/testing/sim-host/simulation.js";
-import type { Life } from "../../../../src/testing/sim-host/life.js";
+import type { SimLifetime } from "../../../../src/testing/sim-host/world-lifetime.js";
 
 export const id = (n: number) => uuidFromBytes(new Uint8Array(16).fill(n));
 export const TOPIC = id(77);
 
-const LIFE = { halted: false, thread: { name: "n1/node-1/controller" } } as unknown as Life; // all that is asked of it
+const LIFE = { halted: false, thread: { name: "n1/node-1/controller" } } as unknown as SimLifetime; // all that is asked of it
 
 export interface EntryIn {
   readonly term: number;

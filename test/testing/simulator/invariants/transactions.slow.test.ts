@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { TransactionLogValue } from "../../../../src/protocol/wire/internal/transaction-log.js";
-import { encodeVersioned } from "../../../../src/protocol/wire/internal/prefix.js";
+import { encodeVersioned } from "../../../../src/protocol/wire/internal/version-prefix.js";
 import { buildBatch, type BatchOptions, type NewRecord } from "../../../../src/protocol/records/builder.js";
 import { buildMarker } from "../../../../src/protocol/records/control.js";
 import { stampBase } from "../../../../src/protocol/records/batch.js";

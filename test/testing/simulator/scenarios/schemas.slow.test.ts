@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { messagesOf } from "../../../../src/protocol/wire/apis.js";
 import { errorCode } from "../../../../src/protocol/wire/errors.js";
-import { PARTS } from "../../../../src/testing/simulator/parts.js";
+import { PARTS } from "../../../../src/testing/simulator/default-run-parts.js";
 import { readPlan } from "../../../../src/testing/simulator/plan/read.js";
 import { runPlan } from "../../../../src/testing/simulator/run-plan.js";
 import { scenario } from "./stage/scenario.js";

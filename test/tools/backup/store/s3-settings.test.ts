@@ -7,7 +7,7 @@ import type { StoreOptions } from "../../../../src/tools/backup/store/options.js
 import { credentialSource } from "../../../../src/tools/backup/store/s3/credentials.js";
 import { type Environment, readProfile } from "../../../../src/tools/backup/store/s3/profile.js";
 import { sha256, sign } from "../../../../src/tools/backup/store/s3/sign.js";
-import { authoritiesOf, targetOf } from "../../../../src/tools/backup/store/s3/target.js";
+import { authoritiesOf, targetOf } from "../../../../src/tools/backup/store/s3/endpoint.js";
 
 const work = fs.mkdtempSync(join(tmpdir(), "kontiki-aws-"));
 afterAll(() => fs.rmSync(work, { recursive: true }));

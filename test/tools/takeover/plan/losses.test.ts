@@ -1,9 +1,15 @@
 /** No plan loses a record that Kafka would have served, unless that loss is accepted by name. */
 import { describe, expect, test } from "vitest";
-import { isWarning } from "../../../../src/cli/takeover/words.js";
+import { isWarning } from "../../../../src/cli/takeover/messages.js";
 import { checkSpace } from "../../../../src/tools/takeover/logs/disk-space.js";
 import { decideLosses, lostRecords } from "../../../../src/tools/takeover/losses.js";
-import type { KafkaPartition, Kept, LogSurvey, NodeSurvey, Values } from "../../../../src/tools/takeover/types.js";
+import type {
+  KafkaPartition,
+  ConfigEntry,
+  LogSurvey,
+  NodeSurvey,
+  Values,
+} from "../../../../src/tools/takeover/types.js";
 import {
   cluster,
   codesOf,
@@ -106,7 +112,7 @@ describe("replicas with different segments", () => {
     first: Partial<LogSurvey>,
     second: Partial<LogSurvey>,
     row: Partial<KafkaPartition> = {},
-    entries: Kept[] = [],
+    entries: ConfigEntry[] = [],
   ) {
     const of = cluster({ topics: [topic("orders", partition([1, 2], row))], kept: entries });
     return three(of, { 1: { logs: [log("orders", first)] }, 2: { logs: [log("orders", second)] } });

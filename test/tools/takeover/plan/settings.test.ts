@@ -3,10 +3,10 @@ import { ClusterImage } from "../../../../src/controller/metadata/cluster-image.
 import { replay } from "../../../../src/controller/metadata/replay.js";
 import { effectiveTopicSettings, type TopicSettingName } from "../../../../src/controller/metadata/topic-settings.js";
 import { nodeId } from "../../../../src/platform/base/ids.js";
-import { firstRecords } from "../../../../src/tools/takeover/plan/first-records.js";
+import { firstRecords } from "../../../../src/tools/takeover/plan/initial-metadata.js";
 import { reportLines } from "../../../../src/tools/takeover/plan/report.js";
-import { surveySettings } from "../../../../src/tools/takeover/plan/survey-settings.js";
-import type { KafkaCluster, Kept, NodeSurvey, Values } from "../../../../src/tools/takeover/types.js";
+import { comparedSettings } from "../../../../src/tools/takeover/plan/compared-settings.js";
+import type { KafkaCluster, ConfigEntry, NodeSurvey, Values } from "../../../../src/tools/takeover/types.js";
 import {
   cluster,
   codesOf,
@@ -32,7 +32,7 @@ const WIDE = cluster({ topics: [topic("orders", partition([1, 2, 3]))] });
 const one = (kafka: Values, node = kafka, more: Partial<KafkaCluster> = {}) => [
   survey(1, cluster(more), { kafka, node }),
 ];
-const storing = (...entries: Kept[]) => one({}, {}, { kept: entries });
+const storing = (...entries: ConfigEntry[]) => one({}, {}, { kept: entries });
 
 /** As each broker reads it from the first image and its file. */
 function inForce(surveys: readonly NodeSurvey[], name: TopicSettingName): (string | null)[] {
@@ -136,7 +136,7 @@ describe("trap 1: the brokers' settings are not on the volume", () => {
   });
 
   describe("and retention", () => {
-    function aged(ageMs: number, kafka: Values, node = kafka, entries: Kept[] = []) {
+    function aged(ageMs: number, kafka: Values, node = kafka, entries: ConfigEntry[] = []) {
       const segments = [
         { base: 0, bytes: 2048, newestMs: NOW_MS - ageMs },
         { base: 50, bytes: 1024, newestMs: NOW_MS },
@@ -244,7 +244,7 @@ describe("dynamic settings", () => {
   test("with a password reach neither the plan nor a message, and no static one is surveyed", () => {
     const secrets = { "listener.name.a.ssl.keystore.password": "hunter2", "ssl.key.password": "hunter2" };
     const plan = planOf(storing(kept("broker", "1", secrets)));
-    expect(JSON.stringify([plan.kept, plan.report, surveySettings(secrets, secrets)])).not.toContain("hunter2");
+    expect(JSON.stringify([plan.kept, plan.report, comparedSettings(secrets, secrets)])).not.toContain("hunter2");
     expect(plan.notes).toHaveLength(2);
   });
 

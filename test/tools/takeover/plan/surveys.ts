@@ -1,12 +1,12 @@
 /** Surveys of small clusters, written by what differs from the plain case. */
 import { nodeId, type NodeId, uuid } from "../../../../src/platform/base/ids.js";
 import { decidePlan, type PlanOptions } from "../../../../src/tools/takeover/plan/decide-plan.js";
-import { surveySettings } from "../../../../src/tools/takeover/plan/survey-settings.js";
+import { comparedSettings } from "../../../../src/tools/takeover/plan/compared-settings.js";
 import type {
   KafkaCluster,
   KafkaPartition,
   KafkaTopic,
-  Kept,
+  ConfigEntry,
   LogSurvey,
   NodeSurvey,
   TakeoverPlan,
@@ -89,7 +89,7 @@ export function survey(id: number, of: KafkaCluster, options: NodeOptions = {}):
     voterAddresses: addresses(...(more.voters ?? [id])),
     wasVoter: of.origin === "kraft",
     cluster: of,
-    settings: surveySettings(kafka, node),
+    settings: comparedSettings(kafka, node),
     folders: [{ ...identity, path: "/data", stoppedCleanly, activeMs, logs }],
     ...more,
   };
@@ -114,11 +114,11 @@ export function codesOf(surveys: readonly NodeSurvey[], options: Partial<PlanOpt
   return decide(surveys, options).rejections.map(({ code }) => code);
 }
 
-export function kept(type: Kept["type"], name: string, values: Values): Kept {
+export function kept(type: ConfigEntry["type"], name: string, values: Values): ConfigEntry {
   return { type, name, values };
 }
 
-export function storedIn(plan: TakeoverPlan, type: Kept["type"], name: string): Values {
+export function storedIn(plan: TakeoverPlan, type: ConfigEntry["type"], name: string): Values {
   return plan.kept.find((entry) => entry.type === type && entry.name === name)?.values ?? {};
 }
 

@@ -2,8 +2,8 @@
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { initCodecs } from "../../../../src/protocol/records/codecs.js";
-import { finishTakeover } from "../../../../src/tools/takeover/ending/finish.js";
-import { undoTakeover } from "../../../../src/tools/takeover/ending/undo.js";
+import { finishTakeover } from "../../../../src/tools/takeover/finish-or-undo/finish.js";
+import { undoTakeover } from "../../../../src/tools/takeover/finish-or-undo/undo.js";
 import { drawsFrom } from "../../../draws.js";
 import { run } from "../ending-stage.js";
 import { readDisks } from "../released-disks.js";

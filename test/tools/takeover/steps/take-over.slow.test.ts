@@ -1,10 +1,10 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { nodeId } from "../../../../src/platform/base/ids.js";
 import { initCodecs } from "../../../../src/protocol/records/codecs.js";
-import { Line, METHOD, type Greeting } from "../../../../src/tools/takeover/steps/line.js";
+import { TakeoverConnection, METHOD, type Greeting } from "../../../../src/tools/takeover/steps/connection.js";
 import { withoutControllerListeners } from "../../../../src/tools/takeover/steps/local-node.js";
 import { dryRun, takeOver } from "../../../../src/tools/takeover/take-over.js";
-import { readEnds } from "../../../../src/tools/takeover/stored.js";
+import { readEnds } from "../../../../src/tools/takeover/plan-files.js";
 import { CLUSTER_ID, TOPIC, TOPIC_ID } from "./stopped-kafka.js";
 import { APART, ONE, onStage, THREE, type Run, type TakeoverStage } from "./takeover-stage.js";
 
@@ -105,7 +105,7 @@ describe("a takeover", () => {
   test("sends no survey to whatever else has the founder's address", () =>
     onStage(THREE, async (stage) => {
       const heard: string[] = [];
-      const listen = async (line: Line, greeting: Partial<Greeting>) => {
+      const listen = async (line: TakeoverConnection, greeting: Partial<Greeting>) => {
         const own = { nodeId: nodeId(1), build: "1.0.0", clusterId: CLUSTER_ID, without: [], founded: null };
         line.send({ kind: "greeting", ...own, ...greeting });
         heard.push((await line.next())?.kind ?? "nothing");
@@ -113,7 +113,7 @@ describe("a takeover", () => {
       };
       const greetings = [{ kind: "waiting" as never }, { nodeId: nodeId(3) }, { clusterId: OTHER_CLUSTER }, {}];
       const { rpc, own } = stage.machine(1).start({ rpcPort: 9093 }).world({ role: "other" });
-      rpc.serve(METHOD, (stream) => own(listen(Line.over(stream), greetings.shift() ?? {}), "listening"));
+      rpc.serve(METHOD, (stream) => own(listen(TakeoverConnection.over(stream), greetings.shift() ?? {}), "listening"));
       expect([await stage.takeOver([2]), await stage.takeOver([2])]).toEqual([
         [["other-founder"]],
         [["other-cluster"]],

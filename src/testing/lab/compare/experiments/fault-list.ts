@@ -1,8 +1,8 @@
 /** The injectable faults. Each selects its target when it starts, because the controller may have moved. */
-import { betweenNodes, fromService, wholeMachine, WAYS, type Way } from "../cuts.js";
-import { until, type Trial } from "../lab.js";
-import type { Cut } from "../relay.js";
-import type { Written } from "./nodes.js";
+import { betweenNodes, fromService, wholeMachine, WAYS, type Way } from "../network-partitions.js";
+import { until, type Trial } from "../experiment-context.js";
+import type { Cut } from "../tcp-relay.js";
+import type { Written } from "./producer-workload.js";
 
 export interface Fault {
   /** The fault's name on the command line. */

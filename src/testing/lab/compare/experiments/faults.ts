@@ -3,13 +3,13 @@
  * acknowledged records are lost.
  */
 import { machineMs } from "../../../../platform/host/machine-clock.js";
-import { faultArmOf, type Profile } from "../contender.js";
-import { rounded, until, type Experiment, type Trial } from "../lab.js";
-import { courseOf, longestGapMs } from "../probe/audit.js";
+import { faultArmOf, type Profile } from "../configurations.js";
+import { rounded, until, type Experiment, type Trial } from "../experiment-context.js";
+import { courseOf, longestGapMs } from "../probe/outages-and-loss.js";
 import type { Arm, FaultOutcome } from "../results.js";
 import { worstCourse } from "../summary/worst-outcome.js";
 import type { Fault } from "./fault-list.js";
-import { awaitInSync, withWriters, type Written } from "./nodes.js";
+import { awaitInSync, withWriters, type Written } from "./producer-workload.js";
 
 const OPTIONS = { partitions: 3, everyMs: 20 };
 const LOOK_MS = 100;

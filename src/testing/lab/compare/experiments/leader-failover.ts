@@ -2,10 +2,10 @@
  * Kills, freezes or shuts down a partition leader, and measures the time until another broker acknowledges a record.
  */
 import { machineMs } from "../../../../platform/host/machine-clock.js";
-import { inTurn, measured, together, until, type Experiment, type Trial } from "../lab.js";
-import { firstByAnother, longestGapMs } from "../probe/audit.js";
-import { leaderPhases } from "../phases.js";
-import { audited, awaitInSync, withWriters, type Written } from "./nodes.js";
+import { inTurn, measured, together, until, type Experiment, type Trial } from "../experiment-context.js";
+import { firstByAnother, longestGapMs } from "../probe/outages-and-loss.js";
+import { leaderPhases } from "../failover-phases.js";
+import { audited, awaitInSync, withWriters, type Written } from "./producer-workload.js";
 
 const KINDS = ["killed", "frozen", "stopped"] as const;
 type Kind = (typeof KINDS)[number];

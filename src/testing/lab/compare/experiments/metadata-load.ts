@@ -1,11 +1,11 @@
 /** Throughput, propagation and cost of metadata changes. */
 import { machineMs } from "../../../../platform/host/machine-clock.js";
 import { socketTraffic } from "../../../../platform/host/network/process-sockets.js";
-import { PROBE } from "../../nodes/seen.js";
-import { inTurn, measured, type Experiment, type Trial } from "../lab.js";
+import { PROBE } from "../../nodes/metadata-apply-times.js";
+import { inTurn, measured, type Experiment, type Trial } from "../experiment-context.js";
 import type { MetadataCluster } from "../metadata-cluster.js";
 import { median } from "../summary/statistics.js";
-import { applied, createTopics, fill, TIMEOUT_MS, probeName, withMetadataCluster } from "./metadata.js";
+import { applied, createTopics, fill, TIMEOUT_MS, probeName, withMetadataCluster } from "./metadata-helpers.js";
 
 const WARM_PARTITIONS = 1_000;
 const PROBES = 50;

@@ -2,9 +2,9 @@
  * Freezes the active controller for longer than its session timeout, and resumes it. Measures how long two controllers
  * are active, and whether the stale controller still accepts commands.
  */
-import { measured, until, type Experiment, type Trial } from "../lab.js";
+import { measured, until, type Experiment, type Trial } from "../experiment-context.js";
 import type { MetadataCluster } from "../metadata-cluster.js";
-import { fill, nextController, probeName, TIMEOUT_MS, withMetadataCluster } from "./metadata.js";
+import { fill, nextController, probeName, TIMEOUT_MS, withMetadataCluster } from "./metadata-helpers.js";
 
 const PARTITIONS = 1_000;
 const COMMANDS = 8;

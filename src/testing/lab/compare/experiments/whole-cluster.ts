@@ -2,11 +2,11 @@
 import { machineMs } from "../../../../platform/host/machine-clock.js";
 import { usageOf } from "../../../../platform/host/process/usage.js";
 import { socketTraffic } from "../../../../platform/host/network/process-sockets.js";
-import { measured, together, until, type Experiment, type Found, type Trial } from "../lab.js";
+import { measured, together, until, type Experiment, type Found, type Trial } from "../experiment-context.js";
 import { NodeCluster } from "../node-cluster.js";
 import type { LabProcess } from "../processes.js";
-import { longestGapMs, type Acknowledged } from "../probe/audit.js";
-import { audited, awaitInSync, withWriters, type Written } from "./nodes.js";
+import { longestGapMs, type Acknowledged } from "../probe/outages-and-loss.js";
+import { audited, awaitInSync, withWriters, type Written } from "./producer-workload.js";
 
 const SETTLE_MS = 3_000;
 const TIMEOUT = { withinMs: 60_000, lookMs: 5 };

@@ -6,7 +6,7 @@ import { machineMs } from "../../../../platform/host/machine-clock.js";
 import { ProduceRequest, ProduceResponse } from "../../../../protocol/wire/messages/00-produce.js";
 import { buildBatch } from "../../../../protocol/records/builder.js";
 import type { World } from "../../../../platform/world/world.js";
-import type { Acknowledged } from "./audit.js";
+import type { Acknowledged } from "./outages-and-loss.js";
 import type { Brokers, Leader } from "./leader-search.js";
 
 /** A typical client request timeout. A failed leader is detected much sooner. */

@@ -1,6 +1,6 @@
 /** A client that writes to every partition of a topic, once with acks=all and once with acks=1. */
 import type { World } from "../../../../platform/world/world.js";
-import { missing } from "./audit.js";
+import { missing } from "./outages-and-loss.js";
 import type { Brokers } from "./leader-search.js";
 import { readBack } from "./read-back.js";
 import { ProbeWriter } from "./writer.js";

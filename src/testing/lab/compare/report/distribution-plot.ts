@@ -3,7 +3,7 @@ import { measuredDurationText } from "../../../../platform/format/durations.js";
 import { linear, type Scale } from "../../../../console/drawings/scale.js";
 import { line, type Point, text, textWidth } from "../../../../console/drawings/svg.js";
 import type { Figures, Row } from "../summary/row.js";
-import { ARM_NAMES, caseText, percentText } from "../summary/words.js";
+import { ARM_NAMES, caseText, percentText } from "../summary/format.js";
 import { drawing, path, sign } from "./drawing.js";
 import { type Markup, markup } from "./markup.js";
 

@@ -1,14 +1,14 @@
 /** The report's plots and diagrams of controller failover. */
-import { closeUp, electionsIn } from "../../../../console/drawings/lanes.js";
-import { picturesOf } from "../../../../console/drawings/moment.js";
+import { closeUp, electionsIn } from "../../../../console/drawings/role-history.js";
+import { picturesOf } from "../../../../console/drawings/quorum-state.js";
 import { logarithmic, type Scale } from "../../../../console/drawings/scale.js";
 import { line, type Point, text, type Picture } from "../../../../console/drawings/svg.js";
 import { timeLine } from "../../../../console/drawings/time-line.js";
-import { thousands } from "../../../../platform/base/counted.js";
+import { thousands } from "../../../../platform/base/plurals.js";
 import type { Moment } from "../../../../protocol/reports/quorum.js";
 import type { Arm, Timeline } from "../results.js";
 import type { Figures, Row } from "../summary/row.js";
-import { ARM_NAMES, valueText } from "../summary/words.js";
+import { ARM_NAMES, valueText } from "../summary/format.js";
 import { apart, drawing, path, sign } from "./drawing.js";
 import { type Markup, markup, type Content } from "./markup.js";
 

@@ -1,7 +1,7 @@
 /** The effect of each fault in each arm. Colour only highlights bugs. */
-import { counted, thousands } from "../../../../platform/base/counted.js";
+import { counted, thousands } from "../../../../platform/base/plurals.js";
 import type { FaultOutcome } from "../results.js";
-import { ARM_NAMES } from "../summary/words.js";
+import { ARM_NAMES } from "../summary/format.js";
 import { faultArms, gapsMs, gapTexts, worstOutcome } from "../summary/worst-outcome.js";
 import { type Markup, markup } from "./markup.js";
 

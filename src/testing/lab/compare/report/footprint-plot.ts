@@ -2,7 +2,7 @@
 import { linear, type Scale } from "../../../../console/drawings/scale.js";
 import { line, text } from "../../../../console/drawings/svg.js";
 import type { Figures, Row } from "../summary/row.js";
-import { ARM_NAMES, caseText, valueText } from "../summary/words.js";
+import { ARM_NAMES, caseText, valueText } from "../summary/format.js";
 import { drawing, sign } from "./drawing.js";
 import { type Content, type Markup, markup } from "./markup.js";
 

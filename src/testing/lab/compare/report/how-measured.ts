@@ -1,10 +1,10 @@
 /** The report section on measurement conditions and caveats. */
 import { measuredDurationText } from "../../../../platform/format/durations.js";
-import { counted, thousands } from "../../../../platform/base/counted.js";
+import { counted, thousands } from "../../../../platform/base/plurals.js";
 import { type Conditions, type Results } from "../results.js";
 import { DECIDING_ROUNDS } from "../summary.js";
 import { MIN_RATIO } from "../summary/statistics.js";
-import { ARM_NAMES, digits, momentText, percentText } from "../summary/words.js";
+import { ARM_NAMES, digits, momentText, percentText } from "../summary/format.js";
 import { type Content, type Markup, markup } from "./markup.js";
 
 /** With fewer rounds only large differences are visible. */

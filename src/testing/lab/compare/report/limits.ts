@@ -1,5 +1,5 @@
 /** The report section on the limitations of the comparison. */
-import { thousands } from "../../../../platform/base/counted.js";
+import { thousands } from "../../../../platform/base/plurals.js";
 import type { Results } from "../results.js";
 import type { Summary } from "../summary.js";
 

@@ -2,7 +2,7 @@
 import type { Arm } from "../results.js";
 import { DECIDING_ROUNDS, type Summary } from "../summary.js";
 import type { Row, Versus } from "../summary/row.js";
-import { ARM_NAMES, caseText, digits, rangeText, valueText, versusText } from "../summary/words.js";
+import { ARM_NAMES, caseText, digits, rangeText, valueText, versusText } from "../summary/format.js";
 import { type Markup, markup } from "./markup.js";
 
 export function metricsTable({ arms, compared, rows }: Summary): Markup {

@@ -7,8 +7,8 @@ import { PICTURE_STYLE } from "../../../../console/drawings/style.js";
 import type { Results } from "../results.js";
 import { measuredArms, rowsOf, summarize, type Summary } from "../summary.js";
 import type { Row } from "../summary/row.js";
-import { verdictOf } from "../summary/verdict.js";
-import { ARM_NAMES, momentText } from "../summary/words.js";
+import { conclusionsOf } from "../summary/conclusions.js";
+import { ARM_NAMES, momentText } from "../summary/format.js";
 import { distributionPlot } from "./distribution-plot.js";
 import { failoverPictures, failoverPlot } from "./failover-plot.js";
 import { faultMatrix } from "./fault-matrix.js";
@@ -18,10 +18,10 @@ import { limits } from "./limits.js";
 import { type Content, Markup, markup } from "./markup.js";
 import { metricsTable } from "./metrics-table.js";
 import { hasPhases, phasesPlot } from "./phases-plot.js";
-import { publishedNumbers } from "./published.js";
+import { publishedNumbers } from "./published-benchmarks.js";
 import { STYLE } from "./style.js";
 import { timelinePlot } from "./timeline-plot.js";
-import { whyTheyDiffer } from "./why.js";
+import { whyTheyDiffer } from "./design-differences.js";
 
 export function reportPage(results: Results): string {
   const summary = summarize(results);
@@ -38,7 +38,7 @@ export function reportPage(results: Results): string {
 <body>
 <h1>${title}</h1>
 <p class="soft">${names === "" ? "Nothing was measured" : names}, ${momentText(results.conditions.startedAt)}</p>
-${verdictOf(results, summary).map(
+${conclusionsOf(results, summary).map(
   (sentence) => markup`<p class="verdict${sentence.startsWith("A BUG") ? " bad" : ""}">${sentence}</p>
 `,
 )}

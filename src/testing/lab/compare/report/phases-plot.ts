@@ -4,7 +4,7 @@ import { linear, type Scale } from "../../../../console/drawings/scale.js";
 import { line, type Point, text, textWidth } from "../../../../console/drawings/svg.js";
 import { type Phase, PHASES } from "../results.js";
 import type { Figures, PhaseTime, Row } from "../summary/row.js";
-import { ARM_NAMES, caseText } from "../summary/words.js";
+import { ARM_NAMES, caseText } from "../summary/format.js";
 import { drawing } from "./drawing.js";
 import { type Content, type Markup, markup } from "./markup.js";
 

@@ -1,5 +1,5 @@
 /** Parses a results file and validates every field, because the file may be truncated, edited or unrelated. */
-import { isObject } from "../checks.js";
+import { isObject } from "../json-validators.js";
 import { RESULTS, type Results, VERSION } from "../results.js";
 
 const NOT_OURS = "does not contain comparison results: `kontiki compare --out FILE` writes them";

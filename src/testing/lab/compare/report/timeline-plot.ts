@@ -3,7 +3,7 @@ import { measuredDurationText } from "../../../../platform/format/durations.js";
 import { linear, type Scale } from "../../../../console/drawings/scale.js";
 import { line, text, textWidth } from "../../../../console/drawings/svg.js";
 import type { Timeline } from "../results.js";
-import { ARM_NAMES } from "../summary/words.js";
+import { ARM_NAMES } from "../summary/format.js";
 import { drawing, sign } from "./drawing.js";
 import { type Markup, markup } from "./markup.js";
 

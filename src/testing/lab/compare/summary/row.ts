@@ -1,6 +1,6 @@
 /** One row of a summary: the figures of each arm for one metric, case and size, and how the arms compare. */
 import type { Arm, Phase } from "../results.js";
-import type { Metric } from "./groups.js";
+import type { Metric } from "./measurement-groups.js";
 import type { Sample } from "./statistics.js";
 
 export interface Row {

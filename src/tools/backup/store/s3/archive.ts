@@ -2,7 +2,7 @@
  * Finds listed objects that are archived and therefore unreadable. The storage class is not sufficient: an object may
  * have been retrieved, and some servers can read all classes immediately.
  */
-import { eachAtOnce } from "../../at-once.js";
+import { forEachConcurrently } from "../../concurrency.js";
 import type { StoredObject } from "../store.js";
 import type { S3Client } from "./client.js";
 import { ARCHIVED, S3Fault } from "./errors.js";
@@ -28,7 +28,7 @@ export class Archive {
     const idOf = ({ key, modifiedMs }: Listed) => `${modifiedMs} ${key}`;
     const suspects = new Set(listed.filter((one) => this.#isSuspect(one)));
     const unknown = [...suspects].filter((one) => !this.#known.has(idOf(one)));
-    await eachAtOnce(unknown, async (one) => {
+    await forEachConcurrently(unknown, async (one) => {
       this.#known.set(idOf(one), await this.client.retrying(`read ${location}/${one.key}`, () => this.#ask(one)));
     });
     return listed.map((one) => {

@@ -1,7 +1,7 @@
 /**
  * A backup store in a bucket on any S3-compatible server.
  *
- *   profile.ts ──▶ target.ts, credentials.ts           endpoint and credentials
+ *   profile.ts ──▶ endpoint.ts, credentials.ts           endpoint and credentials
  *   bucket.ts, upload.ts, download.ts ──▶ client.ts    signs (sign.ts), sends, retries (errors.ts)
  */
 import { HttpClient } from "../../../../platform/host/http/client.js";
@@ -27,7 +27,7 @@ import { download } from "./download.js";
 import { S3Fault } from "./errors.js";
 import { type Environment, readProfile } from "./profile.js";
 import type { Fields } from "./sign.js";
-import { authoritiesOf, targetOf } from "./target.js";
+import { authoritiesOf, targetOf } from "./endpoint.js";
 import type { Surroundings } from "./transport.js";
 import { abortUpload, PART_BYTES, Upload } from "./upload.js";
 import { elements, textOf } from "./xml.js";

@@ -7,7 +7,7 @@ import { StoreError } from "../store.js";
 import type { CredentialSource } from "./credentials.js";
 import { type ErrorResponse, notS3, responseFault, S3Fault } from "./errors.js";
 import { type Credentials, encodePath, encodeQuery, type Fields, sha256, sign } from "./sign.js";
-import type { Target } from "./target.js";
+import type { Target } from "./endpoint.js";
 import { readText, send, type Surroundings } from "./transport.js";
 import { WebIdentityKeys } from "./web-identity.js";
 import { elements } from "./xml.js";

@@ -5,7 +5,7 @@
 import { UsageError } from "../../../../client/cluster/errors.js";
 import { type Environment, type Profile, variable } from "./profile.js";
 import type { Credentials } from "./sign.js";
-import { configuredEndpoint, isAmazonS3 } from "./target.js";
+import { configuredEndpoint, isAmazonS3 } from "./endpoint.js";
 
 /** `from` describes the source in error messages. */
 export type CredentialSource = { readonly from: string } & (

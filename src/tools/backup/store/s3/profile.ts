@@ -1,5 +1,5 @@
 /** Reads the AWS configuration: environment variables, and a profile in the shared credentials and config files. */
-import { errorMessage } from "../../../../platform/base/realm.js";
+import { errorMessage } from "../../../../platform/base/cross-realm.js";
 import { decodeText } from "../../../../platform/base/text-file.js";
 import { readInputFile } from "../../../../platform/host/disk/input-file.js";
 import { homePath } from "../../../../platform/host/process/process.js";

@@ -11,7 +11,7 @@ import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from "../../../../../src/protocol/wire/messages/44-incremental-alter-configs.js";
-import { activeController, controllerViews } from "../../../../../src/testing/simulator/controllers.js";
+import { activeController, controllerViews } from "../../../../../src/testing/simulator/active-controller.js";
 import { unhealthyReason } from "../../../../../src/testing/simulator/health.js";
 import { nodeId } from "../../../../../src/platform/base/ids.js";
 import { type Client, errorOf, type Pending } from "./client.js";

@@ -2,7 +2,7 @@
 import { errorName, type ErrorName } from "../../../../../src/protocol/wire/errors.js";
 import type { Message } from "../../../../../src/protocol/wire/schema.js";
 import { BROKER_PORT } from "../../../../../src/testing/simulator/cluster/node.js";
-import { type RequestResult, Link } from "../../../../../src/testing/simulator/workload/link.js";
+import { type RequestResult, Link } from "../../../../../src/testing/simulator/workload/broker-link.js";
 import type { World } from "../../../../../src/platform/world/world.js";
 import type { Stage } from "./stage.js";
 

@@ -1,7 +1,7 @@
 /** What a scenario looks at: the committed metadata, each node's replica of the topic "t", and the bytes on its disk. */
 import type { NodeId } from "../../../../../src/platform/base/ids.js";
 import { DATA } from "../../../../../src/testing/simulator/cluster/node.js";
-import { controllerAmong, controllerViews } from "../../../../../src/testing/simulator/controllers.js";
+import { controllerAmong, controllerViews } from "../../../../../src/testing/simulator/active-controller.js";
 import type { ReplicaInspection } from "../../../../../src/broker/replication/replica.js";
 import type { MetadataImage, PartitionImage } from "../../../../../src/controller/metadata/image.js";
 import type { QuorumInspection } from "../../../../../src/controller/raft/quorum.js";

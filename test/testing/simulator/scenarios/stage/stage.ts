@@ -7,7 +7,7 @@ import type { Probes } from "../../../../../src/testing/simulator/probes/probes.
 import { describeNode } from "../../../../../src/testing/simulator/health.js";
 import { INVARIANTS } from "../../../../../src/testing/simulator/invariants/all.js";
 import { type Checker, type Invariant, watchAll } from "../../../../../src/testing/simulator/invariants/invariant.js";
-import type { Run } from "../../../../../src/testing/simulator/run.js";
+import type { Run } from "../../../../../src/testing/simulator/run-types.js";
 import { Simulation } from "../../../../../src/testing/sim-host/simulation.js";
 
 export interface Setting {

@@ -9,7 +9,7 @@ import { errorName, type ErrorName } from "../../../../../src/protocol/wire/erro
 import { decodeRequestHeader, decodeResponse, FrameSplitter } from "../../../../../src/protocol/wire/frame.js";
 import { FetchRequest, FetchResponse } from "../../../../../src/protocol/wire/messages/01-fetch.js";
 import { METHOD as RAFT } from "../../../../../src/controller/raft/wire.js";
-import { decodeReport, type TailReport } from "../../../../../src/protocol/wire/internal/tail.js";
+import { decodeReport, type TailReport } from "../../../../../src/protocol/wire/internal/tail-replication.js";
 import { Reader } from "../../../../../src/protocol/wire/reader.js";
 import { readRaftMessage } from "../../../../../src/testing/simulator/probes/raft-message.js";
 import type { Sent } from "../../../../../src/testing/sim-host/socket.js";

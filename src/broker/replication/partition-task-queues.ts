@@ -1,0 +1,60 @@
+/**
+ * Runs each partition's tasks in a serial queue. Queues are keyed by topic id but partition directories by topic name,
+ * so this also tracks which directories are still being vacated.
+ */
+import type { World } from "../../platform/world/world.js";
+
+/** The estimated cost, in time slice steps, of starting to open or delete a log. */
+const LOG_STEPS = 200;
+/** Up to this many partitions open without pacing: if only some are ready, kafkajs resends its whole request. */
+const UNPACED_MAX = 50;
+
+export class PartitionTaskQueues {
+  #paced: Promise<void> = Promise.resolve();
+  /** The last task in each queue, by `topic id/partition`. */
+  readonly #lanes = new Map<string, Promise<void>>();
+  /** By partition directory name: resolves when the previous replica has vacated the directory. */
+  readonly #leaving = new Map<string, Promise<void>>();
+
+  constructor(readonly world: World) {}
+
+  has(key: string): boolean {
+    return this.#lanes.has(key);
+  }
+
+  /** Spreads the tasks over time slices, because one metadata change can start thousands of them. */
+  pace(): Promise<void> {
+    if (this.#lanes.size <= UNPACED_MAX) return Promise.resolve();
+    const slice = this.world.slices.task("opening and deleting logs");
+    return (this.#paced = this.#paced.then(() => (slice.isOver(LOG_STEPS) ? slice.next() : undefined)));
+  }
+
+  async settled(): Promise<void> {
+    await Promise.all(this.#lanes.values());
+  }
+
+  run(key: string, work: () => Promise<void>): Promise<void> {
+    const next = (this.#lanes.get(key) ?? Promise.resolve()).then(work).then(() => {
+      if (this.#lanes.get(key) === next) this.#lanes.delete(key);
+    });
+    this.#lanes.set(key, next);
+    this.world.own(next, `partition ${key}`);
+    return next;
+  }
+
+  /** Queues a task that vacates the replica's partition directory. */
+  leave(key: string, topic: string, work: () => Promise<void>): void {
+    const name = `${topic}-${key.slice(key.lastIndexOf("/") + 1)}`;
+    // An earlier topic with this name may still be vacating the directory, if this topic never opened it.
+    const gone: Promise<void> = Promise.all([this.#leaving.get(name), this.run(key, work)]).then(() => {
+      if (this.#leaving.get(name) === gone) this.#leaving.delete(name);
+    });
+    this.#leaving.set(name, gone);
+    this.world.own(gone, `leaving ${name}`);
+  }
+
+  /** Resolves when the partition directory is free. A deleted topic with the same name may still be using it. */
+  async left(topic: string, partition: number): Promise<void> {
+    await this.#leaving.get(`${topic}-${partition}`);
+  }
+}

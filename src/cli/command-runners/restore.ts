@@ -1,0 +1,36 @@
+/** Runs `kontiki restore`: opens the backup store, connects to the cluster, and handles Ctrl-C. */
+import { containerBroker } from "../connect/container-broker.js";
+import { environment, onStopSignal } from "../../platform/host/process/process.js";
+import { aimedAt } from "../../tools/common/suggested-commands.js";
+import type { ClusterOptions } from "../run-command.js";
+import { timeText, type Moment } from "../../platform/format/times.js";
+import { confirmationOnTerminal } from "../output/confirm.js";
+import { type From, online } from "./backup.js";
+import type { Store } from "../../tools/backup/store/store.js";
+import { optionWords, storeWords } from "../../tools/backup/restore/suggested-commands.js";
+import type { Places, RestoreOptions } from "../../tools/backup/restore/types.js";
+import { restore } from "../../tools/backup/restore/restore.js";
+
+type Given = From & ClusterOptions & RestoreOptions & { readonly until?: Moment; readonly yes?: boolean };
+
+export function runRestore(given: Given) {
+  return online(given.from, given, (client, store, line) => {
+    const { until } = given;
+    const untilMs = until && ("agoMs" in until ? Math.floor(client.reach.clock.wallMs() - until.agoMs) : until.sinceMs);
+    if (until !== undefined && "isLocal" in until && until.isLocal)
+      line.warn(`--until has no time zone, so local time is assumed: ${timeText(until.sinceMs)}`);
+    let isStopped = false;
+    onStopSignal(() => (isStopped = true));
+    const user = { places: placesOf(store, given), ask: confirmationOnTerminal(given.yes), isStopped: () => isStopped };
+    return restore(client, store, { ...given, untilMs, ...user }, line);
+  });
+}
+
+function placesOf(store: Store, given: Given): Places {
+  const isDefault =
+    given.commandConfig === undefined &&
+    aimedAt(given.bootstrap, "") === "" &&
+    (environment()["KONTIKI_BOOTSTRAP"] ?? containerBroker()) === null;
+  const bootstrap = optionWords("--bootstrap", isDefault ? undefined : given.bootstrap);
+  return { store: storeWords(store), cluster: [...bootstrap, ...optionWords("--command-config", given.commandConfig)] };
+}

@@ -1,0 +1,8 @@
+/** For a World without rpc: commands need no gRPC. */
+import { failedStream } from "./stream-pair.js";
+import type { Carrier } from "../../world/rpc-carrier.js";
+
+export const NO_RPC: Carrier = {
+  serve: () => ({ stop: () => undefined }),
+  open: (to) => failedStream(to, "unreachable"),
+};

@@ -1,8 +1,0 @@
-/** For a World without rpc: commands need no gRPC. */
-import { failedStream } from "./pair.js";
-import type { Carrier } from "../../world/rpc-carrier.js";
-
-export const NO_RPC: Carrier = {
-  serve: () => ({ stop: () => undefined }),
-  open: (to) => failedStream(to, "unreachable"),
-};

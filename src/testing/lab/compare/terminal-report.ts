@@ -1,0 +1,175 @@
+/**
+ * Renders the comparison for a terminal: conclusions, metrics, causes of gaps, and faults. The output is plain text of
+ * at most 120 columns, so that it can be piped and pasted.
+ *
+ *                                          RAFT  ZOOKEEPER  ZOOKEEPER IS
+ *     Controller failover
+ *       1,000 partitions                   1 s      1.1 s  tie
+ *                                    0.9-1.2 s  0.9-1.3 s
+ */
+import { measuredDurationText } from "../../../platform/format/durations.js";
+import { listed } from "../../../platform/format/lists.js";
+import { type Cell, table } from "../../../platform/base/table.js";
+import { wrapped } from "../../../platform/base/word-wrap.js";
+import type { Conditions, FaultArm, FaultOutcome, Results } from "./results.js";
+import { DECIDING_ROUNDS, measuredArms, summarize, type Summary } from "./summary.js";
+import type { Row } from "./summary/row.js";
+import { type Cause, causeText, placeText } from "./summary/gap-attribution.js";
+import { conclusionsOf } from "./summary/conclusions.js";
+import { faultArms, gapsMs, gapTexts, worstOutcome } from "./summary/worst-outcome.js";
+import { ARM_NAMES, caseText, rangeText, valueText, versusText } from "./summary/format.js";
+
+const WIDTH = 120;
+const LABEL_WIDTH = 36;
+
+export function summaryTable(results: Results): string {
+  const summary = summarize(results);
+  const parts = [
+    wrapped(conditionsText(results.conditions, measuredArms(results)), WIDTH).join("\n"),
+    conclusionsOf(results, summary)
+      .flatMap((sentence) => wrapped(sentence, WIDTH))
+      .join("\n"),
+    metricsTable(summary),
+    causesText(summary.causes),
+    faultsTable(results.faults),
+    results.conditions.notes
+      .flatMap((note) => wrapped(`Note: ${note}`, WIDTH - 2).map((line, i) => (i === 0 ? line : `  ${line}`)))
+      .join("\n"),
+  ];
+  const text = parts.filter((part) => part !== "").join("\n\n");
+  // Names from an untrusted results file may contain control characters.
+  return text.replace(/[\u0000-\u0009\u000b-\u001f\u007f-\u009f]/g, "\ufffd");
+}
+
+function conditionsText(
+  { profile, rounds, disk, othersCores, machine }: Conditions,
+  arms: readonly FaultArm[],
+): string {
+  const names = listed(arms.map((arm) => ARM_NAMES[arm]));
+  const turns = rounds === 1 ? "one round" : `${rounds} rounds in turn`;
+  const leases = profile === "equal" ? "equal leases" : "timeouts as shipped";
+  const load = othersCores >= 0.1 ? `, other programs used ${othersCores.toFixed(1)} cores` : "";
+  return `${names}: ${turns}, ${leases}, ${machine.cores} cores${load}, a synced write takes ${measuredDurationText(disk.p50Ms)}`;
+}
+
+// ---- metrics
+
+function metricsTable(summary: Summary): string {
+  const { arms, compared, rows } = summary;
+  if (rows.length === 0) return "";
+  const head = ["", ...arms.map(upper), ...compared.map((arm) => `${upper(arm)} ${arm === arms[0] ? "AGAIN " : ""}IS`)];
+  const lines = rows.flatMap((row, i): readonly (readonly Cell[])[] => {
+    const isFirst = rows[i - 1]?.metric !== row.metric;
+    const isAlone = isFirst && rows[i + 1]?.metric !== row.metric;
+    const inCase = caseText(row);
+    const ranges = rangeCells(row, summary);
+    if (isAlone)
+      return [
+        ...labelled([row.metric.title, inCase].filter((one) => one !== "").join(", "), cells(row, summary)),
+        ...ranges,
+      ];
+    const heading = isFirst ? wrapped(row.metric.title, LABEL_WIDTH).map((line) => [line]) : [];
+    return [...heading, ...labelled(inCase, cells(row, summary), "  "), ...ranges];
+  });
+  return [table(head, lines), ...wrapped(LEGEND, WIDTH)].join("\n");
+}
+
+const LEGEND = `Medians, with the minimum and maximum of all rounds below. Overlapping ranges can be a tie; ranges that do not overlap are significant with ${DECIDING_ROUNDS} or more rounds.`;
+
+/** Returns the row of ranges, or no row if each arm had the same value in all rounds. */
+function rangeCells({ figures, metric }: Row, { arms }: Summary): readonly (readonly Cell[])[] {
+  const ranges = arms.map((arm) => {
+    const one = figures.find((each) => each.arm === arm);
+    return one === undefined ? "" : rangeText(one, metric.unit);
+  });
+  return ranges.some((range) => range !== "") ? [["", ...ranges.map((figure) => ({ figure }))]] : [];
+}
+
+function cells(row: Row, { arms, compared }: Summary): readonly Cell[] {
+  const values = arms.map((arm) => {
+    const one = row.figures.find((figures) => figures.arm === arm);
+    return { figure: one === undefined ? "-" : valueText(one.median, row.metric.unit) };
+  });
+  const verdicts = compared.map((arm) => {
+    const one = row.versus.find((versus) => versus.arm === arm);
+    return one === undefined ? "-" : versusText(one);
+  });
+  return [...values, ...verdicts];
+}
+
+/** A long label is wrapped, with the figures on its last line. */
+function labelled(label: string, figures: readonly Cell[], indent = ""): readonly (readonly Cell[])[] {
+  const lines = wrapped(label, LABEL_WIDTH - indent.length).map((line, i) => `${indent}${i === 0 ? "" : "  "}${line}`);
+  return [...lines.slice(0, -1).map((line) => [line]), [lines[lines.length - 1] ?? "", ...figures]];
+}
+
+function upper(name: string): string {
+  return name.toUpperCase();
+}
+
+// ---- causes
+
+function causesText(causes: readonly Cause[]): string {
+  const largest = causes.filter((cause) => !causes.some((other) => isSameAtLarger(cause, other)));
+  const places = new Set(largest.map(placeText));
+  const lines = [...places].flatMap((place) => [
+    `${place}, with one property turned off at a time:`,
+    ...largest
+      .filter((cause) => placeText(cause) === place)
+      .flatMap((cause) => wrapped(causeText(cause), WIDTH - 4).map((line, i) => `${i === 0 ? "  " : "    "}${line}`)),
+  ]);
+  return lines.join("\n");
+}
+
+/** The terminal shows causes only for the largest partition count. The HTML report shows all of them. */
+function isSameAtLarger(cause: Cause, other: Cause): boolean {
+  const isSame = (["metric", "case", "arm", "without", "against"] as const).every((key) => cause[key] === other[key]);
+  return isSame && (other.partitions ?? 0) > (cause.partitions ?? 0);
+}
+
+// ---- faults
+
+function faultsTable(faults: readonly FaultOutcome[]): string {
+  if (faults.length === 0) return "";
+  const arms = faultArms(faults);
+  const { labelWidth, noteWidth } = arms.length > 3 ? NARROW : WIDE;
+  const names = [...new Set(faults.map(({ fault }) => fault))];
+  const rows = names.flatMap((name) => {
+    const label = wrapped(name, labelWidth).map((line, i) => (i === 0 ? line : `  ${line}`));
+    const outcomes = arms.map((arm) => outcomeNotes(faults, name, arm).flatMap((note) => wrapped(note, noteWidth)));
+    return sideBySide([label, ...outcomes]);
+  });
+  return [
+    table(["FAULT", ...arms.map(upper)], rows),
+    "The longest time without an acknowledged record, and other effects.",
+    ...(faults.some(({ round = 1 }) => round > 1) ? ["Times are medians; an effect counts if any round had it."] : []),
+    ...(faults.some(({ believers }) => believers > 1) ? [BELIEVERS_NOTE] : []),
+  ].join("\n");
+}
+
+const WIDE = { labelWidth: LABEL_WIDTH, noteWidth: 26 };
+const NARROW = { labelWidth: 26, noteWidth: 21 };
+
+const BELIEVERS_NOTE =
+  "A replaced controller counts as active until it detects its successor. It cannot commit any change.";
+
+/** Lists a fault's outage duration and any other problems, or a dash if the arm did not run the fault. */
+export function outcomeNotes(faults: readonly FaultOutcome[], fault: string, arm: FaultArm): readonly string[] {
+  const one = worstOutcome(faults, fault, arm);
+  if (one === undefined) return ["-"];
+  return [
+    ...gapTexts(gapsMs(faults, fault, arm)),
+    ...(one.produce === "stops" ? ["ends with the fault"] : []),
+    ...(one.administration === "stops" ? ["administration stops"] : []),
+    ...(one.believers > 1 ? [`${one.believers} active controllers`] : []),
+    ...(one.healsByItself ? [] : ["does not recover automatically"]),
+    ...(one.lostAcknowledged > 0 ? [`LOST ${one.lostAcknowledged} ACKNOWLEDGED`] : []),
+    ...(one.lostAcknowledgedByLeader > 0 ? [`lost ${one.lostAcknowledgedByLeader} with acks=1`] : []),
+  ];
+}
+
+/** Converts multi-line cells into single-line table rows. */
+function sideBySide(columns: readonly (readonly string[])[]): readonly (readonly string[])[] {
+  const height = Math.max(...columns.map((lines) => lines.length));
+  return Array.from({ length: height }, (_, i) => columns.map((lines) => lines[i] ?? ""));
+}

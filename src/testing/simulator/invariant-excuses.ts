@@ -1,0 +1,38 @@
+/**
+ * An excuse is an exemption: a reason for a checker to accept what would otherwise be a violation. Each excuse must
+ * follow from the plan's settings or faults.
+ */
+import { getOrInsert } from "./map-helpers.js";
+
+/** Listed in docs/internals/invariants.md. */
+export const EXCUSES = [
+  "corrupt-disk",
+  "failed-fsync",
+  "process-failure",
+  "lost-records",
+  "log-never-written",
+  "torn-write",
+  "compacted-tail",
+  "offline-directory",
+  "transaction-log-down",
+  "slow-disk",
+  "unclean-election",
+  "non-durable-topic",
+  "half-open-connection",
+  "unreachable-controller",
+  "idle-stalled-disk",
+] as const;
+
+export type Excuse = (typeof EXCUSES)[number];
+
+/** Counts the distinct nodes or partitions to which each exemption was granted. */
+export class Excuses {
+  readonly #subjects = new Map<Excuse, Set<number | string>>();
+
+  readonly grant = (excuse: Excuse, subject: number | string): void =>
+    void getOrInsert(this.#subjects, excuse, () => new Set()).add(subject);
+
+  get counts(): ReadonlyMap<string, number> {
+    return new Map([...this.#subjects].map(([excuse, { size }]) => [excuse, size]));
+  }
+}

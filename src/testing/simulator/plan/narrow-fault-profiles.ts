@@ -1,0 +1,271 @@
+/**
+ * Narrow plans: one topic, few clients and one class of fault. They cost a fraction of a full plan, and since little
+ * else happens, they can demand recovery within a bound that follows from their hardware.
+ */
+import { SeededRandom } from "../../sim-host/seeded-random.js";
+import { DATA } from "../cluster/node.js";
+import { logUniform } from "../faults/fault-injector.js";
+import { drawSettings, drawTopicConfigs } from "./random-settings.js";
+import { drawTimes, PLAIN_SETTINGS, RESTART_MS } from "./random-plan.js";
+import type { ClientPlan, FaultPlan, Plan } from "./plan.js";
+
+const IDS: readonly number[] = [1, 2, 3];
+const TOPIC = "t1";
+/** The cluster is bootstrapped and the clients are running by then. */
+const READY_MS = 5_000;
+/** The time allowed for recovery on fast hardware. */
+const RECOVERY_MS = 15_000;
+const RESTARTS: readonly string[] = ["kill", "power-loss", "controlled-stop"];
+
+type Profile = (
+  seeded: SeededRandom,
+) => Pick<Plan, "topics" | "clients" | "faults"> &
+  Partial<Omit<Plan, "phases">> & { readonly phases?: Partial<Plan["phases"]> };
+
+const PROFILES = {
+  crashes: (seeded) => swarm(seeded, ["kill", "power-loss", "kill-at-call"]),
+
+  /** A follower with a slow link and a slow disk restarts, while the producer keeps using 45 % of the link. */
+  "slow-link-and-disk": (seeded) => {
+    const bytesPerSecond = logUniform(seeded, 50_000, 120_000);
+    const syncDelayMs = logUniform(seeded, 700, 2_000);
+    const node = seeded.pick(IDS);
+    return {
+      ...load(1, { everyMs: 250, recordBytes: Math.floor((0.45 * bytesPerSecond) / 4), requestTimeoutMs: 30_000 }),
+      hardware: [{ node, fromMs: READY_MS, bytesPerSecond, syncDelayMs, roundTripMs: logUniform(seeded, 20, 150) }],
+      faults: [fault(seeded.pick(["kill", "power-loss"]), READY_MS, logUniform(seeded, 3_000, 8_000), [node])],
+      phases: { healedMs: RECOVERY_MS + 60 * syncDelayMs },
+    };
+  },
+
+  partitions: (seeded) => swarm(seeded, ["isolate", "one-way", "flapping", "half-open", "late-messages", "kill"]),
+  "disk-errors": (seeded) => swarm(seeded, ["one-sync-fails", "bit-flip", "disk-wiped", "disk-slow", "power-loss"]),
+
+  /** A slow follower restarts, while commits follow each other faster than its round trip or its fsync. */
+  "unequal-replica": (seeded) => {
+    const delayMs = logUniform(seeded, 60, 300);
+    const node = seeded.pick(IDS);
+    const slow = seeded.chance(0.7) ? { roundTripMs: delayMs } : { syncDelayMs: delayMs };
+    return {
+      ...load(1, { everyMs: Math.round(delayMs / 3) }),
+      hardware: [{ node, fromMs: READY_MS, ...slow }],
+      faults: [fault(seeded.pick(RESTARTS), READY_MS + 1_000, logUniform(seeded, 2_000, 5_000), [node])],
+      phases: { healedMs: RECOVERY_MS + 40 * delayMs },
+    };
+  },
+
+  /**
+   * A follower restarts with a backlog that takes 5 to 20 s to transfer, while the producer keeps using 40 % of the
+   * link.
+   */
+  "slow-link": (seeded) => {
+    const bytesPerSecond = logUniform(seeded, 30_000, 120_000);
+    const backlogMs = 5_000 + seeded.below(15_000);
+    const node = seeded.pick(IDS);
+    const usedShare = 0.4;
+    return {
+      ...load(1, { everyMs: 500, recordsPerBatch: 2, recordBytes: Math.floor((usedShare * bytesPerSecond) / 4) }),
+      hardware: [{ node, fromMs: READY_MS, bytesPerSecond, roundTripMs: logUniform(seeded, 2, 100) }],
+      faults: [fault(seeded.pick(RESTARTS), READY_MS, Math.round(backlogMs / usedShare), [node])],
+      phases: { healedMs: RECOVERY_MS + Math.round((1.25 * backlogMs) / (1 - usedShare)) },
+    };
+  },
+
+  /** One disk or all disks become slow. A recovered disk is observed for 30 s before its replicas rejoin the ISR. */
+  "degraded-disk": (seeded) => {
+    const syncMs = logUniform(seeded, 700, 2_000);
+    return {
+      ...degraded(seeded, { everyMs: 1_000 }),
+      faults: [fault("disk-degraded", READY_MS, 40_000, seeded.chance(0.75) ? [seeded.pick(IDS)] : IDS, { syncMs })],
+      phases: { healedMs: RECOVERY_MS + 35_000, balancedMs: RECOVERY_MS + 35_000 },
+    };
+  },
+
+  /**
+   * The port of one broker or of all brokers is blocked. With the short lag limit, followers leave the ISR before
+   * leadership moves.
+   */
+  "blocked-port": (seeded) => {
+    const { settings, ...others } = degraded(seeded, { everyMs: 500 });
+    return {
+      ...others,
+      settings: { ...settings, "replica.lag.time.max.ms": seeded.pick(["4000", "30000"]) },
+      faults: [fault("port-blocked", READY_MS, 40_000, seeded.chance(0.75) ? [seeded.pick(IDS)] : IDS)],
+      phases: { balancedMs: RECOVERY_MS },
+    };
+  },
+
+  /** All disks are slow, and the quorum loses its leader. */
+  "slow-fsyncs": (seeded) => {
+    const syncDelayMs = logUniform(seeded, 150, 2_000);
+    const downMs = logUniform(seeded, 500, 5_000);
+    return {
+      ...load(1 + seeded.below(2), { everyMs: 2 * syncDelayMs }),
+      hardware: IDS.map((node) => ({ node, fromMs: READY_MS, syncDelayMs })),
+      faults: [fault(seeded.pick(["kill", "power-loss"]), READY_MS + 3_000, downMs, [1], { controller: true })],
+      phases: { healedMs: RECOVERY_MS + 60 * syncDelayMs },
+    };
+  },
+
+  /** One log directory stalls. There are enough partitions that each broker leads some on both of its disks. */
+  "stalled-directory": (seeded) => ({
+    ...load(9, { everyMs: logUniform(seeded, 400, 900) }),
+    settings: { "log.dirs": "/disk1,/disk2", "metadata.log.dir": DATA },
+    faults: [fault("directory-stalled", READY_MS, 12_000, [seeded.pick(IDS)], { folder: seeded.below(2) })],
+  }),
+
+  "full-restart": (seeded) => {
+    const kind = seeded.pick(RESTARTS);
+    return {
+      ...load(seeded.pick([3, 6]), { everyMs: 800 }),
+      faults: IDS.map((id) => fault(kind, READY_MS + seeded.below(500), logUniform(seeded, 2_000, 9_000), [id])),
+      phases: { balancedMs: 30_000 },
+    };
+  },
+
+  /** A heartbeat response is delayed by less than the default session timeout. */
+  "late-heartbeat": (seeded) => ({
+    ...load(3, { everyMs: 500 }),
+    faults: [fault("late-heartbeat", READY_MS + seeded.below(1_000), 1_200 + seeded.below(1_000), IDS)],
+  }),
+
+  /** A broker that is not a voter starts late, and needs 4 to 12 s to download the metadata. */
+  "new-broker": (seeded) => {
+    const metadataBytes = logUniform(seeded, 500_000, 1_000_000);
+    const transferMs = 4_000 + seeded.below(8_000);
+    return {
+      ...load(1, { everyMs: 500 }),
+      nodes: 4,
+      voters: 3,
+      metadataBytes,
+      hardware: [{ node: 4, fromMs: 0, bytesPerSecond: Math.round((1_000 * metadataBytes) / transferMs) }],
+      faults: [fault("kill", 0, READY_MS, [4])],
+      phases: { healedMs: 5_000 + Math.round(1.25 * transferMs) },
+    };
+  },
+
+  /** Each node is suspended in turn, so that the group coordinator is affected too. */
+  suspend: (seeded) => {
+    const { topics, clients } = load(1, { everyMs: 500 });
+    const group = { group: "group-1", topics: [TOPIC] };
+    return {
+      topics,
+      clients: [
+        ...clients,
+        {
+          kind: "group",
+          name: "g1",
+          ...group,
+          members: 1,
+          static: false,
+          sessionMs: 6_000,
+          commitEveryMs: 500,
+          churn: 0,
+        },
+        ...IDS.map((i) => ({ kind: "onlooker", name: `o${i}`, ...group, everyMs: 400 * i }) as const),
+      ],
+      faults: seeded
+        .shuffled(IDS)
+        .map((id, i) => fault("suspend", READY_MS + 8_000 * i, 3_000 + seeded.below(3_000), [id])),
+    };
+  },
+} satisfies { readonly [name: string]: Profile };
+
+export type NarrowProfile = keyof typeof PROFILES;
+export const NARROW_PROFILES = Object.keys(PROFILES) as readonly NarrowProfile[];
+
+/** @param profile by default, seeds that end in consecutive numbers cycle through the profiles */
+export function drawNarrowPlan(seed: string, profile: NarrowProfile = profileOf(seed)): Plan {
+  const draw: Profile = PROFILES[profile];
+  const { phases, settings, faults, ...others } = draw(SeededRandom.from(seed).fork("narrow plan"));
+  const faultsMs = Math.max(...faults.map(({ atMs, forMs }) => atMs + forMs));
+  return {
+    version: 1,
+    seed,
+    nodes: IDS.length,
+    phases: { faultsMs, coreMs: 0, healedMs: RECOVERY_MS, ...phases },
+    core: IDS,
+    settings: { ...PLAIN_SETTINGS, ...settings },
+    restartMs: RESTART_MS,
+    ...others,
+    faults: faults.toSorted((a, b) => a.atMs - b.atMs),
+  };
+}
+
+function profileOf(seed: string): NarrowProfile {
+  const number = Number(/\d{1,9}$/.exec(seed)?.[0]);
+  return NARROW_PROFILES[number % NARROW_PROFILES.length] ?? SeededRandom.from(seed).pick(NARROW_PROFILES);
+}
+
+/** Random settings, and 20 s of overlapping faults. */
+function swarm(seeded: SeededRandom, kinds: readonly string[]): ReturnType<Profile> {
+  const partitions = 1 + seeded.below(4);
+  const faultsMs = 20_000;
+  const { topics, clients } = load(partitions, {
+    everyMs: 70 * partitions,
+    steady: false,
+    recordsPerBatch: seeded.pick([1, 3, 10]),
+    recordBytes: seeded.pick([20, 100, 600]),
+    requestTimeoutMs: seeded.pick([1_500, 5_000]),
+  });
+  return {
+    topics: topics.map((topic) => ({ ...topic, configs: drawTopicConfigs(seeded.fork("topic"), 0) })),
+    clients,
+    settings: drawSettings(seeded.fork("settings")),
+    faults: drawTimes(seeded.fork("faults"), seeded.shuffled(kinds), { ids: IDS, faultsMs, everyMs: 1_500 }),
+    phases: { faultsMs, healedMs: 60_000 },
+  };
+}
+
+/**
+ * The base plan for degraded brokers. Preferred leader election runs every few seconds, and must not move leadership
+ * back while the fault lasts.
+ */
+function degraded(seeded: SeededRandom, producer: { readonly everyMs: number }) {
+  const { topics, clients } = load(seeded.pick([1, 3, 3]), { ...producer, requestTimeoutMs: 10_000 });
+  const replicas = seeded.pick([2, 3, 3]);
+  const configs = { "min.insync.replicas": seeded.pick(["1", "2"]) };
+  return {
+    topics: topics.map((topic) => ({ ...topic, replicas, configs })),
+    clients,
+    settings: { "leader.imbalance.check.interval.seconds": "2" },
+    ...(seeded.chance(0.25) && ({ coordination: "zookeeper" } as const)),
+  };
+}
+
+/** A producer with acks=all that never pauses, and a consumer. */
+function load(
+  partitions: number,
+  producer: Partial<ClientPlan<"producer">> & { readonly everyMs: number },
+): Pick<Plan, "topics" | "clients"> {
+  return {
+    topics: [{ name: TOPIC, partitions, replicas: 3, configs: {} }],
+    clients: [
+      {
+        kind: "producer",
+        name: "p1",
+        topic: TOPIC,
+        acks: -1,
+        idempotent: true,
+        codec: "none",
+        recordsPerBatch: 1,
+        recordBytes: 100,
+        steady: true,
+        inFlight: 5,
+        requestTimeoutMs: Math.max(5_000, 5 * producer.everyMs),
+        ...producer,
+      },
+      { kind: "reader", name: "r1", topic: TOPIC, maxWaitMs: 500, isolation: "read-uncommitted" },
+    ],
+  };
+}
+
+function fault(
+  kind: string,
+  atMs: number,
+  forMs: number,
+  nodes: readonly number[],
+  parameters: FaultPlan["with"] = {},
+): FaultPlan {
+  return { kind, atMs, forMs, nodes, with: parameters };
+}

@@ -1,0 +1,86 @@
+/** All batches that any node ever wrote to one partition, and which of them are committed. */
+import type { Uuid } from "../../../platform/base/ids.js";
+import { getOrInsert } from "../map-helpers.js";
+
+/** A batch, identified by base offset, leader epoch, size and checksum. */
+export interface BatchFact {
+  readonly base: number;
+  readonly last: number;
+  readonly epoch: number;
+  readonly crc: number;
+  readonly bytes: number;
+  readonly producerId: number; // -1 for none
+  readonly producerEpoch: number;
+  readonly sequence: number;
+  readonly control: boolean;
+  readonly transactional: boolean;
+  /** Outcome in a transaction marker; null for other batches. */
+  readonly end: "commit" | "abort" | null;
+  /** Largest timestamp of its records: set by the producer, or by the leader if `stamped`. */
+  readonly timestampMs: number;
+  readonly stamped: boolean;
+  /** The first node to write it: the leader. */
+  readonly node: number;
+}
+
+export class PartitionBatches {
+  readonly #byBase = new Map<number, BatchFact[]>();
+  /** Batches of each epoch, by offset. */
+  readonly byEpoch = new Map<number, BatchFact[]>();
+  /** Committed batches, by offset. They end at `committedEnd`, the highest high watermark of any leader. */
+  readonly committed: BatchFact[] = [];
+  committedEnd = 0;
+  /**
+   * An upper bound for the high watermark of a leader that was killed before the probe could read it. Followers may
+   * have received that high watermark.
+   */
+  unreadEnd = 0;
+  /** Highest log start offset of any leader. */
+  start = 0;
+  /** Whether the partition had an unclean election. Committed records may then be lost, and are no longer checked. */
+  unclean = false;
+  /** The topic does not wait for fsync: a power loss may remove acknowledged records. */
+  nonDurable = false;
+
+  constructor(
+    readonly topicId: Uuid,
+    readonly topic: string,
+    readonly partition: number,
+    readonly compacted = false,
+  ) {}
+
+  get name(): string {
+    return `${this.topic}-${this.partition}`;
+  }
+
+  at(base: number): readonly BatchFact[] {
+    return this.#byBase.get(base) ?? [];
+  }
+
+  of(base: number, epoch: number): BatchFact | null {
+    return this.#byBase.get(base)?.find((fact) => fact.epoch === epoch) ?? null;
+  }
+
+  /** @returns a batch of the same epoch that overlaps it; null if there is none */
+  add(fact: BatchFact): BatchFact | null {
+    getOrInsert(this.#byBase, fact.base, () => []).push(fact);
+    const ofEpoch = getOrInsert(this.byEpoch, fact.epoch, () => []);
+    let at = ofEpoch.length;
+    while (at > 0 && (ofEpoch[at - 1]?.base ?? 0) > fact.base) at--;
+    const [before, after] = [ofEpoch[at - 1], ofEpoch[at]];
+    ofEpoch.splice(at, 0, fact);
+    if (before !== undefined && before.last >= fact.base) return before;
+    return after !== undefined && after.base <= fact.last ? after : null;
+  }
+
+  /** Index of the committed batch that contains an offset, or of the next one. */
+  committedFrom(offset: number): number {
+    let [low, high] = [0, this.committed.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((this.committed[middle]?.last ?? 0) < offset) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}

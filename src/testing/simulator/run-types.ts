@@ -1,0 +1,83 @@
+/** Types that the components of a run share. run-plan.ts executes the run. */
+import { isError } from "../../platform/base/cross-realm.js";
+import type { SimCluster } from "./cluster/cluster.js";
+import type { Excuse } from "./invariant-excuses.js";
+import type { Plan } from "./plan/plan.js";
+import type { Simulation } from "../sim-host/simulation.js";
+import type { CoveragePoint } from "./coverage/points.js";
+
+/** A broken invariant or oracle rule. */
+export interface Violation {
+  /** The `name` of the invariant or rule, such as "election-safety". */
+  readonly rule: string;
+  readonly atMs: number;
+  readonly text: string;
+}
+
+/** The interface through which checkers, faults and clients access a run. */
+export interface Run {
+  readonly sim: Simulation;
+  readonly cluster: SimCluster;
+  readonly plan: Plan;
+  /** Reports a violation. The first violation ends the run. */
+  violate(rule: string, text: string): void;
+  /** Records that a coverage point was reached. */
+  cover(point: CoveragePoint): void;
+  /** Whether durable data of this node was wiped or corrupted and is not repaired yet. See faults/corruption-tracker.ts. */
+  isCorrupt(node: number): boolean;
+  /** Records that a checker has exempted a node or a partition from a rule. */
+  readonly excuse?: (excuse: Excuse, subject: number | string) => void;
+  readonly removals: Removals;
+  /**
+   * Partitions, as `topic-index`, that had an unclean election which the plan explains: acknowledged records may be
+   * lost.
+   */
+  readonly uncleanlyLed: Set<string>;
+  /** The highest log start that any leader had, by `topic-index`. */
+  readonly highestStarts: Map<string, number>;
+}
+
+/**
+ * Tracks the voters that clients remove from the quorum. Removed and corrupt nodes together must remain a minority. See
+ * faults/corruption-tracker.ts.
+ */
+export interface Removals {
+  /** Called before a removal is requested. @returns whether the quorum can currently do without this node */
+  begin(node: number): boolean;
+  /** The node is a voter again, and no removal is pending. */
+  end(node: number): void;
+}
+
+export type Phase = "faults" | "core" | "healed" | "over";
+
+/** The number of client requests by outcome, and the number of acknowledged records by `acks` setting. */
+export interface Counts {
+  readonly requests: { ok: number; failed: number; unknown: number };
+  readonly acknowledged: { none: number; leader: number; all: number };
+}
+
+export interface RunResult extends Counts {
+  readonly seed: string;
+  readonly violations: readonly Violation[];
+  /** Planned length of the first phase. */
+  readonly faultsMs: number;
+  readonly virtualMs: number;
+  readonly realMs: number;
+  readonly events: number;
+  readonly traceHash: string;
+  readonly diskHash: string;
+  /** Faults that took effect, by kind. */
+  readonly bites: { readonly [kind: string]: number };
+  /** Whether two faults that took effect overlapped. */
+  readonly overlapped: boolean;
+  readonly sometimes: { readonly [point: string]: number };
+  /** The number of nodes or partitions that checkers exempted, by reason (invariant-excuses.ts). */
+  readonly excuses?: { readonly [excuse: string]: number };
+  /** The last lines of each node; empty without `text`. */
+  readonly lines: readonly string[];
+}
+
+/** An error with its stack, as the text of a violation. */
+export function textOf(error: unknown): string {
+  return isError(error) ? (error.stack ?? error.message) : String(error);
+}

@@ -1,0 +1,118 @@
+/**
+ * Determines which data a run may legitimately lose, because of its settings or because its faults exceed a topic's
+ * durability guarantees.
+ */
+import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
+import { VOLUME_KINDS } from "../faults/fault-injectors.js";
+import type { Partition } from "../oracle/operation.js";
+import type { Allowances } from "../oracle/rule.js";
+import { SHARE_STATE_TOPIC } from "../oracle/share-history.js";
+import type { MachineClock } from "../../sim-host/clock.js";
+import type { MachineHalt } from "../../sim-host/machine.js";
+import type { Plan } from "../plan/plan.js";
+import type { Run } from "../run-types.js";
+import { earliestPassedMs } from "../wall-clock-expiry.js";
+
+const DAY_MS = 86_400_000;
+const MINUTE_MS = 60_000;
+const DEFAULT_OFFSETS_MINUTES = 7 * 24 * 60;
+
+/** Returns the plan's `producer.id.expiration.ms`. */
+export function producerExpiryMs({ settings }: Plan): number {
+  return Number(settings["producer.id.expiration.ms"] ?? DAY_MS);
+}
+
+export function isShareStateUnclean(uncleanlyLed: ReadonlySet<string>): boolean {
+  return uncleanlyLed.size > 0 && [...uncleanlyLed].some((name) => name.startsWith(SHARE_STATE_TOPIC));
+}
+
+export class RunAllowances implements Allowances {
+  readonly #producerExpiryMs: number;
+  readonly #offsetsExpiryMs: number;
+  /** The nodes that may have lost unsynced data. */
+  readonly #lost = new Set<string>();
+  readonly #topics: ReadonlyMap<
+    string,
+    { readonly retains: boolean; readonly compacted: boolean; readonly unclean: boolean; readonly lossesMax: number }
+  >;
+
+  /** @param clocks the brokers' clocks */
+  constructor(
+    private readonly run: Pick<Run, "plan" | "uncleanlyLed" | "highestStarts">,
+    readonly clocks: readonly MachineClock[],
+  ) {
+    const { plan } = run;
+    const { settings } = plan;
+    this.#producerExpiryMs = producerExpiryMs(plan);
+    this.#offsetsExpiryMs = Number(settings["offsets.retention.minutes"] ?? DEFAULT_OFFSETS_MINUTES) * MINUTE_MS;
+    for (const { kind, nodes } of plan.faults)
+      if (kind === "folder-fails" || kind === "folder-lost") for (const id of nodes) this.#lost.add(`n${id}`);
+    const brokerRetains = ["log.retention.ms", "log.retention.bytes", "log.retention.minutes"].some(
+      (name) => name in settings,
+    );
+    const mayFill = plan.faults.some(({ kind }) => VOLUME_KINDS.has(kind));
+    this.#topics = new Map(
+      plan.topics.map(({ name, configs, replicas }) => {
+        const durable = (configs["kontiki.acks.durable"] ?? settings["kontiki.acks.durable"] ?? "true") === "true";
+        const minIsr = Math.min(
+          replicas,
+          Number(configs["min.insync.replicas"] ?? settings["min.insync.replicas"] ?? (plan.nodes >= 3 ? 2 : 1)),
+        );
+        // The pressure-spares invariant checks when early deletion is allowed.
+        const deletesEarly = mayFill && (configs[UNDER_PRESSURE] ?? settings[UNDER_PRESSURE]) === "delete";
+        return [
+          name,
+          {
+            compacted: configs["cleanup.policy"]?.includes("compact") ?? false,
+            retains: brokerRetains || "retention.ms" in configs || "retention.bytes" in configs || deletesEarly,
+            unclean:
+              (configs["unclean.leader.election.enable"] ?? settings["unclean.leader.election.enable"]) === "true",
+            lossesMax: durable ? Infinity : minIsr - 1,
+          },
+        ];
+      }),
+    );
+  }
+
+  halted(halt: MachineHalt): void {
+    if (halt.reason === "power lost" || halt.cause !== undefined) this.#lost.add(halt.machine);
+  }
+
+  /**
+   * Loss is also allowed if every ISR member has lost data, for example by failed syncs. The replica with the longest
+   * log is then elected.
+   */
+  mayLose({ topic, index }: Partition): boolean {
+    if (this.run.uncleanlyLed.has(`${topic}-${index}`)) return true;
+    const terms = this.#topics.get(topic);
+    return terms !== undefined && (terms.unclean || this.#lost.size > terms.lossesMax);
+  }
+
+  mayLoseShareState(): boolean {
+    return isShareStateUnclean(this.run.uncleanlyLed);
+  }
+
+  highestStart({ topic, index }: Partition): number {
+    return this.hasRetention({ topic }) ? (this.run.highestStarts.get(`${topic}-${index}`) ?? 0) : 0;
+  }
+
+  /** Each broker tracks a producer's last activity with its own clock. */
+  producerExpiresMs(sinceMs: number): number {
+    return Math.min(...this.clocks.map((clock) => earliestPassedMs([clock], sinceMs, this.#producerExpiryMs)));
+  }
+
+  /**
+   * The time at which a group became empty is stored in the log, so it may come from a previous coordinator's clock.
+   */
+  offsetsExpireMs(sinceMs: number): number {
+    return earliestPassedMs(this.clocks, sinceMs, this.#offsetsExpiryMs);
+  }
+
+  isCompacted({ topic }: Partition): boolean {
+    return this.#topics.get(topic)?.compacted ?? false;
+  }
+
+  hasRetention({ topic }: Pick<Partition, "topic">): boolean {
+    return this.#topics.get(topic)?.retains ?? false;
+  }
+}

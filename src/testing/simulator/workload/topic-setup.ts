@@ -1,0 +1,106 @@
+/**
+ * Creates the plan's topics, and retries until they all exist. Share group settings are written first, so that any
+ * broker that knows a topic also knows those settings.
+ */
+import { errorName } from "../../../protocol/wire/errors.js";
+import { CreateTopicsRequest, CreateTopicsResponse } from "../../../protocol/wire/messages/19-create-topics.js";
+import {
+  IncrementalAlterConfigsRequest,
+  IncrementalAlterConfigsResponse,
+} from "../../../protocol/wire/messages/44-incremental-alter-configs.js";
+import type { TopicPlan } from "../plan/plan.js";
+import { ClusterView } from "./cluster-view.js";
+import type { Actor, ClientProcess } from "./context.js";
+import type { Link } from "./broker-link.js";
+import { type ShareGroupPlan, shareSettingsOf } from "./share-group-settings.js";
+
+const ASK_MS = 5_000;
+const RETRY_MS = 300;
+const GROUP = 32; // Kafka's config resource type
+
+/**
+ * Returns topics whose settings add about `bytes` of metadata. No throttle rate is set, so the throttled replica list
+ * has no effect.
+ */
+export function fillerTopics(bytes: number): readonly TopicPlan[] {
+  const replicas = Array.from({ length: 1_500 }, (_, i) => `${100_000_000 + i}:100000000`).join();
+  return Array.from({ length: Math.round(bytes / replicas.length) }, (_, i) => ({
+    name: `filler-${i + 1}`,
+    partitions: 1,
+    replicas: 1,
+    configs: { "leader.replication.throttled.replicas": replicas },
+  }));
+}
+
+export class Setup implements Actor {
+  #left: readonly TopicPlan[];
+  #groups: readonly ShareGroupPlan[];
+  readonly #view: ClusterView;
+
+  constructor(
+    readonly body: ClientProcess,
+    topics: readonly TopicPlan[],
+    groups: readonly ShareGroupPlan[] = [],
+  ) {
+    this.#groups = groups;
+    this.#left = topics;
+    this.#view = new ClusterView(body);
+  }
+
+  async run(): Promise<void> {
+    const { world, draws } = this.body;
+    while (this.#left.length > 0) {
+      await world.clock.sleep(draws.between(RETRY_MS / 2, RETRY_MS));
+      const link = await this.#view.any();
+      if (link === null) continue;
+      if (this.#groups.length > 0 && !(await this.#configure(link))) continue;
+      const topics = this.#left.map(({ name, partitions, replicas, configs }) => ({
+        name,
+        numPartitions: partitions,
+        replicationFactor: replicas,
+        assignments: [],
+        configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
+      }));
+      const response = await link.ask(
+        CreateTopicsRequest,
+        CreateTopicsResponse,
+        7,
+        { topics, timeoutMs: ASK_MS, validateOnly: false },
+        ASK_MS + 1_000,
+      );
+      if (!response.ok) continue;
+      for (const { name: made, errorCode, errorMessage } of response.body.topics) {
+        const error = errorName(errorCode);
+        if (error === "INVALID_CONFIG" || error === "INVALID_REQUEST" || error === "INVALID_PARTITIONS")
+          throw new Error(`the plan's topics cannot be created: ${error} ${errorMessage ?? ""}`);
+        if (error === "NONE" || error === "TOPIC_ALREADY_EXISTS")
+          this.#left = this.#left.filter(({ name }) => name !== made);
+      }
+    }
+    this.#view.close();
+  }
+
+  /** @returns whether all groups have their settings */
+  async #configure(link: Link): Promise<boolean> {
+    const resources = this.#groups.map((plan) => ({
+      resourceType: GROUP,
+      resourceName: plan.group,
+      configs: Object.entries(shareSettingsOf(plan)).map(([name, value]) => ({ name, configOperation: 0, value })),
+    }));
+    const request = { resources, validateOnly: false };
+    const response = await link.ask(
+      IncrementalAlterConfigsRequest,
+      IncrementalAlterConfigsResponse,
+      1,
+      request,
+      ASK_MS,
+    );
+    for (const { resourceName, errorCode, errorMessage } of response.ok ? response.body.responses : []) {
+      const error = errorName(errorCode);
+      if (error === "INVALID_CONFIG" || error === "INVALID_REQUEST")
+        throw new Error(`the plan's group ${resourceName} cannot be configured: ${error} ${errorMessage ?? ""}`);
+      if (error === "NONE") this.#groups = this.#groups.filter(({ group }) => group !== resourceName);
+    }
+    return this.#groups.length === 0;
+  }
+}

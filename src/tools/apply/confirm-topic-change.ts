@@ -1,0 +1,174 @@
+/**
+ * `kontiki topics delete` and `topics alter`: previews the data loss and asks for confirmation, using the same rules as
+ * `kontiki apply`.
+ */
+import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
+import { configValues } from "../../client/admin/configs.js";
+import { describeTopic } from "../../client/admin/topics.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { nullOnError, isRejectedWith, UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { SHORT } from "../../client/cluster/retry.js";
+import type { ClusterFile } from "../cluster-file/cluster-file.js";
+import { changesDefaultRetention, RETENTION, risksOf } from "../cluster-file/data-loss.js";
+import type { Change } from "../cluster-file/plan.js";
+import { accepted, type AlterOptions, alterTopic, deleteTopic, existingTopic } from "../cluster/topics.js";
+import { countRecords, lossTable, lossText } from "../common/record-loss.js";
+import type { Ask } from "../common/prompts-and-progress.js";
+import type { CommandResult } from "../common/result.js";
+import { requireSchemaConsent, type SchemaConsent, schemaLoss } from "../common/schema-loss.js";
+import { type SettingChange, settingChanges } from "../common/config-options.js";
+import { validate } from "./execute-plan.js";
+import { observe } from "./read-cluster-state.js";
+import { lossesOf, schemaLossOf, splitKeyWarnings } from "./records-at-risk.js";
+import { changesTable } from "./text.js";
+
+const NEWS_MS = 1_000;
+const NOTHING = "nothing was changed";
+
+export interface Caution extends SchemaConsent {
+  readonly dryRun: boolean;
+  readonly ask: Ask;
+  readonly warn?: (text: string) => void;
+}
+
+export function deleteAfterAsking(client: KafkaClient, name: string, caution: Caution): Promise<CommandResult> {
+  const { dryRun, ask } = caution;
+  return withClusterClient(client, async (cluster) => {
+    const id = await untilKnown(client, name);
+    const [loss] = await countRecords(cluster, [name]);
+    if (loss === undefined && dryRun) await existingTopic(client, name, `cannot count the records of topic ${name}`);
+    const lost = loss === undefined ? "all its records" : lossText([loss]);
+    const { partitions = null, records = null, uncountedPartitions = null } = loss ?? {};
+    const schemas = await schemaLoss(client, name);
+    const warnings = requireSchemaConsent(schemas, caution);
+    const withWarnings = (text: string) => [...warnings, text].join("\n");
+    const data = { name, partitions, records, uncountedPartitions, ...(schemas !== null && { schemaLoss: schemas }) };
+    if (dryRun) {
+      await rejectInvalid(cluster, [{ kind: "delete-topic", line: null, name, partitions: partitions ?? 0 }]);
+      return { text: withWarnings(`would delete ${name} with ${lost}; ${NOTHING}`), data: { ...data, deleted: false } };
+    }
+    const list = loss === undefined ? `${name}, which is not visible to this user` : lossTable([loss]);
+    if (!(await ask(withWarnings(`This topic will be deleted with all its records:\n${list}`))))
+      throw new UserError(`deleting ${name} was not confirmed; ${NOTHING}`);
+    await deleteTopic(client, name, { ...caution, id });
+    return { text: withWarnings(`deleted ${name} with ${lost}`), data: { ...data, deleted: true } };
+  });
+}
+
+/** Like `deleteAfterAsking`, but succeeds if the topic does not exist. */
+export function deleteIfExists(client: KafkaClient, name: string, caution: Caution): Promise<CommandResult> {
+  return deleteAfterAsking(client, name, caution).catch((error: unknown) => {
+    if (!isRejectedWith(error, "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
+    const data = { name, partitions: 0, records: 0, uncountedPartitions: 0, deleted: false };
+    return { text: `${name} does not exist; ${NOTHING}`, data };
+  });
+}
+
+export function alterAfterAsking(
+  client: KafkaClient,
+  name: string,
+  options: AlterOptions,
+  caution: Caution,
+): Promise<CommandResult> {
+  const { dryRun, ask } = caution;
+  return withClusterClient(client, async (cluster) => {
+    const settings = settingChanges(options);
+    const { id } = await describeTopic(client, name);
+    const { records, schemas } = await lossesBy(cluster, name, settings);
+    const losses = [...requireSchemaConsent(schemas, caution), ...records];
+    const growing = options.partitions !== undefined && caution.warn !== undefined ? [name] : [];
+    const warnings = (await nullOnError(splitKeyWarnings(cluster, growing))) ?? [];
+    if (dryRun && (settings.length > 0 || options.partitions !== undefined)) {
+      const changes = await alterations(client, name, settings, options.partitions);
+      await rejectInvalid(cluster, changes);
+      for (const warning of warnings) caution.warn?.(warning);
+      return {
+        text: [changesTable(changes), "", ...losses, NOTHING].join("\n"),
+        data: { name, changed: [], losses, ...(schemas !== null && { schemaLoss: schemas }) },
+      };
+    }
+    if (losses.length > 0 && !(await ask(losses.join("\n"))))
+      throw new UserError(`deleting records of ${name} was not confirmed; ${NOTHING}`);
+    // The alter request identifies the topic only by name, so check just before sending that its id is unchanged.
+    if (losses.length > 0 && id !== NO_UUID && ![id, NO_UUID].includes((await describeTopic(client, name)).id))
+      throw new UserError(`topic ${name} was deleted and recreated after its records were counted; ${NOTHING}`);
+    const { text, data } = await alterTopic(client, name, options);
+    for (const warning of warnings) caution.warn?.(warning);
+    // `alterTopic` returns an object.
+    return { text: [text, ...losses].join("\n"), data: { ...(data as object), losses } };
+  });
+}
+
+type Settings = readonly SettingChange[];
+
+/**
+ * Returns the data loss that the new topic settings would cause. Reports no record loss if the user may alter the
+ * configs but not describe them, so that the change is not blocked.
+ */
+async function lossesBy(cluster: ClusterClient, name: string, settings: Settings) {
+  const config = settings
+    .filter(([key]) => RETENTION.some((one) => one === key))
+    .map(([key, value]) => ({ line: 1, name: key, value }));
+  if (config.length === 0) return { records: [], schemas: null };
+  const nothingElse = { users: false, acls: false, quotas: false, settings: false };
+  const state = await nullOnError(observe(cluster.first, { configsOf: (topic) => topic === name, ...nothingElse }));
+  const topics = [{ line: 1, name, partitions: null, replicas: null, config }];
+  const file: ClusterFile = { topics, groups: [], users: [], acls: [], quotas: [], settings: [] };
+  const losses = state === null ? [] : await lossesOf(cluster, risksOf(file, state));
+  const schemas = await schemaLossOf(cluster, file, state);
+  return { records: losses.map(({ message }) => message), schemas: schemas?.message ?? null };
+}
+
+/**
+ * Returns the data loss that new broker defaults would cause in topics without overrides.
+ * @param broker null for the cluster-wide defaults
+ */
+export async function lossesByDefaults(cluster: ClusterClient, changes: Settings, broker: number | null) {
+  const settings = changes.map(([name, value]) => ({ line: 1, name, value }));
+  const file: ClusterFile = { topics: [], groups: [], users: [], acls: [], quotas: [], settings };
+  if (!changesDefaultRetention(file)) return [];
+  const interest = { configsOf: () => true, users: false, acls: false, quotas: false, settings: true };
+  const state = await nullOnError(observe(cluster.first, interest));
+  if (state === null)
+    return ["this change may delete records of topics whose settings this user is not authorized to read"];
+  // For a single broker, assume that every setting being removed is set, regardless of the cluster-wide config.
+  const before = broker === null ? state : { ...state, settings: new Map(changes) };
+  const schemas = await schemaLossOf(cluster, file, before);
+  if (schemas !== null)
+    throw new UserError(
+      `${schemas.message}; run "kontiki topics alter _schemas --config cleanup.policy=compact" first; ${NOTHING}`,
+    );
+  return (await lossesOf(cluster, risksOf(file, before))).map(({ message }) => message);
+}
+
+async function alterations(client: KafkaClient, name: string, settings: Settings, to: number | undefined) {
+  const from = (await existingTopic(client, name, `cannot change topic ${name}`)).partitions.length;
+  const keys = settings.map(([key]) => key);
+  const now = await configValues(client, "topic", keys.length === 0 ? [] : [name], keys);
+  const config = settings.map(([key, value]) => ({ name: key, from: now.get(name)?.get(key) ?? null, to: value }));
+  const changes: Change[] = config.length === 0 ? [] : [{ kind: "configure-topic", line: null, name, config }];
+  if (to !== undefined) changes.push({ kind: "add-partitions", line: null, name, from, to });
+  return changes;
+}
+
+/**
+ * Returns the topic's id, waiting briefly in case a new topic has not reached this broker's metadata. Other errors are
+ * ignored, because a user may be authorized to delete a topic but not to describe it.
+ *
+ * @throws UserError
+ */
+async function untilKnown(client: KafkaClient, name: string): Promise<Uuid> {
+  const { clock } = client.reach;
+  for (const untilMs = clock.nowMs() + NEWS_MS; ; await clock.sleep(SHORT.everyMs)) {
+    const topic = await describeTopic(client, name);
+    if (topic.error !== "UNKNOWN_TOPIC_OR_PARTITION") return topic.id;
+    if (clock.nowMs() >= untilMs) await accepted(client, name, `cannot delete topic ${name}`, topic, "DeleteTopics");
+  }
+}
+
+async function rejectInvalid(cluster: ClusterClient, changes: readonly Change[]): Promise<void> {
+  const up = (await cluster.first.metadata([])).brokers.length;
+  const problems = await validate(cluster, changes, { up, planned: null });
+  if (problems.length > 0) throw new UserError(problems.map(({ message }) => message).join("\n"));
+}

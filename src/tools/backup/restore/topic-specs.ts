@@ -1,0 +1,69 @@
+/** Chooses the replication factor and settings of restored topics, and has the cluster validate them. */
+import { counted } from "../../../platform/base/plurals.js";
+import { UNDER_PRESSURE } from "../../cluster/settings.js";
+import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
+import { someNames } from "../../../platform/format/lists.js";
+import { topicSettings } from "../cluster-state.js";
+import { alterTopic, restoreAgain } from "./suggested-commands.js";
+import type { Placed, TopicPlan } from "./types.js";
+import type { Plan } from "./plan.js";
+import { settingsOf, type TopicSettings } from "./settings.js";
+import { addPartitions, checkTopic, defaultsOf } from "./topics.js";
+
+export type TopicSpec = TopicPlan & { readonly replicas: number; readonly settings: TopicSettings };
+
+export const newTopic = ({ name, stored, replicas, settings }: TopicSpec) => ({
+  name,
+  partitions: stored.partitions,
+  replicas,
+  settings: settings.during,
+});
+
+const isNew = ({ action }: TopicPlan) => action === "create" || action === "replace";
+
+/** Whether the backup has more partitions than the existing topic. */
+export const isGrowing = (topic: TopicPlan): boolean => !isNew(topic) && topic.cuts.some(({ tail }) => tail === null);
+
+export async function planTopicSpecs(side: ClusterClient, plan: Plan, options: Placed) {
+  const notes: string[] = [];
+  const [first] = plan.topics;
+  if (first === undefined) return { topics: [], notes };
+  const filled = plan.topics.filter((one) => !isNew(one));
+  const existing = filled.length === 0 ? null : await topicSettings(side, filled);
+  const ownOf = (topic: string) => existing?.get(topic)?.flatMap(({ name, isOwn }) => (isOwn ? name : [])) ?? [];
+  const coming = [...plan.addedSettings].filter(([name]) => name === UNDER_PRESSURE); // a dry run never applies it
+  const defaults = new Map([...(await defaultsOf(side, first.name)), ...coming]);
+  const target = {
+    defaults,
+    nowMs: side.clock.wallMs(),
+    sameRetention: options.sameRetention === true,
+    isStandby: options.standby === true,
+  };
+  const shaped: readonly TopicSpec[] = plan.topics.map((topic) => ({
+    ...topic,
+    replicas: options.replicas ?? Math.min(topic.stored.replicas, side.brokers.length),
+    settings: settingsOf(topic.stored, topic.cuts, target, ownOf(topic.name)),
+  }));
+  for (const one of shaped.filter(isGrowing)) await addPartitions(side, newTopic(one), { validateOnly: true });
+  for (const one of shaped.filter(isNew)) await checkTopic(side, newTopic(one));
+  const fewer = shaped.filter((one) => isNew(one) && one.replicas < one.stored.replicas).map(({ name }) => name);
+  if (fewer.length > 0 && options.replicas === undefined)
+    notes.push(`${someNames(fewer)}: only ${counted(side.brokers.length, "replica")}, because too few brokers are up`);
+  const unlimited = shaped.filter(({ settings }) => settings.isRetentionOff).map(({ name }) => name);
+  if (unlimited.length > 0)
+    notes.push(
+      `--standby disables retention in ${someNames(unlimited)}; before clients use this cluster, run ${restoreAgain(options, { standby: false, replace: false, dryRun: false })} to enable retention`,
+    );
+  for (const { name, settings } of shaped) {
+    if (settings.leftOut.length > 0) notes.push(`${name} is restored without ${settings.leftOut.join(", ")}`);
+    if (settings.removed.length > 0)
+      notes.push(`${name} loses its override of ${settings.removed.join(", ")}, which is not set in the backup`);
+    for (const { name: key, was, why } of settings.tooShort)
+      notes.push(
+        target.sameRetention
+          ? `${name} has ${why}, and its ${key}=${was} will delete some of the restored records`
+          : `${name} has ${why}, so its ${key} is raised to ${settings.after.get(key)}; run ${alterTopic(options.places, name, "--config", `${key}=${was}`)} to revert the setting`,
+      );
+  }
+  return { topics: shaped, notes };
+}

@@ -1,0 +1,144 @@
+/** Fetches from and produces to partition leaders, retrying across leader changes. */
+import { isIntact, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
+import type { NewRecord } from "../../protocol/records/builder.js";
+import { readRecords, type RecordView } from "../../protocol/records/record.js";
+import { errorName } from "../../protocol/wire/errors.js";
+import { listTopicOffsets } from "../../client/admin/offsets.js";
+import { initProducerId, type ProducerId } from "../../client/admin/producers.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { Retriable, UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { errorOf, permissionFor } from "../../client/cluster/error-responses.js";
+import { LONG } from "../../client/cluster/retry.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { type Outcome, Producer } from "../../client/producer/producer.js";
+import { fetchStored } from "../copy/requests.js";
+
+const READ_BYTES = 512 * 1024;
+const BATCH_MAX_BYTES = 512 * 1024;
+
+export interface Line {
+  readonly number: number;
+  readonly record: NewRecord;
+}
+
+interface Rejected {
+  readonly line: number;
+  readonly reason: string;
+}
+
+/** The records from offset `from` up to, but excluding, `next`. */
+export interface Stretch {
+  readonly from: number;
+  readonly next: number;
+  readonly records: readonly RecordView[];
+}
+
+export class PartitionClient {
+  readonly #producers = new Map<string, Promise<Producer>>();
+  #producer: ProducerId | null = null;
+
+  constructor(readonly cluster: ClusterClient) {}
+
+  /** 0 if the topic does not exist. */
+  async partitionCount(topic: string): Promise<number> {
+    const [found] = await this.cluster.lookUp([topic]);
+    if (found === undefined || errorName(found.errorCode) === "UNKNOWN_TOPIC_OR_PARTITION") return 0;
+    if (found.errorCode !== 0) await this.cluster.anyBroker(() => this.cluster.refresh([topic]));
+    return this.cluster.partitionCount(topic);
+  }
+
+  offset(where: TopicPartition, which: "earliest" | "latest"): Promise<number> {
+    return this.#atLeader(where, (leader) => offsetAt(leader, where, which));
+  }
+
+  /**
+   * Fetches the batches starting at offset `from`. A range below the log start offset has no records. At the log end,
+   * `next` is Infinity.
+   */
+  read(where: TopicPartition, from: number): Promise<Stretch> {
+    return this.#atLeader(where, async (leader) => {
+      const place = { ...where, topicId: this.cluster.topicId(where.topic) };
+      const fetched = await fetchStored(leader, place, { offset: from, maxBytes: READ_BYTES });
+      const { errorCode } = fetched;
+      if (errorName(errorCode) === "OFFSET_OUT_OF_RANGE") {
+        const start = await offsetAt(leader, where, "earliest");
+        return { from, next: from < start ? start : Infinity, records: [] };
+      }
+      if (errorCode !== 0) throw errorOf(partitionKey(where), fetched, permissionFor(leader, "Fetch", where.topic));
+      const stretch = stretchOf(where, from, fetched.records ?? new Uint8Array(0));
+      if (stretch.next > from) return stretch;
+      // A new leader may initially serve fewer records than are committed. During that time it rejects ListOffsets,
+      // which causes a retry.
+      if ((await offsetAt(leader, where, "latest")) <= from) return { from, next: Infinity, records: [] };
+      throw new Retriable(`${partitionKey(where)} does not serve offset ${from} yet`);
+    });
+  }
+
+  async *stretches(where: TopicPartition, from: number, end: number): AsyncGenerator<readonly RecordView[], void> {
+    for (let at = from; at < end;) {
+      const { next, records } = await this.read(where, at);
+      yield records.filter(({ offset }) => offset < end);
+      at = next;
+    }
+  }
+
+  /**
+   * Produces idempotently with acks=all.
+   * @returns the first rejected record, if any. Later records may or may not have been written.
+   */
+  async append({ topic, partition }: TopicPartition, lines: readonly Line[]): Promise<Rejected | null> {
+    const producer = await this.#producerFor(topic);
+    const outcomes = await Promise.all(
+      lines.map(({ record }) => new Promise<Outcome>((settle) => producer.send({ record, settle }, partition))),
+    );
+    for (const [i, outcome] of outcomes.entries()) {
+      if (outcome.kind === "failed") throw outcome.error;
+      if (outcome.kind === "refused") return { line: lines[i]?.number ?? -1, reason: outcome.reason };
+    }
+    return null;
+  }
+
+  #producerFor(topic: string): Promise<Producer> {
+    const open = async () => {
+      const route = { cluster: this.cluster, topic, refresh: () => this.cluster.refresh([topic], 0) };
+      await this.cluster.anyBroker(route.refresh);
+      return new Producer(route, await this.producer(), { giveUpMs: LONG.forMs, maxBytes: BATCH_MAX_BYTES });
+    };
+    const producer = this.#producers.get(topic) ?? open();
+    this.#producers.set(topic, producer);
+    return producer;
+  }
+
+  async producer(): Promise<ProducerId> {
+    const what = "cannot get a producer id; check that this user is authorized to write to the topic";
+    return (this.#producer ??= await this.cluster.anyBroker((broker) => initProducerId(broker, what)));
+  }
+
+  #atLeader<T>(where: TopicPartition, command: (leader: KafkaClient) => Promise<T>): Promise<T> {
+    let isStale = this.cluster.leaderOf(where) < 0;
+    return this.cluster.anyBroker(async () => {
+      if (isStale) await this.cluster.refresh([where.topic]);
+      isStale = true;
+      return this.cluster.atLeader(where, command);
+    });
+  }
+}
+
+async function offsetAt(leader: KafkaClient, { topic, partition }: TopicPartition, which: "earliest" | "latest") {
+  const offset = (await listTopicOffsets(leader, topic, [partition], which)).get(partition);
+  if (offset === undefined) throw new Retriable(`the response lacks ${partitionKey({ topic, partition })}`);
+  return offset;
+}
+
+function stretchOf(where: TopicPartition, from: number, bytes: Uint8Array): Stretch {
+  let next = from;
+  const records = splitBatches(bytes).spans.flatMap(({ position, bytes: size }) => {
+    const header = readBatchHeader(bytes, position);
+    if (!isIntact(bytes, position, size))
+      throw new UserError(`${partitionKey(where)}: the batch at offset ${header.baseOffset} is corrupt`);
+    next = header.lastOffset + 1;
+    return header.control ? [] : readRecords(bytes.subarray(position, position + size));
+  });
+  return { from, next, records: records.filter(({ offset }) => offset >= from) };
+}

@@ -1,0 +1,209 @@
+/**
+ * Republishes the records of one dead-letter partition in chunks. For each chunk it saves the end offsets of the target
+ * partitions, produces the records, and commits the new position (see progress.ts).
+ */
+import { crc32c } from "../../platform/base/crc32c.js";
+import { partitionOfKey } from "../../protocol/wire/hashes.js";
+import { UserError } from "../../client/cluster/errors.js";
+import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
+import type { Line } from "./partition-client.js";
+import { headerText, type Letter } from "./letter.js";
+import { type DeadLetterTopic, type LetterRange, lettersIn } from "./dead-letter-topic.js";
+import type { Original, Originals } from "./originals.js";
+import type { Plan } from "./plan.js";
+
+/**
+ * Headers added to each republished record: the intended group, so that other groups can skip the record, and the dead
+ * letter's location as `topic-partition@offset`.
+ */
+export const REDRIVE_HEADERS = { group: "kontiki.redrive.group", letter: "kontiki.redrive.letter" } as const;
+
+/**
+ * `nameChars` ensures that a chunk's partition names fit in the commit metadata, which holds the names of two chunks
+ * after an interruption.
+ */
+const CHUNK_MAX = { letters: 1_000, bytes: 8 * 1024 * 1024, nameChars: 1_500 };
+/** The maximum number of records remembered to detect duplicate dead letters. */
+const SEEN_MAX = 1_000_000;
+/** The maximum number of lost records listed in the result. */
+const NAMED_MAX = 1_000;
+
+export class Tally {
+  putBack = 0;
+  /** How many of the republished records came from the dead letter's copy, and therefore lack their headers. */
+  fromCopy = 0;
+  /** Dead letters skipped because their record was already republished. */
+  repeated = 0;
+  passedOver = 0;
+  /** Records found neither in the source topic nor in the dead letter. */
+  gone = 0;
+  readonly goneRecords: Letter["source"][] = [];
+
+  get letters(): number {
+    return this.putBack + this.repeated + this.passedOver + this.gone;
+  }
+}
+
+export interface Run {
+  readonly box: DeadLetterTopic;
+  readonly plan: Plan;
+  readonly originals: Originals;
+  readonly tally: Tally;
+  /** The topics to which records are republished. */
+  readonly targets: Set<string>;
+  /** The number of records whose dead letters this run has processed, by source `partitionKey`. */
+  readonly passed: Map<string, number>;
+  readonly to: string | undefined;
+  /** The maximum number of records to republish. */
+  readonly max: number;
+  readonly dryRun: boolean;
+  onProgress(): void;
+}
+
+export class Republisher {
+  /** The records to produce, by target `partitionKey`. `Line.number` is the dead letter's offset. */
+  #chunk = new Map<string, Line[]>();
+  #size = { letters: 0, bytes: 0, nameChars: 0 };
+  /** All dead letters below this offset have been processed. */
+  #offset: number;
+  /** The offsets of dead letters that an interrupted run already republished. `#lastArrived` is the highest. */
+  readonly #arrived = new Set<number>();
+  #lastArrived = -1;
+  readonly #seen = new Set<string>();
+
+  constructor(
+    readonly run: Run,
+    readonly range: LetterRange,
+  ) {
+    this.#offset = range.offset;
+  }
+
+  async all(): Promise<void> {
+    const { box, tally, max } = this.run;
+    let next = this.range.end;
+    if (this.#offset === next) return;
+    await this.#findArrived();
+    for await (const letter of lettersIn(box, this.range)) {
+      const { offset } = letter.record;
+      if (tally.putBack >= max) {
+        next = offset;
+        break;
+      }
+      const { letters, bytes, nameChars } = this.#size;
+      if (letters >= CHUNK_MAX.letters || bytes >= CHUNK_MAX.bytes || nameChars >= CHUNK_MAX.nameChars)
+        await this.#flush(offset);
+      await this.#take(letter);
+      this.run.onProgress();
+    }
+    await this.#flush(next);
+  }
+
+  async #findArrived(): Promise<void> {
+    const { logs, group } = this.run.box;
+    const prefix = this.#markOf("");
+    for (const [key, from] of this.range.ends) {
+      const where = partitionOf(key);
+      if (where.partition >= (await logs.partitionCount(where.topic))) continue;
+      for await (const records of logs.stretches(where, from, await logs.offset(where, "latest")))
+        for (const record of records) {
+          const mark = headerText(record, REDRIVE_HEADERS.letter);
+          if (mark?.startsWith(prefix) !== true || headerText(record, REDRIVE_HEADERS.group) !== group) continue;
+          const offset = Number(mark.slice(prefix.length));
+          this.#arrived.add(offset);
+          if (offset > this.#lastArrived) this.#lastArrived = offset;
+        }
+    }
+  }
+
+  async #take(letter: Letter): Promise<void> {
+    const { plan, originals, tally, passed } = this.run;
+    if (!plan.sources.has(letter.source.topic)) return void tally.passedOver++;
+    const identity = identityOf(letter);
+    const isRepeated = this.#seen.has(identity) || this.#arrived.has(letter.record.offset);
+    const source = partitionKey(letter.source);
+    if (!this.#seen.has(identity)) passed.set(source, (passed.get(source) ?? 0) + 1);
+    if (this.#seen.size >= SEEN_MAX) this.#seen.clear();
+    this.#seen.add(identity);
+    if (isRepeated) return void tally.repeated++;
+    const original = await originals.of(letter);
+    if (original === null) {
+      if (tally.gone++ < NAMED_MAX) tally.goneRecords.push(letter.source);
+      return;
+    }
+    tally.putBack++;
+    if (original.from === "copy") tally.fromCopy++;
+    this.#add(letter, original);
+  }
+
+  /** Copies the record's bytes, so that the chunk does not retain whole fetch buffers. */
+  #add({ source, record: { offset } }: Letter, original: Original): void {
+    const { box, plan, to } = this.run;
+    const copy = (bytes: Uint8Array | null) => {
+      this.#size.bytes += bytes?.length ?? 0;
+      return bytes && Buffer.from(bytes);
+    };
+    const headers = [
+      ...original.headers
+        .filter(({ key }) => key !== REDRIVE_HEADERS.group && key !== REDRIVE_HEADERS.letter)
+        .map(({ key, value }) => ({ key, value: copy(value) })),
+      { key: REDRIVE_HEADERS.group, value: Buffer.from(box.group) },
+      { key: REDRIVE_HEADERS.letter, value: Buffer.from(this.#markOf(String(offset))) },
+    ];
+    // Use the current time, because retention might immediately delete a record with the original timestamp.
+    const timestamp = box.logs.cluster.clock.wallMs();
+    const record = { key: copy(original.key), value: copy(original.value), headers, timestamp };
+    const topic = to ?? source.topic;
+    this.run.targets.add(topic);
+    const count = plan.targets.get(topic) ?? 1;
+    const isByKey = topic !== source.topic || source.partition >= count;
+    const partition = isByKey && record.key !== null ? partitionOfKey(record.key, count) : source.partition % count;
+    const key = partitionKey({ topic, partition });
+    const lines = this.#chunk.get(key) ?? [];
+    if (lines.length === 0) this.#size.nameChars += `${key}@${Number.MAX_SAFE_INTEGER} `.length;
+    this.#chunk.set(key, lines);
+    lines.push({ number: offset, record });
+    this.#size.letters++;
+  }
+
+  /** @param next the offset of the first dead letter after the chunk */
+  async #flush(next: number): Promise<void> {
+    const { logs } = this.run.box;
+    const chunk = [...this.#chunk].map(([key, lines]) => ({ key, where: partitionOf(key), lines }));
+    this.#chunk = new Map();
+    this.#size = { letters: 0, bytes: 0, nameChars: 0 };
+    if (this.run.dryRun) return;
+    if (chunk.length > 0) {
+      await this.#save(
+        await Promise.all(chunk.map(async ({ key, where }) => [key, await logs.offset(where, "latest")] as const)),
+      );
+      // Wait for all appends before reporting a failure, so that the next run finds everything that was written.
+      const appended = await Promise.allSettled(chunk.map(({ where, lines }) => logs.append(where, lines)));
+      for (const [i, one] of appended.entries()) {
+        if (one.status === "rejected") throw one.reason;
+        if (one.value !== null)
+          throw new UserError(
+            `${chunk[i]?.key} rejected the record of dead letter ${this.#markOf(String(one.value.line))}: ${one.value.reason}`,
+          );
+      }
+    }
+    this.#offset = next;
+    await this.#save([]);
+  }
+
+  /** Keeps an interrupted run's end offsets until this run has passed all dead letters that it republished. */
+  async #save(ends: readonly (readonly [string, number])[]): Promise<void> {
+    const { progress, logs } = this.run.box;
+    const earlier = this.#offset <= this.#lastArrived ? this.range.ends : [];
+    const position = { offset: this.#offset, ends: new Map([...ends, ...earlier]) };
+    await progress.save(this.range.partition, position, `run-${(await logs.producer()).id}`);
+  }
+
+  #markOf(offset: string): string {
+    return `${partitionKey({ topic: this.run.box.topic, partition: this.range.partition })}@${offset}`;
+  }
+}
+
+/** Includes checksums of the key and value, because a recreated topic has different records at the same offsets. */
+function identityOf({ source, record: { key, value } }: Letter): string {
+  return `${partitionKey(source)}@${source.offset} ${key && crc32c(key)} ${value && crc32c(value)}`;
+}

@@ -1,0 +1,43 @@
+/** Decides which nodes the coordinator waits for, and adds checks beyond those of `decidePlan`. */
+import type { NodeId } from "../../../platform/base/ids.js";
+import { brokersWithReplicas, countingCopy } from "../plan/choose-metadata.js";
+import { missingNodes } from "../plan/missing-nodes.js";
+import type { NodeSurvey, Rejection, Voter } from "../types.js";
+import type { Agreement } from "./agreed-plan.js";
+
+export interface Expected {
+  readonly voters: readonly Voter[];
+  readonly without: readonly NodeId[];
+  /** The stored plan's nodes are awaited too, so that a restart does not produce a different plan. */
+  readonly agreement: Agreement | null;
+}
+
+export function awaitedNodes(surveys: readonly NodeSurvey[], { voters, without, agreement }: Expected): NodeId[] {
+  const known = [...voters, ...(agreement?.nodes ?? [])].map(({ id }) => id);
+  const all = new Set([...known, ...(surveys.length === 0 ? [] : missingNodes(surveys, { without }))]);
+  const hasCome = (id: NodeId) => surveys.some(({ nodeId }) => nodeId === id);
+  return [...all].filter((id) => !without.includes(id) && !hasCome(id)).sort((a, b) => a - b);
+}
+
+/** New controllers for a ZooKeeper-mode cluster cannot know its brokers until the first broker has connected. */
+export function awaitsFirstBroker(surveys: readonly NodeSurvey[]): boolean {
+  return surveys.every(({ cluster }) => cluster === null) && !surveys.some(isBrokerAndVoter);
+}
+
+function isBrokerAndVoter({ roles }: NodeSurvey): boolean {
+  return roles.broker && roles.controller;
+}
+
+/** A volume that is not mounted looks like a lost one, and only the operator can tell them apart. */
+export function emptyBrokers(surveys: readonly NodeSurvey[]): readonly Rejection[] {
+  const cluster = countingCopy(surveys);
+  const brokers = cluster === null ? [] : brokersWithReplicas(cluster);
+  return surveys
+    .filter(
+      ({ nodeId, roles, folders: directories }) => roles.broker && directories.length === 0 && brokers.includes(nodeId),
+    )
+    .map(({ nodeId }) => ({
+      code: "empty-broker",
+      message: `broker ${nodeId} has assigned replicas, but none of Kafka's files: mount its volume. If the volume is lost, exclude the broker with --without ${nodeId} (in a container: KONTIKI_TAKEOVER_WITHOUT) on every node; it then joins as an empty broker`,
+    }));
+}
