@@ -1,5 +1,6 @@
 /**
- * The broker's worker thread jobs, except for the schema job, which thread-jobs.ts and in-process-jobs.ts each add differently.
+ * The broker's worker thread jobs, except for the schema job, which thread-jobs.ts and in-process-jobs.ts each add
+ * differently.
  */
 import { COMPACT_JOB, compactJob } from "../broker/log/compact/compact-job.js";
 import { PASSWORD_JOB, passwordJob } from "../protocol/security/sasl/password-job.js";

@@ -103,7 +103,10 @@ function stopRequest(words: URLSearchParams): StopRequest {
 
 interface Readiness {
   readonly missing: string | null;
-  /** Whether the node is waiting for voters that Kubernetes replaces only after this node is ready (readiness-without-quorum.ts). */
+  /**
+   * Whether the node is waiting for voters that Kubernetes replaces only after this node is ready
+   * (readiness-without-quorum.ts).
+   */
   readonly inVain: boolean;
 }
 

@@ -58,29 +58,6 @@ const MOST_LINES = 400;
 /** Longer than they should be, and not to grow: shorten one and lower its number here. */
 const GROWN: { readonly [path: string]: number } = {};
 
-/** The files and directories that a contributor reads first: a record's path, the Raft core and the cluster client. */
-const CORE_PATHS = [
-  "src/broker/log/append/log-appender.ts",
-  "src/broker/log/append/log-writer.ts",
-  "src/broker/log/append/write-behind.ts",
-  "src/broker/log/append/writer-state.ts",
-  "src/broker/log/journal/",
-  "src/broker/replication/follower/tail.ts",
-  "src/broker/replication/leader/append.ts",
-  "src/broker/replication/leader/leader-view.ts",
-  "src/broker/replication/leader/tail-feed.ts",
-  "src/broker/replication/purgatory.ts",
-  "src/broker/replication/tail-window.ts",
-  "src/broker/server/api/00-produce.ts",
-  "src/broker/server/connection.ts",
-  "src/broker/server/dispatch.ts",
-  "src/client/cluster/",
-  "src/controller/raft/core/",
-  "src/platform/host/network/connection.ts",
-  "src/platform/world/event-loop-pass.ts",
-  "src/protocol/records/validate.ts",
-];
-
 const root = path.resolve(__dirname, "../..");
 
 function readSources(folder: string): Source[] {
@@ -133,11 +110,7 @@ describe("the source tree", () => {
     ).toEqual([]);
   });
   test("has files that one can read", () => expect(checkLengths(sources, MOST_LINES, GROWN)).toEqual([]));
-  test.each(CORE_PATHS)("wraps comments at 120 columns in %s", (prefix) => {
-    const files = sources.filter((file) => file.path.startsWith(prefix));
-    expect(files.length).toBeGreaterThan(0);
-    expect(checkCommentWidths(files, 120)).toEqual([]);
-  });
+  test("wraps comments at 120 columns", () => expect(checkCommentWidths(sources, 120)).toEqual([]));
 });
 
 describe("the rules themselves", () => {

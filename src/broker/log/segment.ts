@@ -16,8 +16,8 @@ export interface Indexes {
 }
 
 /**
- * How thoroughly the largest timestamp was verified (read/max-timestamp-check.ts). "partial": it matches its batch, and neither
- * the following nor the final batches have a larger one. "unreadable": a corrupt batch prevented the check.
+ * How thoroughly the largest timestamp was verified (read/max-timestamp-check.ts). "partial": it matches its batch, and
+ * neither the following nor the final batches have a larger one. "unreadable": a corrupt batch prevented the check.
  */
 export type MaxCheck = "complete" | "partial" | "unreadable";
 

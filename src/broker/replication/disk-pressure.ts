@@ -1,8 +1,8 @@
 /**
  * Prevents disks from filling up. When free space approaches the reserve, normal retention and compaction run
  * immediately. If that is not enough, the oldest segments of topics with `kontiki.retention.under.pressure=delete` are
- * deleted, as chosen by log/delete/disk-pressure-deletion.ts. Leaders and followers do this independently, each for its own
- * disk.
+ * deleted, as chosen by log/delete/disk-pressure-deletion.ts. Leaders and followers do this independently, each for its
+ * own disk.
  */
 import { offset } from "../../platform/base/ids.js";
 import { brokerLayers, UNDER_PRESSURE } from "../../controller/metadata/setting-layers.js";

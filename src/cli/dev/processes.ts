@@ -94,7 +94,8 @@ export class DevProcesses {
       );
       const directory = own.get("log.dirs");
       this.#add(id, () => {
-        if (directory !== undefined) hideFromGit(directory); // not the parent directory, which may contain project files
+        // Not the parent directory, which may contain project files.
+        if (directory !== undefined) hideFromGit(directory);
         const child = startNodeProcess({ script: MAIN, arguments: ["node"], environment });
         child.onLine((line) => this.events.line(id, line));
         child.onErrorLine((line) => print(`node ${id}: ${line}\n`));

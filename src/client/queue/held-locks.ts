@@ -123,7 +123,8 @@ export class HeldLocks implements LockOwner {
         else if (error === "NONE") confirm(lock, grant);
         else if (!isNotHeld) {
           lock.mayBeStored ||= !isRenewal;
-          if (lock.expiresAtMs <= grant.respondedMs) lock.lose(rejectionText(rejection)); // Retried until the lock expires.
+          // Retried until the lock expires.
+          if (lock.expiresAtMs <= grant.respondedMs) lock.lose(rejectionText(rejection));
         } else if (NO_RENEWALS.test(rejection.errorMessage ?? "")) {
           if (isRenewal) lock.renewAtMs = Infinity;
           lock.goesAlone = false;

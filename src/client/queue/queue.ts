@@ -1,6 +1,6 @@
 /**
- * The Queue implementation: any number of worker loops (worker-loop.ts), which share only their settings, and one sender
- * (sender.ts).
+ * The Queue implementation: any number of worker loops (worker-loop.ts), which share only their settings, and one
+ * sender (sender.ts).
  */
 import { errorMessage } from "../../platform/base/cross-realm.js";
 import { Loop, type LoopHost } from "./worker-loop.js";

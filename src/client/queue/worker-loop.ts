@@ -2,7 +2,8 @@
  * A worker loop, which is one member of the share group and yields its jobs.
  *
  * 1. startup-checks.ts checks the cluster, and membership.ts joins the group.
- * 2. sessions.ts keeps a share session (session.ts) with each leader, and fetches as many jobs as prefetch-demand.ts computes.
+ * 2. sessions.ts keeps a share session (session.ts) with each leader, and fetches as many jobs as prefetch-demand.ts
+ *    computes.
  * 3. deliveries.ts extracts the jobs, which wait until `next` returns them.
  * 4. lock.ts records each job's result, and acknowledgements.ts builds the request that reports it.
  *

@@ -1,8 +1,8 @@
 /**
  * A typed client for any schema registry that implements Confluent's REST API.
  *
- * Each method throws NoRegistry if the cluster has no registry, RegistryResponseError for an error response, and the errors
- * of its transport. `unlessMissing` turns "not found" into null.
+ * Each method throws NoRegistry if the cluster has no registry, RegistryResponseError for an error response, and the
+ * errors of its transport. `unlessMissing` turns "not found" into null.
  */
 import type { RegistryResponse } from "../../protocol/schemas/registry-call.js";
 import { SCHEMA_LIMITS, type SchemaImport, type SchemaSource } from "../../protocol/schemas/format.js";

@@ -1,6 +1,6 @@
 /**
- * A broker's interface to cluster coordination. broker-session-client.ts implements it for both Raft and ZooKeeper mode. Raft
- * concepts such as terms and voters appear only in the optional `quorum` member.
+ * A broker's interface to cluster coordination. broker-session-client.ts implements it for both Raft and ZooKeeper
+ * mode. Raft concepts such as terms and voters appear only in the optional `quorum` member.
  *
  * Metadata positions and broker epochs are opaque to callers, which may only store them, forward them, and compare them
  * for equality.
@@ -114,7 +114,9 @@ export interface ConditionReport extends TopicIdPartition {
   readonly condition: Exclude<ReplicaCondition, "slow">;
   /** Qualifies "online". This is a separate field, because older controllers cannot store an unknown condition. */
   readonly isSlow?: true;
-  /** The replica has its log, so it no longer waits for missing log directories. See metadata/replica-disk-condition.ts. */
+  /**
+   * The replica has its log, so it no longer waits for missing log directories. See metadata/replica-disk-condition.ts.
+   */
   readonly hasLog?: true;
 }
 

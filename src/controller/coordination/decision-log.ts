@@ -1,6 +1,6 @@
 /**
- * The storage to which the controller commits metadata records: the Raft log (controller/quorum/metadata-state-machine.ts), or znodes
- * (zookeeper/coordination/znode-log.ts).
+ * The storage to which the controller commits metadata records: the Raft log
+ * (controller/quorum/metadata-state-machine.ts), or znodes (zookeeper/coordination/znode-log.ts).
  */
 import type { NodeId } from "../../platform/base/ids.js";
 import type { ClusterImage } from "../metadata/cluster-image.js";

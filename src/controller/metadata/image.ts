@@ -99,8 +99,9 @@ export interface BrokerImage {
   /** The paths of `directories`. Absent if the broker, or the controller that registered it, runs an older build. */
   readonly logDirs?: readonly string[];
   /**
-   * The heartbeat timeout after which leadership moves off the broker (coordination/failure-detector/broker-liveness.ts). If
-   * the field is absent or the controller runs an older build, the full lease applies.
+   * The heartbeat timeout after which leadership moves off the broker
+   * (coordination/failure-detector/broker-liveness.ts). If the field is absent or the controller runs an older build,
+   * the full lease applies.
    */
   readonly patienceMs?: number;
   /** The broker's usable heap. Absent if the broker, or the controller that registered it, runs an older build. */

@@ -34,8 +34,8 @@ export const JOURNAL_LEVEL = 4;
 export const JOURNAL_HALVES_LEVEL = 5;
 
 /**
- * Leaders whose build supports this level accept tail replication frames (protocol/wire/internal/tail-replication.ts). The frames
- * are never stored, so the cluster's level may be lower.
+ * Leaders whose build supports this level accept tail replication frames (protocol/wire/internal/tail-replication.ts).
+ * The frames are never stored, so the cluster's level may be lower.
  */
 export const TAIL_LEVEL = 5;
 

@@ -34,8 +34,8 @@ export interface World {
   readonly memoryBudget: MemoryBudget;
   readonly slices: Slices;
   /**
-   * Runs work in a pool of threads. `job` names a pure function over bytes that node/in-process-jobs.ts has registered. Rejects
-   * with the job's error.
+   * Runs work in a pool of threads. `job` names a pure function over bytes that node/in-process-jobs.ts has registered.
+   * Rejects with the job's error.
    */
   offload(job: string, input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array>;
   /** Starts a dedicated thread, which lasts until the caller ends it: for jobs that share memory between them. */

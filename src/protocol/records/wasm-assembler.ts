@@ -1,6 +1,7 @@
 /**
- * Assembles the few instructions of WebAssembly's text format that wasm-block-decoders.ts uses, so that the package needs no
- * compiler and contains no binary. The engine validates the result. Encodings: WebAssembly Core Specification 2.0, §5.
+ * Assembles the few instructions of WebAssembly's text format that wasm-block-decoders.ts uses, so that the package
+ * needs no compiler and contains no binary. The engine validates the result. Encodings: WebAssembly Core Specification
+ * 2.0, §5.
  */
 import { assert } from "../../platform/base/assert.js";
 

@@ -23,7 +23,9 @@ export interface Run {
   violate(rule: string, text: string): void;
   /** Records that a coverage point was reached. */
   cover(point: CoveragePoint): void;
-  /** Whether durable data of this node was wiped or corrupted and is not repaired yet. See faults/corruption-tracker.ts. */
+  /**
+   * Whether durable data of this node was wiped or corrupted and is not repaired yet. See faults/corruption-tracker.ts.
+   */
   isCorrupt(node: number): boolean;
   /** Records that a checker has exempted a node or a partition from a rule. */
   readonly excuse?: (excuse: Excuse, subject: number | string) => void;

@@ -189,7 +189,10 @@ export function encodeManifest(
   return Buffer.concat([body, last]);
 }
 
-/** Unlike `decodeManifest`, does not verify the checksum. @throws CorruptBackupError, or UserError for a newer format */
+/**
+ * Unlike `decodeManifest`, does not verify the checksum.
+ * @throws CorruptBackupError, or UserError for a newer format
+ */
 export function decodeHeader(id: string, bytes: Uint8Array): Header {
   let header: Partial<Header> | null;
   try {

@@ -7,9 +7,9 @@
  *     ClusterFile + ClusterState ─▶ plan.ts ─▶ changes ─▶ data-loss.ts
  *     ClusterState ─▶ write.ts ─▶ text
  *
- * Several files and documents merge into one `ClusterFile`. source-locations.ts explains how a `line` also encodes its file. Only
- * input-files.ts, load.ts and schemas/ perform I/O. `tools/apply` applies the file over the Kafka protocol, and
- * `testing/kit/cluster-file.ts` applies it to a test cluster.
+ * Several files and documents merge into one `ClusterFile`. source-locations.ts explains how a `line` also encodes its
+ * file. Only input-files.ts, load.ts and schemas/ perform I/O. `tools/apply` applies the file over the Kafka protocol,
+ * and `testing/kit/cluster-file.ts` applies it to a test cluster.
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Acl } from "../../protocol/security/acl/acl.js";

@@ -1,7 +1,7 @@
 /**
- * Admits the appends of a copy or restore only while every replica's disk has enough space (disks/disk-space.ts), so that
- * they neither reach the disk reserve nor cause records to be deleted. Between two polls of the disks, the gate counts
- * the admitted bytes. Writes by other producers are noticed only at the next poll.
+ * Admits the appends of a copy or restore only while every replica's disk has enough space (disks/disk-space.ts), so
+ * that they neither reach the disk reserve nor cause records to be deleted. Between two polls of the disks, the gate
+ * counts the admitted bytes. Writes by other producers are noticed only at the next poll.
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Clock } from "../../platform/world/clock.js";

@@ -1,6 +1,6 @@
 /**
- * Converts Kafka's settings, ACLs, credentials and quotas to the controller's storage format (security-entry-names.ts), with the
- * functions that brokers use for the equivalent requests. Messages never contain credentials.
+ * Converts Kafka's settings, ACLs, credentials and quotas to the controller's storage format (security-entry-names.ts),
+ * with the functions that brokers use for the equivalent requests. Messages never contain credentials.
  */
 import { storedEntry } from "../../broker/server/quotas/stored-quotas.js";
 import type { ConfigType, KeptType } from "../../controller/metadata/image.js";

@@ -57,7 +57,10 @@ export interface KafkaCluster extends Findings {
   /** Topics whose deletion this copy records: by id in KRaft, by name in ZooKeeper. Older deletions leave no trace. */
   readonly deleted?: readonly string[];
   readonly delegationTokens?: number;
-  /** Unfiltered dynamic settings under Kafka's names, plus ACLs, users and quotas in the format of security-entry-names.ts. */
+  /**
+   * Unfiltered dynamic settings under Kafka's names, plus ACLs, users and quotas in the format of
+   * security-entry-names.ts.
+   */
   readonly kept: readonly ConfigEntry[];
   readonly nextProducerId: bigint;
 }

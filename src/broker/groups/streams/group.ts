@@ -2,7 +2,8 @@
  * The state of a streams group (KIP-1071), and the entry point of `streams/`. Its members are the threads of a Kafka
  * Streams application, and they are assigned tasks.
  *
- * 1. The first member supplies the topology (topology.ts). It is resolved against the cluster's topics (configure-topology.ts),
+ * 1. The first member supplies the topology (topology.ts). It is resolved against the cluster's topics
+ *    (configure-topology.ts),
  *    and missing internal topics are created (internal-topics.ts).
  * 2. A change of members, topics or the standby count bumps the group epoch, and the assignor computes the target
  *    assignment (sticky-assignor.ts).

@@ -1,4 +1,6 @@
-/** Steps from batch header to batch header. It only checks the framing: verified-header-walk.ts verifies the offsets. */
+/**
+ * Steps from batch header to batch header. It only checks the framing: verified-header-walk.ts verifies the offsets.
+ */
 import {
   HEADER_BYTES,
   LOG_OVERHEAD_BYTES,

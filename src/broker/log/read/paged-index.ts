@@ -1,6 +1,7 @@
 /**
  * An offset index or time index that is searched in place: its first `saved` entries are in the file, and the rest in
- * memory. Index files have no checksum, so an entry is only a hint until its batch confirms it (verified-header-walk.ts).
+ * memory. Index files have no checksum, so an entry is only a hint until its batch confirms it
+ * (verified-header-walk.ts).
  *
  * Entries are only appended. A truncation or a rebuild makes a new PagedIndex, so no cached page becomes stale.
  */

@@ -33,7 +33,10 @@ export interface ReadOptions {
   } | null;
 }
 
-/** The log was truncated, compacted, moved or closed during a cold read. An empty result would pass for a compaction gap. */
+/**
+ * The log was truncated, compacted, moved or closed during a cold read. An empty result would pass for a compaction
+ * gap.
+ */
 export const INTERRUPTED = "NOT_LEADER_OR_FOLLOWER";
 
 /** More blocks of transaction indexes are not read on the event loop. */
@@ -89,7 +92,8 @@ function readRanges(
         return INTERRUPTED;
       },
       (error: unknown) => {
-        if (error instanceof DiskFault && error.code === "closed") return INTERRUPTED; // while it waited for a descriptor
+        // While it waited for a descriptor.
+        if (error instanceof DiskFault && error.code === "closed") return INTERRUPTED;
         const isCorrupt = error instanceof LogError && error.code === "corrupt-batch";
         if (state.cuts === cuts || !isCorrupt) throw error;
         return INTERRUPTED;

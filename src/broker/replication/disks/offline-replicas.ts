@@ -35,8 +35,8 @@ export function isLastCopy(p: PartitionImage, self: NodeId): boolean {
 }
 
 /**
- * Recognizes the state in which decide/accept-data-loss.ts leaves a partition that no other broker can host. After an ordinary
- * loss, `lastKnownElr` would contain this broker.
+ * Recognizes the state in which decide/accept-data-loss.ts leaves a partition that no other broker can host. After an
+ * ordinary loss, `lastKnownElr` would contain this broker.
  */
 function wasGivenUp(p: PartitionImage): boolean {
   return p.replicas.length === 1 && waitsForEnds(p) && p.lastKnownElr.length === 0;

@@ -1,7 +1,7 @@
 /**
  * Paces the fetches from one leader while all fetched partitions are catching up. Each response is one pacing step
- * (log/pace/background-io-pace.ts). Partitions in tail replication do not use fetches, so a pause does not delay them. Redundancy has
- * priority, so there is no pacing
+ * (log/pace/background-io-pace.ts). Partitions in tail replication do not use fetches, so a pause does not delay them.
+ * Redundancy has priority, so there is no pacing
  *
  *   - while a fetched partition is in sync, is about to join the ISR, or has too few in-sync replicas;
  *   - once a partition has failed to gain on its leader, until it has caught up;

@@ -1,6 +1,6 @@
 /**
- * Applies the leader's response to one partition's log, as fetch-response-rules.ts decides: appends, truncates, quarantines
- * corrupt batches, or resets the log.
+ * Applies the leader's response to one partition's log, as fetch-response-rules.ts decides: appends, truncates,
+ * quarantines corrupt batches, or resets the log.
  */
 import { epoch as toEpoch, offset as toOffset, offset, type Epoch } from "../../../platform/base/ids.js";
 import type { World } from "../../../platform/world/world.js";

@@ -1,9 +1,9 @@
 /**
  * Reads from the log and handles batches that are corrupt on disk. Corrupt batches are never served, but the intact
  * batches around them are. If other replicas are in sync, the corruption is reported to the controller, which elects
- * one of them. This replica refetches the batches once the new leader has shown that it has them (fetch-response-rules.ts).
- * If this replica is the only copy, the log is left unchanged and readers get an error until an operator accepts the
- * loss.
+ * one of them. This replica refetches the batches once the new leader has shown that it has them
+ * (fetch-response-rules.ts). If this replica is the only copy, the log is left unchanged and readers get an error until
+ * an operator accepts the loss.
  */
 import { offset as toOffset, type Offset } from "../../../platform/base/ids.js";
 import { isPromise } from "../../../platform/base/cross-realm.js";

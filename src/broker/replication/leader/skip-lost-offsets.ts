@@ -1,4 +1,6 @@
-/** Leader handling for a partition whose data loss the operator has accepted (coordination/decide/accept-data-loss.ts). */
+/**
+ * Leader handling for a partition whose data loss the operator has accepted (coordination/decide/accept-data-loss.ts).
+ */
 import { assert } from "../../../platform/base/assert.js";
 import type { Epoch } from "../../../platform/base/ids.js";
 import { emptyBatches } from "../../log/recover/salvage.js";

@@ -1,4 +1,6 @@
-/** Converts quotas between the metadata (metadata/security-entry-names.ts) and the entities that Kafka's clients use. */
+/**
+ * Converts quotas between the metadata (metadata/security-entry-names.ts) and the entities that Kafka's clients use.
+ */
 import type { MetadataImage, SecurityType } from "../../../controller/metadata/image.js";
 import { userClientName, userClientOf } from "../../../controller/metadata/security-entry-names.js";
 import {

@@ -5,7 +5,8 @@
  * disks fill up together.
  *
  * A slow replica leaves only if at least two others remain, because lower latency never justifies a single in-sync
- * copy. A slow leader must first resign (leadership-handover.ts), because only it knows which follower has its acks=1 records.
+ * copy. A slow leader must first resign (leadership-handover.ts), because only it knows which follower has its acks=1
+ * records.
  */
 import { NO_UUID, type NodeId } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";

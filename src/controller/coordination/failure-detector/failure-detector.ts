@@ -1,7 +1,7 @@
 /**
  * Detects broker failures on the active controller in Raft mode. It monitors heartbeats and Raft responses
- * (broker-liveness.ts), and probes a broker's port when its session ends. Two refused connections prove that the broker is
- * dead, provided that it was reachable at that address before (reachable-addresses.ts).
+ * (broker-liveness.ts), and probes a broker's port when its session ends. Two refused connections prove that the broker
+ * is dead, provided that it was reachable at that address before (reachable-addresses.ts).
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { BrokerState, ClusterImage } from "../../metadata/cluster-image.js";

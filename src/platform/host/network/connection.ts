@@ -1,6 +1,7 @@
 /**
  * One TCP connection. All connections of a thread read into one shared buffer, because allocating a buffer per read is
- * the largest cost of receiving in Node. The writes of one event loop turn are sent in one writev at its end (event-loop-pass.ts).
+ * the largest cost of receiving in Node. The writes of one event loop turn are sent in one writev at its end
+ * (event-loop-pass.ts).
  */
 import type * as net from "node:net";
 import type { FileRegion } from "../../world/disk.js";

@@ -111,7 +111,8 @@ function sharedNames(): Pick<DnsCache<LookupAddress>, "of" | "note"> {
   const known = new DnsCache<LookupAddress>();
   const channel = new BroadcastChannel(CHANNEL);
   channel.onmessage = (event) => {
-    const { name, addresses } = (event as { readonly data: LookupResult }).data; // only this function posts to the channel
+    // Only this function posts to the channel.
+    const { name, addresses } = (event as { readonly data: LookupResult }).data;
     known.note(name, addresses);
   };
   channel.unref();

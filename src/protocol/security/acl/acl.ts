@@ -1,7 +1,7 @@
 /**
  * A Kafka ACL: whether a principal may perform an operation from a host, on one resource or on all resources with a
- * prefix. The metadata stores each ACL as a setting of its resource (metadata/security-entry-names.ts), encoded entirely in the
- * setting's name:
+ * prefix. The metadata stores each ACL as a setting of its resource (metadata/security-entry-names.ts), encoded
+ * entirely in the setting's name:
  *
  *   topic/prefixed/orders.  →  allow read * User:alice
  */

@@ -1,6 +1,6 @@
 /**
- * The subscriptions and assignments in JoinGroup and SyncGroup. Each is prefixed with an int16 version (see version-prefix.ts).
- * Unknown newer versions are read as the latest known version.
+ * The subscriptions and assignments in JoinGroup and SyncGroup. Each is prefixed with an int16 version (see
+ * version-prefix.ts). Unknown newer versions are read as the latest known version.
  */
 import { array, bytes, data, defaults, ignorable, int32, nullable, since, string, struct } from "../schema.js";
 

@@ -1,6 +1,6 @@
 /**
- * Control record schemas, each prefixed with an int16 version (see version-prefix.ts). Only transaction markers have their
- * value decoded.
+ * Control record schemas, each prefixed with an int16 version (see version-prefix.ts). Only transaction markers have
+ * their value decoded.
  */
 import { data, int16, int32 } from "../schema.js";
 

@@ -2,8 +2,9 @@
  * Benchmarks the same brokers under several coordination modes ("arms") on one machine. The results are plain data
  * (results.ts), from which the terminal table and the HTML report are generated.
  *
- * Arms run in rotating order (A B C, B C A, ...). Each turn starts the arm's coordination service (coordination-service.ts). Each
- * experiment then starts its own cluster, applies load and a fault, and returns measurements.
+ * Arms run in rotating order (A B C, B C A, ...). Each turn starts the arm's coordination service
+ * (coordination-service.ts). Each experiment then starts its own cluster, applies load and a fault, and returns
+ * measurements.
  */
 import type { HostWorld } from "../../../platform/host/world.js";
 import { machineConditions, probeDisk, watchOthers } from "./conditions.js";

@@ -1,7 +1,7 @@
 /**
- * A plan describes a run as data. It is generated from a seed (plan/random-plan.ts) or read from JSON (plan/read.ts), and can
- * be replayed and shrunk. All other randomness comes from a separate generator for each link, disk, client and node, so
- * that removing one element does not affect the others.
+ * A plan describes a run as data. It is generated from a seed (plan/random-plan.ts) or read from JSON (plan/read.ts),
+ * and can be replayed and shrunk. All other randomness comes from a separate generator for each link, disk, client and
+ * node, so that removing one element does not affect the others.
  */
 import { SHARE_NAMES } from "../../../platform/world/memory-shares.js";
 import { topicSetting } from "../../../controller/metadata/topic-settings.js";

@@ -39,7 +39,10 @@ function withRacks(seeded: SeededRandom, plan: Plan): Plan {
   };
 }
 
-/** These clock rates differ by almost 15 %, the maximum that leases tolerate (src/controller/raft/core/lease-renewal.ts). */
+/**
+ * These clock rates differ by almost 15 %, the maximum that leases tolerate
+ * (src/controller/raft/core/lease-renewal.ts).
+ */
 const RATES = { slow: 0.95, fast: 1.09 };
 
 /**

@@ -234,7 +234,8 @@ export class FinalReader implements Actor {
   }
 
   /**
-   * Polls consumer positions until all have reached the end offsets, or until they make no progress for `stallTimeoutMs`.
+   * Polls consumer positions until all have reached the end offsets, or until they make no progress for
+   * `stallTimeoutMs`.
    */
   async #catchUp(
     who: string,

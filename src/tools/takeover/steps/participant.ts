@@ -1,4 +1,6 @@
-/** Each node's side of a takeover, including the coordinator's own node: it follows the coordinator. See connection.ts. */
+/**
+ * Each node's side of a takeover, including the coordinator's own node: it follows the coordinator. See connection.ts.
+ */
 import type { NodeId } from "../../../platform/base/ids.js";
 import { missingNodesText } from "../../../platform/world/missing-nodes.js";
 import { within } from "../../../platform/world/promise-timeout.js";

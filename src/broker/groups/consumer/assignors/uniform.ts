@@ -2,8 +2,8 @@
  * The assignor `uniform`: all members get the same number of partitions, give or take one, as far as their
  * subscriptions allow, and as few partitions as possible move.
  *
- * First each class of members gets its share of each topic (balance-subscriptions.ts), then that is divided among its members. With
- * equal subscriptions there is one class, and the time is linear in members and partitions.
+ * First each class of members gets its share of each topic (balance-subscriptions.ts), then that is divided among its
+ * members. With equal subscriptions there is one class, and the time is linear in members and partitions.
  */
 import { assert } from "../../../../platform/base/assert.js";
 import type { Uuid } from "../../../../platform/base/ids.js";
