@@ -7,7 +7,8 @@
  *   only *.cleaned       nothing was replaced, so recovery deletes these files
  */
 import type { DiskEntry } from "../../../platform/world/disk.js";
-import { INDEX_KINDS, parseSegmentName, SEGMENT_KINDS, segmentName } from "../files/file-names.js";
+import { INDEX_KINDS, parseSegmentName, SEGMENT_KINDS, segmentName, SUSPECT } from "../files/file-names.js";
+import { writeMarkerFile } from "../files/small-files.js";
 import { scanBatches } from "./batch-scan.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 
@@ -20,14 +21,11 @@ export async function finishSwaps(
   const { disk } = services;
   const names = new Set(entries.map(({ name }) => name));
   const path = (name: string) => `${directory}/${name}`;
-  const bases = entries.flatMap(({ name, bytes }) => {
-    const parsed = parseSegmentName(name);
-    return parsed?.suffix === "log.swap" ? [{ base: parsed.base, bytes }] : [];
-  });
-  for (const { base, bytes } of bases) {
+  for (const { base, bytes } of filesOf(entries, "log.swap")) {
     const end = await endOf(services, path(segmentName(base, "log.swap")), { base, bytes });
     if (end === null) {
-      // The swap file is corrupt, so fall back to the old segments.
+      // The swap file is corrupt, so fall back to the old segments that remain.
+      await markGaps(services, directory, base);
       await disk.rename(path(segmentName(base, "log.swap")), path(segmentName(base, "log.damaged")));
       for (const kind of INDEX_KINDS) await disk.unlink(path(segmentName(base, `${kind}.swap`)));
       continue;
@@ -50,7 +48,33 @@ export async function finishSwaps(
   return true;
 }
 
-/** The end offset of a swap file, or null if it is corrupt. It cannot be torn, as it was synced before its rename. */
+/**
+ * Creates an empty segment in each gap between segments, starting at offset `from`. Recovery would attribute a gap to
+ * compaction, but treats an empty segment as a corrupt range, which a follower refetches. A corrupt swap file has no
+ * reliable end offset, so any later gap may be a segment that the swap removed.
+ */
+async function markGaps(services: DirectoryServices, directory: string, from: number): Promise<void> {
+  const { disk } = services;
+  await writeMarkerFile(disk, directory, SUSPECT); // the full scan reports old segments that are corrupt themselves
+  let end: number | null = from;
+  for (const file of filesOf(await disk.list(directory), "log")) {
+    if (file.base < from) continue;
+    if (end !== null && end < file.base) await writeMarkerFile(disk, directory, segmentName(end, "log"));
+    end = await endOf(services, `${directory}/${segmentName(file.base, "log")}`, file);
+  }
+}
+
+/** The files with the given suffix, ordered by base offset. */
+function filesOf(entries: readonly DiskEntry[], suffix: string) {
+  return entries
+    .flatMap(({ name, bytes }) => {
+      const parsed = parseSegmentName(name);
+      return parsed?.suffix === suffix ? [{ base: parsed.base, bytes }] : [];
+    })
+    .sort((a, b) => a.base - b.base);
+}
+
+/** The end offset of a file, or null if it is corrupt. A swap file cannot be torn: it was synced before its rename. */
 async function endOf(
   { files, buffers }: DirectoryServices,
   path: string,

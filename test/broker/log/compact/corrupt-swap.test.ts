@@ -1,0 +1,48 @@
+/** Recovery from a crash during a compaction swap, when the swap file is also corrupt. */
+import { expect, test } from "vitest";
+import { encodeMark } from "../../../../src/broker/log/compact/compacted-mark.js";
+import { COMPACTED, segmentName } from "../../../../src/broker/log/files/file-names.js";
+import { writeSmallFile } from "../../../../src/broker/log/files/small-files.js";
+import { MemoryDisk } from "../memory-disk.js";
+import { append, Incarnation, openLog, synced, turns } from "../world.js";
+
+const SETTINGS = { segmentBytes: 1500, cleanupCompact: true, cleanupDelete: false };
+const path = (base: number, suffix = "log") => `data/t-0/${segmentName(base, suffix)}`;
+
+/** Five segments of one record each. The swap file replaces the first three. */
+async function crashedDuringSwap(removed: readonly number[]): Promise<MemoryDisk> {
+  const disk = new MemoryDisk();
+  const life = new Incarnation(disk);
+  const directory = await life.open();
+  const log = await openLog(directory, SETTINGS);
+  for (let i = 0; i < 5; i++) {
+    append(log, { valueBytes: 1000 });
+    await synced(log);
+  }
+  await turns(200);
+  await directory.checkpoint();
+  const swap = Buffer.concat([0, 1, 2].map((base) => disk.file(path(base))));
+  writeSmallFile(life.view, path(0, "log.swap"), swap.fill(0xff, 100, 104));
+  writeSmallFile(life.view, `data/t-0/${COMPACTED}`, encodeMark(3));
+  for (const base of removed) await life.view.rename(path(base), path(base, "log.1.deleted"));
+  life.kill();
+  return disk;
+}
+
+test.each([
+  { removed: [], damagedAt: null },
+  { removed: [2], damagedAt: 2 },
+  { removed: [2, 1], damagedAt: 1 },
+  { removed: [2, 1, 0], damagedAt: 0 },
+  { removed: [1], damagedAt: 1 }, // a power loss can persist the removals out of order
+])("every startup reports the removed segments $removed as corrupt", async ({ removed, damagedAt }) => {
+  const disk = await crashedDuringSwap(removed);
+  for (let startup = 0; startup < 2; startup++) {
+    const life = new Incarnation(disk);
+    const log = await openLog(await life.open(), SETTINGS);
+    expect(log.recovery).toMatchObject({ lostBelowDurable: removed.length > 0, damagedAt });
+    expect([log.start, log.end]).toEqual([0, 5]);
+    life.kill();
+    disk.powerLoss(() => 0);
+  }
+});
