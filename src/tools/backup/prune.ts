@@ -64,6 +64,8 @@ export async function prune(store: Store, world: Pick<World, "clock" | "random">
       );
     const headers = await withRecordBytes(store, catalog.headers);
     const old = removable(headers, options, world.clock.wallMs());
+    // The catalog does not verify checksums, and a corrupt header can make a backup appear expired.
+    for (const { id } of old) await requireIntact(store, id);
     const left = headers.filter((one) => !old.includes(one));
     const files = await unusedFiles(store, [...corrupt, ...left.map(({ id }) => id)], successors(headers, old));
     const remove = async (key: string) => {
@@ -172,12 +174,7 @@ async function unusedFiles(store: Store, ids: readonly string[], required: reado
   const stored = new Map((await store.list(DATA)).map((one) => [one.key, one]));
   const unused = new Map(stored);
   for (const id of ids) {
-    const { logs } = await readManifest(store, id).catch((error: unknown) => {
-      if (!(error instanceof CorruptBackupError)) throw error;
-      throw new UserError(
-        `nothing was removed: ${error.message}, so the data files that it refers to are unknown; delete that manifest`,
-      );
-    });
+    const { logs } = await requireIntact(store, id);
     for (const log of logs)
       for (const chunk of log.chunks) {
         const key = chunkKey(log, chunk);
@@ -189,4 +186,13 @@ async function unusedFiles(store: Store, ids: readonly string[], required: reado
       }
   }
   return [...unused.values()].filter(({ key }) => isDataFile(key));
+}
+
+function requireIntact(store: Store, id: string) {
+  return readManifest(store, id).catch((error: unknown) => {
+    if (!(error instanceof CorruptBackupError)) throw error;
+    throw new UserError(
+      `nothing was removed: ${error.message}, so the data files that it refers to are unknown; delete that manifest`,
+    );
+  });
 }

@@ -63,6 +63,13 @@ describe("prune", () => {
     expect(await restoredValues(store)).toEqual(["a"]);
   });
 
+  test("keeps a backup that only appears expired because its header is corrupt", async () => {
+    const { store, older } = await twoBackups();
+    const text = Buffer.from((await store.get(manifestKey(older))) ?? []).toString();
+    await store.put(manifestKey(older), Buffer.from(text.replace(/"pointMs":\d\d/, '"pointMs":10')));
+    await expectRejected(store, () => pruned(store, { keepWithin: 86_400_000 }), "has a wrong checksum");
+  });
+
   test("removes the leftovers of killed processes, but no recent or unrelated file", async () => {
     const { store, older } = await twoBackups();
     const [stale, recent] = [`.${"a".repeat(16)}.partial`, `.${"b".repeat(16)}.partial`];
