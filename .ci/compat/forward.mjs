@@ -41,7 +41,8 @@ export function addForwarders(files) {
 function addAlias(files, module, from, to) {
   const existingExport = new RegExp(`(exports\\.|\\(exports, "|^export (type|interface) )${from}\\b`, "m");
   for (const [file, alias] of [
-    [`${module}.js`, `if ("${to}" in exports) exports.${from} = exports.${to};`], // a type has no value
+    // A type has no value, and `export *` may already have supplied the alias, as a read-only property.
+    [`${module}.js`, `if ("${to}" in exports && !("${from}" in exports)) exports.${from} = exports.${to};`],
     [`${module}.d.ts`, `export { ${to} as ${from} } from "./${posix.basename(module)}.js";`],
   ]) {
     if (!files.has(file)) continue;
