@@ -98,18 +98,25 @@ function invariants(): string {
   const source = read("src/testing/simulator/invariants/all.ts");
   const list = /INVARIANTS: [^=]*= \[\n([^]*?)\n\];/.exec(source)?.[1] ?? "";
   const left = [...INVARIANTS];
-  const [, ...groups] = list.split(/^ *\/\/ /m);
-  return groups
-    .map((group) => {
-      const [heading = "", ...members] = group.trim().split("\n");
-      const names = left.splice(0, members.length).map(({ name }) => `\`${name}\``);
-      return wrapped(`**${heading.charAt(0).toUpperCase()}${heading.slice(1)}:** ${names.join(", ")}`, "- ", "  ");
+  return list
+    .split("\n")
+    .map((line) => {
+      const heading = /^ *\/\/ (.*)/.exec(line)?.[1];
+      if (heading !== undefined) return `\n**${heading.charAt(0).toUpperCase()}${heading.slice(1)}**\n`;
+      const one = left.shift();
+      return one === undefined ? "" : property(one);
     })
-    .join("\n");
+    .join("\n")
+    .trim();
 }
 
 function rulesForClients(): string {
-  return wrapped(`${RULES.map(({ name }) => `\`${name}\``).join(", ")}.`);
+  return RULES.map(property).join("\n");
+}
+
+/** What invariants and rules for clients have in common. */
+function property(one: { readonly name: string; readonly source: string; readonly says: string }): string {
+  return wrapped(`\`${one.name}\`: ${one.says} (${one.source})`, "- ", "  ");
 }
 
 // ---- protocol.md
