@@ -29,7 +29,7 @@ export interface ExistingKafkaData {
   readonly message: string;
 }
 
-/** @param folders the absolute paths of the node's directories */
+/** @param directories the absolute paths of the node's directories */
 export function findExistingKafkaData(directories: readonly string[], volumes: Volumes): ExistingKafkaData | null {
   const kafkas = directories
     .flatMap((directory) => neighbours(directory, volumes))

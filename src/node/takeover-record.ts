@@ -92,7 +92,7 @@ export function hasKafkaRun({ mark }: TakenDirectory, highWatermarks: string | n
 
 export const ourDirectoryIn = (from: string): string => `${from}/${OUR_DIRECTORY}`;
 
-/** @param folders the directories in a node's settings, which may be Kafka's or Kontiki's @throws SettingsError */
+/** @param directories the paths in a node's settings, which may be Kafka's or Kontiki's @throws SettingsError */
 export function findTakenOver(directories: readonly string[]): TakenOver | null {
   for (const directory of directories.flatMap((path) => [path, ourDirectoryIn(path)])) {
     const path = `${directory}/${TAKEOVER_FILE}`;

@@ -6,7 +6,7 @@ import { rejectCall } from "./errors.js";
 export interface PendingCall {
   /** The memory that the call holds while it is queued. */
   readonly bytes: number;
-  /** @throws RegistryRefusal if a response has already been sent, which cancels the remaining work */
+  /** @throws RegistryRejection if a response has already been sent, which cancels the remaining work */
   checkWanted(): void;
   /** Yields to the event loop if the call is large, because each pass over its schema takes milliseconds. */
   pause(): Promise<void>;

@@ -1,11 +1,11 @@
 /**
- * The console's page. It asks the server for views (src/protocol/reports), and draws them:
+ * The console's browser application, which fetches views (src/protocol/reports) and renders them.
  *
- *   shell/     header, login, and which view an address means
- *   kit/       what all views are made of: requests, polling, tables, charts, colours
- *   the rest   a folder for each subject
+ *   shell/     header, login and routing
+ *   kit/       shared code: requests, polling, tables, charts, colours
+ *   the rest   one directory per feature
  *
- * .ci/build/page.mjs bundles it, and joins all style sheets below this folder.
+ * .ci/build/page.mjs bundles it, and concatenates all style sheets under this directory.
  */
 import { render } from "preact";
 import { App } from "./shell/app.js";

@@ -32,7 +32,7 @@ export async function subjectsView(client: KafkaClient, query: ListQuery<"name">
   return { subjects };
 }
 
-/** @throws RegistryRefusal if the subject or version does not exist, or the user may not read it */
+/** @throws RegistryResponseError if the subject or version does not exist, or the user may not read it */
 export async function subjectView(
   client: KafkaClient,
   name: string,

@@ -2,8 +2,7 @@
  * `kontiki copy`: copies topics from another cluster, preserving offsets, and then copies their groups' offsets. The
  * source is only read, and the target's logs are the only progress state.
  *
- *   topic-selection.ts ──▶ topics.ts ──▶ size-estimate.ts ──▶ create-topic.ts ──▶ records.ts ──▶ groups.ts ──▶
- *   report.ts
+ *   topic-selection.ts ─▶ topics.ts ─▶ size-estimate.ts ─▶ create-topic.ts ─▶ records.ts ─▶ groups.ts ─▶ report.ts
  *
  * records.ts uses tracked-topics.ts, partition.ts, resume.ts, batches.ts and disk-space-gate.ts.
  */

@@ -61,7 +61,7 @@ async function measure(what, search) {
   let [cursor, found, searched, steps, longestMs] = [null, 0, 0, 0, 0];
   do {
     const stepMs = performance.now();
-    const step = await recordsStep(client, query, { cursor, most: 50 - found });
+    const step = await recordsStep(client, query, { cursor, maxRecords: 50 - found });
     [cursor, found, searched] = [step.next, found + step.records.length, searched + step.searched];
     longestMs = Math.max(longestMs, performance.now() - stepMs);
     steps++;

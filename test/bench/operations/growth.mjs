@@ -5,7 +5,7 @@
  *   npm run bench -- growth log 1 10                   GB; the node is stopped and started, killed and started
  *   npm run bench -- growth log 10 --data FOLDER       only fills a log that is kept there; once more, and it is measured
  *   npm run bench -- growth connections 500 5000 --system kafka      needs a JDK and Maven
- *   node test/bench/report/growth-page.mjs bench-results/growth-*.jsonl     the table and the plots of docs/reference/measurements.md
+ *   node test/bench/report/growth-page.mjs bench-results/growth-*.jsonl     the table and the plots
  */
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";

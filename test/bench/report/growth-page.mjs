@@ -1,4 +1,4 @@
-/** What growth.mjs has found, as the plot and the table of docs/reference/measurements.md. `node test/bench/report/growth-page.mjs bench-results/growth-*.jsonl [--svg FILE]` prints the table. */
+/** What growth.mjs has found, as a plot and a table. `node test/bench/report/growth-page.mjs bench-results/growth-*.jsonl [--svg FILE]` prints the table. */
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "../arguments.mjs";
 import { readResults } from "./recorder.mjs";

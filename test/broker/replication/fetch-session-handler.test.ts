@@ -42,7 +42,7 @@ function follow(partition: number): { one: FollowedPartition; end: number; busy:
     key,
     epoch: 3,
     isCorrupt: false,
-    log: { topicId: NO_UUID, partition, durableStart: 0, room: { level: "ample" } },
+    log: { topicId: NO_UUID, partition, durableStart: 0, space: { level: "ample" } },
     get busy() {
       return state.busy;
     },

@@ -74,7 +74,7 @@ class StartingBroker {
     let reply: Reply | null = null;
     const arrival = {
       connection: { gate: null, protocol: "PLAINTEXT", softwareName: "", remoteHost: "client" },
-      logRefusal: (_facts: unknown, message: string) => void this.refused.push(message),
+      logRejection: (_facts: unknown, message: string) => void this.refused.push(message),
     } as unknown as Arrival;
     const begun = dispatch(this.#services, header, arrival);
     if ("api" in begun) void begun.reply.then((one) => (reply = one));

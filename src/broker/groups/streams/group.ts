@@ -3,8 +3,7 @@
  * Streams application, and they are assigned tasks.
  *
  * 1. The first member supplies the topology (topology.ts). It is resolved against the cluster's topics
- *    (configure-topology.ts),
- *    and missing internal topics are created (internal-topics.ts).
+ *    (configure-topology.ts), and missing internal topics are created (internal-topics.ts).
  * 2. A change of members, topics or the standby count bumps the group epoch, and the assignor computes the target
  *    assignment (sticky-assignor.ts).
  * 3. Each member reconciles through its own heartbeats (reconcile.ts): it first revokes tasks, and then receives the

@@ -16,7 +16,7 @@ type Read = ReadRecords | typeof INTERRUPTED;
 export interface ReadRecords extends LentBytes, Pick<ReadPlan, "begin" | "next"> {
   /** The aborted transactions that overlap the records; empty unless the read is `isolated`. */
   readonly aborted: readonly AbortedTransaction[];
-  /** Where the records are in the log; null unless a client reads. */
+  /** The location of the records in the log. Null unless the reader is a client. */
   readonly stored: StoredRead | null;
 }
 
@@ -34,12 +34,12 @@ export interface ReadOptions {
 }
 
 /**
- * The log was truncated, compacted, moved or closed during a cold read. An empty result would pass for a compaction
- * gap.
+ * The log was truncated, compacted, moved or closed during a cold read. An empty result would be mistaken for a
+ * compaction gap.
  */
 export const INTERRUPTED = "NOT_LEADER_OR_FOLLOWER";
 
-/** More blocks of transaction indexes are not read on the event loop. */
+/** The maximum number of transaction index blocks that are read synchronously on the event loop. */
 const HOT_READS_MAX = 4;
 const NONE: readonly never[] = [];
 const nothing = (): void => undefined;
@@ -49,12 +49,12 @@ export function readRecords(log: PartitionLog, plan: ReadPlan, options: ReadOpti
   if (plan.deferred !== undefined)
     return plan.deferred((exact) => readRecords(log, exact, options)).then((read) => read ?? INTERRUPTED);
   if (options.isolated !== true || plan.bytes === 0) return readRanges(log, plan, options, NONE);
-  // Given a transaction that ended before `begin`, a consumer would drop what its producer has written since.
+  // Exclude transactions that ended before `begin`. Otherwise, a consumer would drop their producers' later records.
   const { state, services } = log.parts;
   const search = () => findAborted(state.segments, plan.begin, plan.next);
   const aborted = services.searches.within(state.isHot(plan.begin) ? HOT_READS_MAX : 0, search());
   if (aborted !== undefined) return readRanges(log, plan, options, aborted);
-  // Compaction removes records and their entries together, so both must come from the same segments.
+  // Compaction removes records and transaction index entries together, so both must come from the same segments.
   const { layout } = state;
   const isCurrent = () => !state.closed && state.layout === layout;
   return services.searches.later(search(), isCurrent).then(
@@ -86,13 +86,13 @@ function readRanges(
   const readCold = (lease?: Lease): Promise<Read> =>
     log.read(plan).then(
       (lent) => {
-        lease?.release(); // `done` counts the records itself
+        lease?.release(); // `done` accounts for the records' memory
         if (state.cuts === cuts) return done(lent);
         lent.release();
         return INTERRUPTED;
       },
       (error: unknown) => {
-        // While it waited for a descriptor.
+        // The log was closed while the read waited for a file descriptor.
         if (error instanceof DiskFault && error.code === "closed") return INTERRUPTED;
         const isCorrupt = error instanceof LogError && error.code === "corrupt-batch";
         if (state.cuts === cuts || !isCorrupt) throw error;

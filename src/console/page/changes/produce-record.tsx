@@ -98,9 +98,9 @@ function Bytes({ label, bytes, none, hasLines = false, originals = [], defaultSc
         {hasLines ? <textarea rows={isTyped ? 6 : 1} {...control} /> : <input {...control} />}
       </Field>
       <select
-        // The cast is safe, because every option is a key of `FORMS`.
         aria-label={`${label} as`}
         value={as}
+        // The cast is safe, because every option is a key of `FORMS`.
         onInput={(event) => onChange(inForm(bytes, event.currentTarget.value as TypedBytes["as"], originals))}
       >
         {forms.map(([name, title]) => (

@@ -67,10 +67,10 @@ export function Confirm(props: ConfirmProps) {
             </button>
           )}
           <button
-            // A double click would confirm the next step before the user has read it.
             class={danger ? "danger" : "primary"}
             disabled={disabled}
             aria-disabled={isBusy}
+            // A double click would confirm the next step before the user has read it.
             onClick={(event) => event.detail > 1 && event.preventDefault()}
           >
             {isBusy ? `${action}…` : action}

@@ -27,7 +27,7 @@ function addressOf(name: string): { readonly at: string; readonly isFile: boolea
 
 /**
  * Serves requests until this process exits, without keeping it alive.
- * @param answer must not reject
+ * @param handle must not reject
  * @returns false if the name is in use or cannot be bound
  */
 export async function serveName(name: string, handle: (question: unknown) => Promise<unknown>): Promise<boolean> {

@@ -203,7 +203,7 @@ export class ViewPoll {
   }
 }
 
-/** Makes a view. @throws Retriable if the client's own broker does not answer */
+/** Builds a view. @throws Retriable if the client's own broker does not respond */
 export function withViewPoll<View extends object>(
   client: KafkaClient,
   memory: ViewCache,

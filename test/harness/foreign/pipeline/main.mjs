@@ -1,5 +1,5 @@
 /**
- * The pipeline of docs/develop/pipeline.md, from the three files that it shows: log files, Flume, three nodes, two consumers, a table in HBase. On the way a leader is killed and
+ * The pipeline of docs/develop/pipeline.md, from the three files that it names: log files, Flume, three nodes, two consumers, a table in HBase. On the way a leader is killed and
  * comes back, and a consumer is killed and does not. Each line has to be in the table exactly once.
  *
  *   node main.mjs FLUME_JARS HBASE_JARS     class paths; PIPELINE_LINES sets the number of lines
