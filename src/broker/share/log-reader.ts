@@ -63,7 +63,9 @@ async function readOnce(replicas: Replicas, wanted: ReadWanted): Promise<Batches
     const isAborted =
       header.transactional &&
       !header.control &&
-      (found.aborted ?? []).some((one) => one.producerId === producerId && one.firstOffset <= last && first <= one.lastOffset); // prettier-ignore
+      (found.aborted ?? []).some(
+        (one) => one.producerId === producerId && one.firstOffset <= last && first <= one.lastOffset,
+      );
     if (header.recordCount > 0) batches.push({ first, last, isAborted, position, bytes });
     position += bytes;
     next = last + 1;

@@ -17,7 +17,7 @@ export function faultOf(error: unknown, where: string, offered: Offered): Broker
   if (error instanceof ConnectionLost) return lossFault(error, where, offered);
   if (error instanceof ProtocolError) return { code: "not-kafka", where };
   if (error instanceof UnsupportedApi) return { code: "unsupported-api", where, key: error.key };
-  if (error instanceof LoginRejected) return { code: "login-refused", where, rejection: error.rejection };
+  if (error instanceof LoginRejected) return { code: "login-refused", where, rejection: error.refusal };
   if (!(error instanceof NetworkFault) || !offered.hasTls) return null;
   if (error.code === "reset") return { code: "no-tls", where };
   return error.code === "untrusted" ? { code: "broker-untrusted", where, why: error.detail } : null;

@@ -26,8 +26,9 @@ export type LoginRejection =
 
 export class LoginRejected extends Error {
   override readonly name = "LoginRefused";
-  constructor(readonly rejection: LoginRejection) {
-    super(`authentication failed: ${rejection.kind}`);
+  /** The property keeps its released name, because users see this error as the `cause` of a `QueueError`. */
+  constructor(readonly refusal: LoginRejection) {
+    super(`authentication failed: ${refusal.kind}`);
   }
 }
 

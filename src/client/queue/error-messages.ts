@@ -31,7 +31,7 @@ export function connectionError(cause: unknown, where: string, settings: ClientS
   if (cause instanceof QueueError) return cause;
   const error = (code: QueueError["code"], text: string) => new QueueError(code, `${where} ${text}`, { cause });
   if (cause instanceof UnsupportedApi) return new QueueError("unsupported", NO_SHARE_GROUPS, { cause });
-  if (cause instanceof LoginRejected) return error("login-refused", loginAdvice(cause.rejection, settings));
+  if (cause instanceof LoginRejected) return error("login-refused", loginAdvice(cause.refusal, settings));
   if (cause instanceof ProtocolError) return error("unreachable", "does not use the Kafka protocol");
   const hasTls = settings.tlsFor !== null;
   if (cause instanceof NetworkFault) {

@@ -67,7 +67,7 @@ async function tryLogin({ reach, address, broker }: KafkaClient, login: Password
     await probe.logIn();
     return "same";
   } catch (error) {
-    if (error instanceof LoginRejected) return error.rejection.kind === "bad-credentials" ? "stale" : "unknown";
+    if (error instanceof LoginRejected) return error.refusal.kind === "bad-credentials" ? "stale" : "unknown";
     throw new UserError(`cannot compare the password of ${login.user}: ${errorMessage(error)}`);
   } finally {
     if (probe?.isOpen === true) probe.close();

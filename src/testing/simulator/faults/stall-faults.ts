@@ -1,4 +1,4 @@
-/** Faults that stop one part of a node without any error: one disk, its monotonic clock, one response. */
+/** Faults that stall without an error: a hung disk, a suspended machine, a delayed controller response. */
 import { SESSION } from "../../../controller/coordination/wire.js";
 import { CONTROLLER_PORT } from "../cluster/node.js";
 import { drawn, type FaultInjector, oneNode } from "./fault-injector.js";

@@ -36,7 +36,7 @@ export interface Store {
    * @returns the number of removed uploads
    */
   removeUnfinished(beforeMs: number, isOurs: (key: string) => boolean): Promise<number>;
-  /** Closes idle connections. */
+  /** Closes all connections, including those in use. */
   close(): void;
 }
 

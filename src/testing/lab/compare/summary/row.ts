@@ -19,7 +19,7 @@ export interface Row {
 export interface Figures {
   readonly arm: Arm;
   readonly median: number;
-  /** The range over all rounds, including those of a repeated run of the same arm. */
+  /** The range over all rounds. If a coordination mode was measured twice to estimate noise, both runs count. */
   readonly min: number;
   readonly max: number;
   readonly samples: readonly Sample[];
